@@ -13,6 +13,7 @@ mod calls;
 mod claims;
 mod client;
 mod counts;
+mod disk;
 mod engine_keys;
 mod folders;
 mod keys;
@@ -31,7 +32,7 @@ pub use counts::DocumentCounts;
 pub use engine_keys::EngineKeys;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
-pub use store::{DocumentStore, Listed, StoreError, StoreErrorKind};
+pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
 
 use client::limit;

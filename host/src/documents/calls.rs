@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
+use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
 
 /// Maximum number of calls that run at once for one folder. Each call to a folder on a disk needs a
 /// thread until the disk answers.
@@ -76,9 +76,11 @@ impl Calls {
 
     /// Creates a document. Returns true if this call has surely written it, and false if it existed
     /// with the same content. Fails with [`StoreErrorKind::Exists`] if it has another content.
+    /// Markers are created without a `claim`.
     pub async fn create(
         &self,
         store: &dyn DocumentStore,
+        claim: Option<&Claim>,
         location: &Location,
         content: &Bytes,
         deadline: Instant,
@@ -86,9 +88,12 @@ impl Calls {
         let mut attempts = Attempts::new(deadline);
         // True if an earlier attempt may have written the document, although no answer said so.
         let mut is_unclear = false;
+        let create = || match claim {
+            Some(claim) => store.create_in(claim, location, content.clone()),
+            None => store.create(location, content.clone()),
+        };
         loop {
-            let error = match self.once(deadline, || store.create(location, content.clone())).await
-            {
+            let error = match self.once(deadline, create).await {
                 Ok(()) => return Ok(true),
                 Err(error) => error,
             };

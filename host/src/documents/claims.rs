@@ -210,7 +210,7 @@ impl Documents {
         let content = Marker { cluster: cluster.0, generation: generation.0, claim }.pack();
         let location = Marker::location(folder, number);
         let (store, calls) = (&*self.inner.store, self.inner.folders.searches(folder));
-        match calls.create(store, &location, &content, deadline).await {
+        match calls.create(store, None, &location, &content, deadline).await {
             Ok(_) => Ok(content),
             Err(error) if error.kind == StoreErrorKind::Exists => {
                 let found = self.marker(folder.as_str(), number, deadline).await?;

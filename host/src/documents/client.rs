@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
-use super::folders::{Folders, failed};
+use super::folders::{Folders, OWNER_FRESH, failed};
 use super::{DOCUMENT_BYTES_MAX, DocumentStore, Location, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
@@ -190,8 +190,7 @@ impl Documents {
     async fn load(&self, location: &Location, deadline: Instant) -> Result<Bytes, Unread> {
         let Inner { store, folders, counters, .. } = &*self.inner;
         let folder = folders.of(location, deadline).await.map_err(Unread::Failed)?;
-        folders.check_links(&folder, location, deadline).await.map_err(Unread::Failed)?;
-        let found = folder.calls.make(deadline, || store.get(location)).await;
+        let found = folder.calls.make(deadline, || store.get_in(&folder.location, location)).await;
         let found = found.map_err(|error| Unread::Failed(failed(location, &error)))?;
         let Some(content) = found else {
             // If the whole folder is gone, the document is not missing but out of reach.
@@ -258,9 +257,17 @@ impl Documents {
         let Inner { store, folders, .. } = &*self.inner;
         self.wait_discarded(location, deadline).await;
         let folder = folders.of(location, deadline).await?;
-        folders.check_owner(&folder, deadline).await?;
-        folders.check_links(&folder, location, deadline).await?;
-        let written = folder.calls.create(&**store, location, content, deadline).await;
+        let create = async |fresh| {
+            let claim = folders.claim(&folder, fresh, deadline).await?;
+            let created = folder.calls.create(&**store, Some(&claim), location, content, deadline);
+            Ok::<_, Failure>(created.await)
+        };
+        let written = match create(OWNER_FRESH).await? {
+            Err(error) if error.kind == StoreErrorKind::ClaimChanged => {
+                create(Duration::ZERO).await?
+            }
+            written => written,
+        };
         written.map_err(|error| failed(location, &error))
     }
 

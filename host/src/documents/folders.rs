@@ -12,20 +12,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::future::{join, join_all, try_join};
+use futures_util::future::{join, join_all};
 use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, timeout_at};
 
 use super::calls::Calls;
 use super::marker::{MARKERS_MAX, Marker};
-use super::{DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
+use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
 /// Time for which the owner of a folder in an object store is not asked for again before a write.
-/// After a takeover, the previous owner may write for this time. On a disk, asking is so cheap that
-/// each write asks.
-const OWNER_FRESH: Duration = Duration::from_secs(5);
+/// After a takeover, the previous owner may write for this time. On a disk, each write checks the
+/// markers itself.
+pub(super) const OWNER_FRESH: Duration = Duration::from_secs(5);
 /// Maximum number of folders that are remembered.
 const FOLDERS_MAX: usize = 1000;
 
@@ -203,7 +203,21 @@ impl Folders {
         calls.make(deadline, || self.store.get(&marker)).await
     }
 
-    /// Checks before a write that the folder belongs to this cluster.
+    /// Returns the claim with which this cluster writes to a folder. Its markers were read at most
+    /// `fresh` ago.
+    pub async fn claim(
+        &self,
+        folder: &Folder,
+        fresh: Duration,
+        deadline: Instant,
+    ) -> Result<Claim, Failure> {
+        let Seen { number, content, .. } = self.owned(folder, fresh, deadline).await?;
+        let folder = folder.location.clone();
+        let [marker, next_marker] = [number, number + 1].map(|at| Marker::location(&folder, at));
+        Ok(Claim { folder, marker, content, next_marker })
+    }
+
+    /// Checks that the folder belongs to this cluster.
     pub async fn check_owner(&self, folder: &Folder, deadline: Instant) -> Result<(), Failure> {
         let is_disk = folder.location.scheme() == Scheme::File;
         let fresh = if is_disk { Duration::ZERO } else { OWNER_FRESH };
@@ -274,36 +288,6 @@ impl Folders {
         Ok(seen.clone())
     }
 
-    /// Checks that no symbolic link leads from a folder on a disk to a document elsewhere.
-    pub async fn check_links(
-        &self,
-        folder: &Folder,
-        document: &Location,
-        deadline: Instant,
-    ) -> Result<(), Failure> {
-        if folder.location.scheme() != Scheme::File {
-            return Ok(());
-        }
-        let real_folder = self.resolve(folder, &folder.location, deadline);
-        let real = self.resolve(folder, document, deadline);
-        let (real_folder, real) = try_join(real_folder, real).await?;
-        if real.is_in(&real_folder) {
-            return Ok(());
-        }
-        let message = format!("a symbolic link leads from {document} out of {}", folder.location);
-        Err(Failure::of(errors::INVALID_ARGUMENT, message))
-    }
-
-    async fn resolve(
-        &self,
-        folder: &Folder,
-        place: &Location,
-        deadline: Instant,
-    ) -> Result<Location, Failure> {
-        let resolved = folder.calls.make(deadline, || self.store.resolve(place)).await;
-        resolved.map_err(|error| failed(place, &error))
-    }
-
     fn foreign(&self, folder: &Folder, seen: &Seen) -> Failure {
         let (folder, owner) = (&folder.location, Marker::owner(&seen.content));
         let (cluster, generation) = self.owner;
@@ -343,6 +327,9 @@ pub(super) fn unclaimed(place: &Location) -> Failure {
 pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
     if error.kind == StoreErrorKind::Exists {
         return Failure::of(errors::CONFLICT, format!("cannot write {location}: {error}"));
+    }
+    if error.kind == StoreErrorKind::OutsideFolder {
+        return Failure::of(errors::INVALID_ARGUMENT, format!("cannot access {location}: {error}"));
     }
     let advice = match location.scheme() {
         Scheme::File => "",

@@ -5,7 +5,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
 
-use super::Location;
+use super::{DOCUMENT_BYTES_MAX, Location};
 
 /// A client of all kinds of stores: folders, and buckets of object stores.
 ///
@@ -13,8 +13,7 @@ use super::Location;
 /// take effect even if it is dropped.
 pub trait DocumentStore: Send + Sync + 'static {
     /// Returns the content of a document, or `None` if there is none at the location. Fails with
-    /// [`StoreErrorKind::Refused`] if it is larger than
-    /// [`DOCUMENT_BYTES_MAX`](super::DOCUMENT_BYTES_MAX).
+    /// [`StoreErrorKind::Refused`] if it is larger than [`DOCUMENT_BYTES_MAX`].
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>>;
 
     /// Writes a document if there is none at the location. It is durable when this returns, and no
@@ -24,6 +23,28 @@ pub trait DocumentStore: Send + Sync + 'static {
         location: &Location,
         content: Bytes,
     ) -> BoxFuture<'static, Result<(), StoreError>>;
+
+    /// Works as [`get`](Self::get) for a document below `folder`. On a disk, fails with
+    /// [`StoreErrorKind::OutsideFolder`] if a symbolic link leads out of the folder.
+    fn get_in(
+        &self,
+        _folder: &Location,
+        location: &Location,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        self.get(location)
+    }
+
+    /// Works as [`create`](Self::create) for a document in a claimed folder. On a disk, checks the
+    /// symbolic links as [`get_in`](Self::get_in) does, and fails with
+    /// [`StoreErrorKind::ClaimChanged`] unless the markers are those of the claim.
+    fn create_in(
+        &self,
+        _claim: &Claim,
+        location: &Location,
+        content: Bytes,
+    ) -> BoxFuture<'static, Result<(), StoreError>> {
+        self.create(location, content)
+    }
 
     /// Deletes a document. Succeeds if there is none.
     fn delete(&self, location: &Location) -> BoxFuture<'static, Result<(), StoreError>>;
@@ -36,6 +57,19 @@ pub trait DocumentStore: Send + Sync + 'static {
     fn resolve(&self, location: &Location) -> BoxFuture<'static, Result<Location, StoreError>> {
         ready(Ok(location.clone())).boxed()
     }
+}
+
+/// A folder of this cluster, with the markers that a frontend has last seen there.
+#[derive(Debug, Clone)]
+pub struct Claim {
+    /// The folder.
+    pub folder: Location,
+    /// The location of its last marker.
+    pub marker: Location,
+    /// The content of that marker.
+    pub content: Bytes,
+    /// The location of the marker that a takeover would create.
+    pub next_marker: Location,
 }
 
 /// A document in a listing.
@@ -67,6 +101,10 @@ pub enum StoreErrorKind {
     /// The call has failed and must not be repeated: a permission is missing, the bucket does not
     /// exist, or the disk is full, read-only or defective.
     Refused,
+    /// Nothing was written, because the markers of the folder are no longer those of the claim.
+    ClaimChanged,
+    /// Nothing was read or written, because a symbolic link leads out of the folder.
+    OutsideFolder,
     /// Nothing was changed. A repetition may succeed.
     Unavailable,
     /// No clear answer came. The call may have taken effect, or may still do so.
@@ -77,6 +115,11 @@ impl StoreError {
     /// Creates an error.
     pub fn new(kind: StoreErrorKind, reason: impl Into<String>) -> Self {
         Self { kind, reason: reason.into() }
+    }
+
+    /// Returns the error for a document that is too large to be read.
+    pub(super) fn too_large() -> Self {
+        Self::new(StoreErrorKind::Refused, format!("it has more than {DOCUMENT_BYTES_MAX} bytes"))
     }
 
     /// Returns the error for a call whose answer did not come in time.

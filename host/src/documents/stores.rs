@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::error::Error as _;
-use std::io::{self, ErrorKind};
-use std::path::{Path as FilePath, PathBuf};
+use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -19,10 +19,12 @@ use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions, RetryConfig};
 use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
 
 use super::keys::Keys;
 use super::{
-    DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
+    Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
+    disk,
 };
 
 /// Time after which changed keys are noticed.
@@ -78,7 +80,7 @@ impl Stores {
     ) -> Result<(Arc<dyn ObjectStore>, Path), StoreError> {
         let path = Path::parse(location.path()).map_err(|error| translated(error.into()))?;
         if location.scheme() == Scheme::File {
-            return Ok((Arc::new(LocalFileSystem::new().with_fsync(true)), path));
+            return Ok((Arc::new(LocalFileSystem::new()), path));
         }
         let mut open = self.open.lock().await;
         if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
@@ -124,7 +126,7 @@ fn connect(
         }};
     }
     Ok(match scheme {
-        Scheme::File => Arc::new(LocalFileSystem::new().with_fsync(true)),
+        Scheme::File => Arc::new(LocalFileSystem::new()),
         Scheme::S3 => build!(AmazonS3Builder, "aws_"),
         Scheme::Google => build!(GoogleCloudStorageBuilder, "google_"),
         Scheme::Azure => build!(MicrosoftAzureBuilder, "azure_"),
@@ -136,6 +138,9 @@ fn connect(
 impl DocumentStore for Stores {
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         let (stores, location) = (self.clone(), location.clone());
+        if location.scheme() == Scheme::File {
+            return on_disk(move || disk::get(&location));
+        }
         let get = async move {
             let (client, path) = stores.client(&location, 0).await?;
             let found = match client.get(&path).await {
@@ -143,8 +148,7 @@ impl DocumentStore for Stores {
                 found => found.map_err(translated)?,
             };
             if found.meta.size > DOCUMENT_BYTES_MAX as u64 {
-                let reason = format!("it has more than {DOCUMENT_BYTES_MAX} bytes");
-                return Err(StoreError::new(StoreErrorKind::Refused, reason));
+                return Err(StoreError::too_large());
             }
             found.bytes().await.map(Some).map_err(translated)
         };
@@ -157,6 +161,9 @@ impl DocumentStore for Stores {
         content: Bytes,
     ) -> BoxFuture<'static, Result<(), StoreError>> {
         let (stores, location) = (self.clone(), location.clone());
+        if location.scheme() == Scheme::File {
+            return on_disk(move || disk::create(&location, &content));
+        }
         let create = async move {
             let (client, path) = stores.client(&location, 0).await?;
             let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
@@ -164,6 +171,38 @@ impl DocumentStore for Stores {
             created.map(drop).map_err(translated)
         };
         create.boxed()
+    }
+
+    fn get_in(
+        &self,
+        folder: &Location,
+        location: &Location,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        if location.scheme() != Scheme::File {
+            return self.get(location);
+        }
+        let (folder, location) = (folder.clone(), location.clone());
+        on_disk(move || {
+            disk::check_links(&folder, &location)?;
+            disk::get(&location)
+        })
+    }
+
+    fn create_in(
+        &self,
+        claim: &Claim,
+        location: &Location,
+        content: Bytes,
+    ) -> BoxFuture<'static, Result<(), StoreError>> {
+        if location.scheme() != Scheme::File {
+            return self.create(location, content);
+        }
+        let (claim, location) = (claim.clone(), location.clone());
+        on_disk(move || {
+            disk::check_claim(&claim)?;
+            disk::check_links(&claim.folder, &location)?;
+            disk::create(&location, &content)
+        })
     }
 
     fn delete(&self, location: &Location) -> BoxFuture<'static, Result<(), StoreError>> {
@@ -199,29 +238,17 @@ impl DocumentStore for Stores {
         if location.scheme() != Scheme::File {
             return ready(Ok(location.clone())).boxed();
         }
-        let path = PathBuf::from(location.path());
-        let resolve = async move {
-            let resolved = tokio::task::spawn_blocking(move || resolve(&path)).await;
-            let resolved = resolved.unwrap_or_else(|ended| Err(io::Error::other(ended)));
-            let unknown = |reason: String| StoreError::new(StoreErrorKind::Unavailable, reason);
-            let resolved = resolved.map_err(|error| unknown(error.to_string()))?;
-            Location::parse(&format!("file://{}", resolved.display()))
-                .map_err(|failure| unknown(failure.message))
-        };
-        resolve.boxed()
+        let location = location.clone();
+        on_disk(move || disk::resolve(&location))
     }
 }
 
-/// Returns the path without symbolic links of the nearest parent that exists, or of the file.
-fn resolve(path: &FilePath) -> io::Result<PathBuf> {
-    let mut found = Err(ErrorKind::NotFound.into());
-    for parent in path.ancestors() {
-        found = parent.canonicalize();
-        if !matches!(&found, Err(error) if error.kind() == ErrorKind::NotFound) {
-            break;
-        }
-    }
-    found
+/// Runs a call to a disk on a thread that may block, once the future is polled.
+fn on_disk<T: Send + 'static>(
+    call: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+) -> BoxFuture<'static, Result<T, StoreError>> {
+    let interrupted = |_| Err(StoreError::new(StoreErrorKind::Unknown, "the call was interrupted"));
+    async move { spawn_blocking(call).await.unwrap_or_else(interrupted) }.boxed()
 }
 
 /// Translates an error, so that it tells if the call may have taken effect.
@@ -254,8 +281,6 @@ fn kind_of(error: &Error) -> StoreErrorKind {
                 _ => StoreErrorKind::Unknown,
             };
         }
-        // After a failed fsync, the document may exist without being durable. A repetition would
-        // find it and take it for written.
         if error.is::<io::Error>() {
             return StoreErrorKind::Refused;
         }
@@ -271,7 +296,7 @@ mod tests {
     #[test]
     fn a_full_disk_and_a_missing_key_are_not_tried_again_and_a_lost_connection_is() {
         let caused = |source| translated(Error::Generic { store: "test", source });
-        let full = caused(Box::new(io::Error::from(ErrorKind::StorageFull)));
+        let full = caused(Box::new(io::Error::from(io::ErrorKind::StorageFull)));
         assert_eq!(full.kind, StoreErrorKind::Refused);
         assert!(full.reason.contains("no storage space"), "{full}");
         let http = |kind| caused(Box::new(HttpError::new(kind, io::Error::other("x")))).kind;

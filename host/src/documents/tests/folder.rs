@@ -123,6 +123,51 @@ async fn a_folder_that_is_no_longer_mounted_is_an_error_and_not_empty() {
 }
 
 #[tokio::test]
+async fn the_first_write_after_a_takeover_or_an_unmount_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mount, away) = (folder.path().join("mount"), folder.path().join("away"));
+    let (lake, one, other) = (url(&mount), cluster(1, disk()), cluster(2, disk()));
+    one.claim(&lake, soon()).await.unwrap();
+    write(&one, format!("{lake}/t/1")).await.unwrap();
+    other.take_over(&lake, soon()).await.unwrap();
+    let refused = write(&one, format!("{lake}/t/2")).await.unwrap_err();
+    assert!(errors::OTHER_OWNER.is(&refused), "{refused}");
+
+    // Another frontend of the first cluster takes the folder back, and then does so again.
+    for name in ["3", "4"] {
+        other.take_over(&lake, soon()).await.unwrap();
+        cluster(1, disk()).take_over(&lake, soon()).await.unwrap();
+        write(&one, format!("{lake}/t/{name}")).await.unwrap();
+    }
+    assert_eq!(fs::read_dir(mount.join("t")).unwrap().count(), 3);
+
+    fs::rename(&mount, away).unwrap();
+    let refused = write(&one, format!("{lake}/t/5")).await.unwrap_err();
+    assert!(errors::STORAGE_UNREACHABLE.is(&refused), "{refused}");
+    assert!(!mount.exists());
+}
+
+#[tokio::test]
+async fn a_refused_write_leaves_no_partial_file() {
+    let (store, folder) = (disk(), tempfile::tempdir().unwrap());
+    let location = at(&url(&folder.path().join("1")));
+    store.create(&location, "first".into()).await.unwrap();
+    let refused = store.create(&location, "second".into()).await.unwrap_err();
+    assert_eq!(refused.kind, StoreErrorKind::Exists, "{refused}");
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    assert_eq!(store.get(&location).await.unwrap().unwrap(), "first");
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_named_pipe_is_no_document() {
+    let folder = tempfile::tempdir().unwrap();
+    let pipe = folder.path().join("pipe");
+    rustix::fs::mkfifoat(rustix::fs::CWD, &pipe, rustix::fs::Mode::RWXU).unwrap();
+    assert_eq!(disk().get(&at(&url(&pipe))).await, Ok(None));
+}
+
+#[tokio::test]
 async fn nothing_is_written_while_a_later_marker_cannot_be_read() {
     let folder = tempfile::tempdir().unwrap();
     let documents = cluster(1, disk());
@@ -153,6 +198,9 @@ async fn a_symbolic_link_does_not_lead_out_of_the_folder() {
     let refused = write(&documents, url(&lake.join("link/new/1"))).await.unwrap_err();
     assert!(errors::INVALID_ARGUMENT.is(&refused), "{refused}");
     assert_eq!(fs::read_dir(&secret).unwrap().count(), 1);
+    fs::create_dir(lake.join("real")).unwrap();
+    symlink(lake.join("real"), lake.join("inner")).unwrap();
+    write(&documents, url(&lake.join("inner/1"))).await.unwrap();
     // The claimed folder itself may be a link.
     symlink(&lake, folder.path().join("alias")).unwrap();
     write(&documents, url(&folder.path().join("alias/t/1"))).await.unwrap();
