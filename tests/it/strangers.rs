@@ -54,7 +54,7 @@ async fn a_stranger_is_told_how_to_join_and_learns_nothing_of_the_cluster() {
     let frontend = alone(dir.path());
     let id = cluster_id(&frontend);
     let mut peer = PeerClient::new(channel(&frontend));
-    assert_advice(&peer.read_index(ReadIndexRequest {}).await.expect_err("refused"));
+    assert_advice(&peer.read_index(ReadIndexRequest::default()).await.expect_err("refused"));
     let mut cluster = ClusterClient::new(channel(&frontend));
     assert_advice(
         &cluster.transfer_leader(TransferLeaderRequest::default()).await.expect_err("refused"),
@@ -80,7 +80,7 @@ async fn a_stranger_is_told_how_to_join_and_learns_nothing_of_the_cluster() {
 
     // From now on the cluster expects another frontend on this machine.
     frontend.mariadb().ok("ALTER SYSTEM ADD OBSERVER '127.0.0.1:2'");
-    let status = peer.read_index(ReadIndexRequest {}).await.expect_err("refused");
+    let status = peer.read_index(ReadIndexRequest::default()).await.expect_err("refused");
     assert_eq!(
         status.code(),
         Code::FailedPrecondition,

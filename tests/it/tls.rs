@@ -155,7 +155,7 @@ async fn call_consensus(wire: GrpcChannel) -> Vec<(&'static str, Option<Status>)
             "InstallSnapshot",
             peer.install_snapshot(stream::iter([SnapshotPart::default()])).await.err(),
         ),
-        ("ReadIndex", peer.read_index(ReadIndexRequest {}).await.err()),
+        ("ReadIndex", peer.read_index(ReadIndexRequest::default()).await.err()),
         ("Feed", peer.feed(stream::iter([FeedRequest::default()])).await.err()),
     ]
 }

@@ -4,9 +4,13 @@
 //! frontend has one request to the leader in flight. Reads that arrive meanwhile share the next
 //! request, because an answer is valid only for reads that began before its request was sent.
 //!
-//! A request costs several messages between frontends, as much processor time as many reads. So on
-//! a busy cluster, the next request waits for the clients that were just answered: see [`Pause`].
+//! The request names the vote of its sender. Among three voters, sender and leader are a majority,
+//! so the leader can answer at once: see [`confirm_with`].
+//!
+//! A request costs at least one round trip, as much processor time as many reads. So on a busy
+//! cluster, the next request waits for the clients that were just answered: see [`Pause`].
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -17,11 +21,12 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Status;
 
-use super::Raft;
 use super::leadership::Leadership;
 use super::network::Peers;
+use super::service::stopped;
+use super::{Raft, wire};
 use crate::proto::peer::ReadIndexRequest;
-use crate::types::{Lsn, NodeId};
+use crate::types::{Lsn, NodeId, Vote};
 
 /// Maximum number of reads that wait for the next request. Further reads wait for a place in the
 /// queue.
@@ -217,18 +222,44 @@ impl Reads {
             return confirm(&self.raft).await;
         }
         let remote = self.peers.get(leader.id, &leader.address).map_err(Status::unavailable)?;
-        let reply = remote.control.clone().read_index(remote.request(ReadIndexRequest {})).await?;
+        // Published metrics could show a vote that this frontend has already replaced.
+        let vote = self.raft.with_raft_state(|state| wire::vote_out(state.vote_ref())).await;
+        let request = ReadIndexRequest { vote: Some(vote.map_err(stopped)?) };
+        let reply = remote.control.clone().read_index(remote.request(request)).await?;
         Ok(Lsn(reply.into_inner().lsn))
     }
 }
 
 /// Returns the LSN for linearizable reads, after a majority has confirmed that this frontend leads.
-pub(super) async fn confirm(raft: &Raft) -> Result<Lsn, Status> {
-    let position = raft
-        .get_read_linearizer(ReadPolicy::ReadIndex)
-        .await
-        .map_err(|error| Status::unavailable(error.to_string()))?;
+async fn confirm(raft: &Raft) -> Result<Lsn, Status> {
+    let position = raft.get_read_linearizer(ReadPolicy::ReadIndex).await.map_err(stopped)?;
     Ok(Lsn(position.read_log_id().index()))
+}
+
+/// Returns the LSN for the linearizable reads of `sender`, which had `vote` after they began.
+///
+/// The heartbeats of ReadIndex (Raft thesis 6.4) show that a majority had voted for no later leader
+/// when the reads began. The vote shows the same for the sender. So this function sends no
+/// heartbeats if the sender and this leader are a majority.
+pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Result<Lsn, Status> {
+    let confirmed = raft.with_raft_state(move |state| {
+        let leads = state.server_state.is_leader() && *state.vote_ref() == vote;
+        let voters = state.membership_state.effective().get_joint_config();
+        // Only a committed entry of its own term shows a leader which entries are committed.
+        let committed = state.local_committed().filter(|id| id.leader_id == vote.leader_id)?;
+        (leads && is_majority([vote.leader_id.node_id, sender], voters))
+            .then_some(Lsn(committed.index))
+    });
+    match confirmed.await.map_err(stopped)? {
+        Some(lsn) => Ok(lsn),
+        None => confirm(raft).await,
+    }
+}
+
+/// Returns whether two frontends are a majority of each set of voters. A membership has two sets
+/// while it changes (joint consensus).
+fn is_majority(pair: [NodeId; 2], sets: &[BTreeSet<NodeId>]) -> bool {
+    sets.iter().all(|set| 2 * set.iter().filter(|voter| pair.contains(voter)).count() > set.len())
 }
 
 #[cfg(test)]
@@ -236,6 +267,20 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+
+    #[test]
+    fn a_leader_and_one_voter_are_a_majority_of_at_most_three_voters_in_each_set() {
+        let holds = |pair: [u64; 2], sets: &[&[u64]]| {
+            let set = |ids: &&[u64]| ids.iter().copied().map(NodeId).collect();
+            is_majority(pair.map(NodeId), &sets.iter().map(set).collect::<Vec<_>>())
+        };
+        assert!(holds([1, 2], &[&[1, 2, 3]]));
+        assert!(holds([1, 2], &[&[1, 2, 3], &[1, 2, 4]]));
+        assert!(!holds([1, 1], &[&[1, 2, 3]]), "a frontend counts once");
+        assert!(!holds([1, 9], &[&[1, 2, 3]]), "learners and observers do not count");
+        assert!(!holds([1, 2], &[&[1, 2, 3, 4]]));
+        assert!(!holds([1, 2], &[&[1, 2, 3], &[1, 3, 4]]));
+    }
 
     #[test]
     fn only_a_busy_cluster_waits_for_the_clients_that_were_answered() {

@@ -115,7 +115,7 @@ fn check_vote(vote: &Vote, sender: NodeId, committed: bool) -> Result<(), Status
     Err(Status::invalid_argument(format!("frontend {sender} sent {vote}, which is not its vote")))
 }
 
-fn stopped(error: impl ToString) -> Status {
+pub(super) fn stopped(error: impl ToString) -> Status {
     Status::unavailable(error.to_string())
 }
 
@@ -307,8 +307,9 @@ impl Peer for Service {
         &self,
         request: Request<ReadIndexRequest>,
     ) -> Result<Response<ReadIndexReply>, Status> {
-        self.route.check(request.metadata())?;
-        let lsn = read_index::confirm(&self.raft).await?.0;
+        let sender = self.route.check(request.metadata())?;
+        let vote = wire::vote_in(request.into_inner().vote, TermLimit::here(&self.raft));
+        let lsn = read_index::confirm_with(&self.raft, sender, vote.map_err(unusable)?).await?.0;
         Ok(Response::new(ReadIndexReply { lsn }))
     }
 

@@ -10,8 +10,8 @@ use tonic::Code;
 
 use super::cluster::{Cluster, Member, soon, until};
 use super::ledger::note;
-use crate::proto::peer::ReadIndexRequest;
 use crate::proto::peer::peer_client::PeerClient;
+use crate::proto::peer::{self, ReadIndexRequest};
 use crate::raft::{Profile, ProposeError, ROUTE_KEY, RouteCheck};
 use crate::types::{Caller, ClusterId, ENTRY_BYTES_MAX, Generation, Lsn, NodeId, Outcome};
 
@@ -81,6 +81,44 @@ async fn a_read_sees_every_write_acknowledged_before_it() {
     cluster.shutdown().await;
 }
 
+/// Starts a cluster whose followers can call the leader, but get no heartbeats any more.
+async fn without_heartbeats(size: u64) -> (Cluster, Lsn) {
+    let cluster = Cluster::start(size, Profile::Wan).await;
+    let written = cluster.members[cluster.leader()].write("write").await;
+    cluster.settled().await;
+    cluster.followers().iter().for_each(|follower| follower.proxy.open(false));
+    (cluster, written)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_vote_of_a_follower_confirms_its_read_among_three_voters_but_not_among_five() {
+    for (size, is_confirmed) in [(3, true), (5, false)] {
+        let (cluster, written) = without_heartbeats(size).await;
+        let deadline = Instant::now() + Duration::from_millis(900);
+        let read = cluster.followers()[0].node.read_index().get(deadline).await;
+        assert_eq!(read.is_ok_and(|lsn| lsn >= written), is_confirmed, "{size}: {read:?}");
+        cluster.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_has_voted_in_a_later_term_confirms_no_read() {
+    let (cluster, _) = without_heartbeats(3).await;
+    let (leader, follower) = (&cluster.members[cluster.leader()], cluster.followers()[0]);
+    let ((node, address), (sender, _)) = (leader.address(), follower.address());
+    let channel = tonic::transport::Endpoint::from_shared(format!("http://{address}"));
+    let mut client = PeerClient::new(channel.unwrap().connect_lazy());
+    let route = RouteCheck::new(ClusterId(1), Generation(1), sender).stamp(node);
+    let term = leader.node.status().term;
+    for (term, is_confirmed) in [(term, true), (term + 1, false)] {
+        let vote = Some(peer::Vote { term, node: node.0, committed: true });
+        let mut request = tonic::Request::new(ReadIndexRequest { vote });
+        request.metadata_mut().insert(ROUTE_KEY, route.clone());
+        assert_eq!(client.read_index(request).await.is_ok(), is_confirmed, "term {term}");
+    }
+    cluster.shutdown().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_meant_for_another_frontend_is_refused() {
     let member = Member::start(3, Profile::Fast).await;
@@ -91,7 +129,7 @@ async fn a_call_meant_for_another_frontend_is_refused() {
     let older = RouteCheck::new(ClusterId(1), Generation(0), NodeId(1)).stamp(NodeId(3));
     let astray = RouteCheck::new(ClusterId(1), Generation(1), NodeId(1)).stamp(NodeId(2));
     for route in [Some(foreign), Some(older), Some(astray), None] {
-        let mut request = tonic::Request::new(ReadIndexRequest {});
+        let mut request = tonic::Request::new(ReadIndexRequest::default());
         if let Some(route) = route {
             request.metadata_mut().insert(ROUTE_KEY, route);
         }

@@ -159,7 +159,7 @@ async fn replace_state(victim: &Victim) -> Row {
 }
 
 async fn read_index(victim: &Victim) -> Row {
-    let answer = victim.peer().read_index(victim.request(ReadIndexRequest {})).await;
+    let answer = victim.peer().read_index(victim.request(ReadIndexRequest::default())).await;
     refused("learn the position of the log", answer)
 }
 
