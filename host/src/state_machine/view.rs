@@ -344,7 +344,8 @@ impl MachineView {
         let view = Arc::clone(&self.published.view);
         let accounts = CallAccounts::new(&self.published.registry.accounts);
         let context = EntryContext { accounts, ..context };
-        Some(ReadCall { view, prefix: space, context, deadline, cancel: cancel.clone() })
+        let cancel = cancel.clone();
+        Some(ReadCall { view, prefix: space, context, deadline, cancel, processor_time: None })
     }
 
     /// Returns the file of an installed module. Blocks.

@@ -21,6 +21,9 @@ use super::program::CallEnd;
 /// The interval at which running calls check the time, and so the maximum delay of a deadline.
 const TICK: Duration = Duration::from_millis(5);
 
+/// The duration after which a call with limited processor time may be waiting for a disk. Such
+/// calls run on the threads that serve sockets.
+const BLOCKED_TIME: Duration = Duration::from_millis(1);
 /// The interval at which a call that waits for a slot checks whether it is cancelled.
 const CANCEL_TICK: Duration = Duration::from_millis(100);
 
@@ -47,7 +50,8 @@ struct State {
     free: u32,
     /// The number of calls so far.
     calls: u64,
-    /// The calls that run on threads of tokio: their numbers, deadlines and runtimes.
+    /// The calls that run on threads of tokio: their numbers, the times from which on another
+    /// thread is woken, and their runtimes.
     on_tokio: Vec<(u64, Instant, Handle)>,
     /// True if the clock thread waits to be woken.
     asleep: bool,
@@ -102,7 +106,8 @@ impl ReadLimiter {
         state.calls += 1;
         let call = state.calls;
         if let Ok(runtime) = Handle::try_current() {
-            state.on_tokio.push((call, end.deadline, runtime));
+            let wake = end.thread_time.map_or(end.deadline, |_| Instant::now() + BLOCKED_TIME);
+            state.on_tokio.push((call, wake, runtime));
         }
         Some(ReadPermit { shared: &self.shared, call })
     }
@@ -121,7 +126,7 @@ impl Shared {
             self.taken.wait_for(&mut state, TICK);
             engine.increment_epoch();
             let now = Instant::now();
-            for (_, _, runtime) in state.on_tokio.iter().filter(|(_, end, _)| *end <= now) {
+            for (_, _, runtime) in state.on_tokio.iter().filter(|(_, wake, _)| *wake <= now) {
                 // Any task wakes a thread, if one sleeps.
                 runtime.spawn(async {});
             }
@@ -157,11 +162,11 @@ impl Drop for ReadLimiter {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::types::{Cancel, Epoch};
+    use crate::types::Epoch;
     use crate::wasm::engine::{Codegen, Purpose, engine};
 
     fn after(time: Duration) -> CallEnd {
-        CallEnd { deadline: Instant::now() + time, cancel: Cancel::default() }
+        CallEnd::at(Instant::now() + time)
     }
 
     #[test]

@@ -20,7 +20,7 @@ use super::native::Native;
 use super::overlay::Overlay;
 use super::program::{CallEnd, Program, RunningInstance, START_FUEL, START_FUEL_USED_MAX};
 use super::structure;
-use crate::types::{Caller, Cancel, Lsn, ModuleDigest};
+use crate::types::{Caller, Lsn, ModuleDigest};
 
 /// The maximum size of a component file, in bytes.
 pub const MODULE_BYTES_MAX: usize = 16 << 20;
@@ -197,8 +197,7 @@ impl Module {
         let limits = description.limits;
         let again = describe(&apply, start(&apply, &limits, None)?, &limits, Lsn(2))?;
         let read = compile(read)?;
-        let deadline = Instant::now() + DESCRIBE_TIMEOUT;
-        let end = CallEnd { deadline, cancel: Cancel::default() };
+        let end = CallEnd::at(Instant::now() + DESCRIBE_TIMEOUT);
         let _slot = limiter
             .take(&end, true)
             .ok_or_else(|| Fault("no instance became free for 'describe'".to_owned()))?;

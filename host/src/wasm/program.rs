@@ -1,7 +1,8 @@
 //! A module that is compiled for one engine, and its running instances.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use rustix::time::{ClockId, clock_gettime};
 use wasmtime::component::{
     Component, ComponentExportIndex, ComponentNamedList, Instance, InstancePre, Lift, Linker,
     Lower, TypedFunc,
@@ -37,6 +38,12 @@ pub(super) type Answer<T> = Result<T, Refusal>;
 /// The export `apply`: from a command to its reply.
 type ApplyFunction = TypedFunc<(&'static [u8],), (Answer<Vec<u8>>,)>;
 
+/// The arguments of the export `evaluate`.
+type EvaluateArguments<'a> = (&'a ClientSession, &'a Request, &'a [Document<'a>]);
+
+/// The export `evaluate`: from a request to the module's decision.
+type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>,)>;
+
 /// A module compiled for one engine, with resolved imports.
 pub(super) struct Program {
     pre: InstancePre<Call>,
@@ -62,6 +69,8 @@ pub(super) struct RunningInstance {
     instance: Instance,
     /// The function `apply`, after its first call.
     apply: Option<ApplyFunction>,
+    /// The function `evaluate`, after its first call.
+    evaluate: Option<EvaluateFunction>,
     /// The number of calls that reused this instance.
     pub calls: u32,
 }
@@ -73,12 +82,27 @@ pub(super) struct CallEnd {
     pub deadline: Instant,
     /// Ends the call earlier.
     pub cancel: Cancel,
+    /// The [`thread_time`] at which the call ends, if its processor time is limited.
+    pub thread_time: Option<Duration>,
 }
 
 impl CallEnd {
-    pub fn is_reached(&self) -> bool {
-        self.cancel.is_cancelled() || Instant::now() >= self.deadline
+    /// Returns the end of a call that has only a deadline.
+    pub fn at(deadline: Instant) -> Self {
+        Self { deadline, cancel: Cancel::default(), thread_time: None }
     }
+
+    /// Must be called on the thread of the call.
+    pub fn is_reached(&self) -> bool {
+        self.cancel.is_cancelled()
+            || Instant::now() >= self.deadline
+            || self.thread_time.is_some_and(|end| thread_time() >= end)
+    }
+}
+
+/// Returns the processor time that this thread has used.
+pub(super) fn thread_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 
 /// Makes calls end at `end`. They check it each time the engine's epoch advances.
@@ -132,7 +156,7 @@ impl Program {
             Some(end) => end_at(&mut store, end),
         }
         let instance = self.pre.instantiate(&mut store)?;
-        Ok(RunningInstance { store, instance, apply: None, calls: 0 })
+        Ok(RunningInstance { store, instance, apply: None, evaluate: None, calls: 0 })
     }
 
     /// Checks that all exports have the types of the interface.
@@ -140,12 +164,9 @@ impl Program {
         type Bytes = (&'static [u8],);
         type Cursor = Option<&'static [u8]>;
         type Name = RelationName<'static>;
-        type Documents = &'static [Document<'static>];
         let Exports { describe, evaluate, http_failure, .. } = &self.exports;
         live.check::<(), (Vec<u8>,)>(describe, "describe")?;
-        live.check::<(&ClientSession, &Request, Documents), (Answer<Evaluated>,)>(
-            evaluate, "evaluate",
-        )?;
+        live.check::<EvaluateArguments<'_>, (Answer<Evaluated>,)>(evaluate, "evaluate")?;
         live.check::<(HostFailure<'static>,), (Vec<u8>,)>(http_failure, "http-failure")?;
         let Exports { apply, run_job, relation, scan, migrate, check, .. } = &self.exports;
         live.check::<Bytes, (Answer<Vec<u8>>,)>(apply, "apply")?;
@@ -176,6 +197,20 @@ impl RunningInstance {
             None => *self.apply.insert(self.instance.get_typed_func(&mut self.store, export)?),
         };
         function.call(&mut self.store, (command,)).map(|(answer,)| answer)
+    }
+
+    /// Calls `evaluate`. Looks the function up only once, because the lookup compares all its
+    /// types.
+    pub fn evaluate(
+        &mut self,
+        export: &ComponentExportIndex,
+        arguments: EvaluateArguments<'_>,
+    ) -> wasmtime::Result<Answer<Evaluated>> {
+        let function = match self.evaluate {
+            Some(function) => function,
+            None => *self.evaluate.insert(self.instance.get_typed_func(&mut self.store, export)?),
+        };
+        function.call(&mut self.store, arguments).map(|(answer,)| answer)
     }
 
     /// Calls an export that returns a value or a refusal.

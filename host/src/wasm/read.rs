@@ -6,7 +6,7 @@
 //! threads that may block.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use quorate_wire::{
@@ -23,7 +23,7 @@ use super::evaluation::{Document, Evaluation};
 use super::module::{Code, Compiled, Module};
 use super::native;
 use super::overlay::Overlay;
-use super::program::{Answer, CallEnd, Exports, RunningInstance};
+use super::program::{Answer, CallEnd, Exports, RunningInstance, thread_time};
 use crate::types::{Cancel, View};
 
 /// The maximum number of idle instances of a module. Further ones are dropped.
@@ -51,6 +51,8 @@ pub struct ReadCall {
     pub deadline: Instant,
     /// Ends the call earlier. The call then fails as if its deadline had passed.
     pub cancel: Cancel,
+    /// The processor time after which the call ends in the same way. `None` for no limit.
+    pub processor_time: Option<Duration>,
 }
 
 /// The purpose of a read-only call.
@@ -87,7 +89,7 @@ impl Module {
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
         let evaluated = self.read(call, Purpose::Evaluation, kind, |live, exports| {
-            live.ask(&exports.evaluate, (session, request, &documents[..]))
+            live.evaluate(&exports.evaluate, (session, request, &documents[..]))
         })?;
         Evaluation::of(evaluated)
     }
@@ -180,8 +182,9 @@ impl Module {
         kind: impl FnOnce() -> String,
         run: impl FnOnce(&mut RunningInstance, &Exports) -> wasmtime::Result<Answer<T>>,
     ) -> Result<T, ReadError> {
-        let ReadCall { view, prefix, context, deadline, cancel } = call;
-        let end = CallEnd { deadline, cancel };
+        let ReadCall { view, prefix, context, deadline, cancel, processor_time } = call;
+        let thread_time = processor_time.map(|time| thread_time() + time);
+        let end = CallEnd { deadline, cancel, thread_time };
         let lsn = context.lsn.0;
         let compiled = self.compiled()?;
         let is_reserved = purpose != Purpose::Page;

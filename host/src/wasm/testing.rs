@@ -140,5 +140,6 @@ pub(super) fn context() -> EntryContext {
 pub(super) fn read_call(view: Arc<dyn View>) -> ReadCall {
     let deadline = Instant::now() + Duration::from_secs(30);
     let cancel = Cancel::default();
-    ReadCall { view, prefix: PREFIX.into(), context: context(), deadline, cancel }
+    let (prefix, context) = (PREFIX.into(), context());
+    ReadCall { view, prefix, context, deadline, cancel, processor_time: None }
 }

@@ -28,11 +28,15 @@ const INLINE_LIMIT: Duration = Duration::from_secs(600);
 /// Maximum time of an evaluation, however long the statement may take. Clients choose that time,
 /// and a few long evaluations could occupy all threads, so that no other statement is evaluated.
 const EVALUATION_TIME_MAX: Duration = Duration::from_secs(30);
-/// Time limit of an evaluation on the thread of the caller, which serves other clients too. The
-/// module notices the end up to five milliseconds later.
-const SHORT_TIME: Duration = Duration::from_millis(1);
-/// Number of evaluations that go to the other threads at once after [`SHORT_TIME`] was not enough
-/// for one. So slow modules and slow disks rarely delay other clients.
+/// Maximum processor time of an evaluation on the thread of the caller, which serves other clients
+/// too. The module notices the end up to five milliseconds later.
+pub const SHORT_PROCESSOR_TIME: Duration = Duration::from_millis(2);
+/// Maximum duration of such an evaluation, which ends one that waits for a slow disk. On a busy
+/// machine, threads wait several milliseconds for a processor. That must not end the evaluation,
+/// because a second attempt would add to the load.
+const SHORT_TIME: Duration = Duration::from_millis(25);
+/// Number of evaluations that go to the other threads at once after one has reached these limits.
+/// So slow modules and very slow disks rarely occupy the threads of clients.
 const LONG_EXPECTED: u32 = 100;
 /// Number of threads. A module can occupy a thread until the deadline, so this may exceed the
 /// number of processors.
@@ -151,7 +155,7 @@ impl Evaluator {
 }
 
 impl Short<'_> {
-    /// Runs `work`, which must end at [`limit`](Self::limit).
+    /// Runs `work`, which must end at [`limit`](Self::limit) or after [`SHORT_PROCESSOR_TIME`].
     ///
     /// # Errors
     /// The error of `work`; 1105 if `work` panics.
@@ -159,8 +163,7 @@ impl Short<'_> {
         catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(panicked()))
     }
 
-    /// Reports that the limit has cut the evaluation off. A call that only ended late is not
-    /// reported: on a busy machine, its thread may have waited for a processor.
+    /// Reports that a limit has cut the evaluation off.
     pub fn was_cut_off(&self) {
         self.evaluator.long.store(LONG_EXPECTED, Ordering::Relaxed);
     }

@@ -385,7 +385,8 @@ impl Shadow {
     /// Returns the context for a read-only call of the module on the copy.
     pub fn read_call(&self, deadline: Instant) -> ReadCall {
         let (view, cancel) = (self.state.view(), Cancel::default());
-        ReadCall { view, prefix: self.space(), context: self.context(), deadline, cancel }
+        let (prefix, context) = (self.space(), self.context());
+        ReadCall { view, prefix, context, deadline, cancel, processor_time: None }
     }
 
     fn space(&self) -> Bytes {

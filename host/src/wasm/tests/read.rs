@@ -8,6 +8,7 @@ use quorate_wire::{
     Body, BodyPart, ColumnType, Failure, HttpAnswer, RelationColumn, RelationName, Value,
 };
 
+use crate::wasm::program::thread_time;
 use crate::wasm::testing::{
     BrokenView, MapView, description, guest, guest_with, module, read_call, runtime,
 };
@@ -60,6 +61,16 @@ fn a_deadline_ends_an_endless_call() {
     let call = ReadCall { deadline, ..read_call(Arc::new(MapView::default())) };
     assert_eq!(evaluate_on(&module(), call, "l"), Err(ReadError::Deadline));
     assert!(Instant::now() >= deadline);
+}
+
+#[test]
+fn a_limit_of_processor_time_ends_an_endless_call_long_before_its_deadline() {
+    let (module, limit) = (module(), Duration::from_millis(20));
+    let call = ReadCall { processor_time: Some(limit), ..read_call(Arc::new(MapView::default())) };
+    let (deadline, before) = (call.deadline, thread_time());
+    assert_eq!(evaluate_on(&module, call, "l"), Err(ReadError::Deadline));
+    assert!(thread_time() - before >= limit);
+    assert!(Instant::now() < deadline);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::Services;
 use super::documents::{Reading, Written};
+use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
 use crate::server::backend::permission::check_module;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::MachineView;
@@ -18,9 +19,9 @@ use crate::wasm::{ClientSession, Document, Evaluation, ReadError, Then};
 /// Maximum number of times that the evaluation of one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
 
-/// Maximum size in bytes of a request that may be evaluated on the thread that serves its client.
-/// The request is copied into the module first, and no deadline ends the copying.
-const SHORT_REQUEST_BYTES_MAX: usize = 64 << 10;
+/// Maximum size in bytes of a request with its documents that may be evaluated on the thread that
+/// serves its client. They are copied into the module first, and no deadline ends the copying.
+const SHORT_INPUT_BYTES_MAX: usize = 64 << 10;
 
 /// Maximum number of bytes of a statement in the program's log.
 const EXCERPT_BYTES_MAX: usize = 1 << 10;
@@ -125,7 +126,7 @@ impl Services {
         context: &StatementContext,
         request: &Arc<Request>,
         view: Option<MachineView>,
-        documents: Vec<Document>,
+        mut documents: Vec<Document>,
     ) -> Result<Evaluated, Failure> {
         let machine = self.cluster.machine().clone();
         let deadline = self.evaluator.limit(context.deadline);
@@ -134,33 +135,34 @@ impl Services {
         let cancel = context.cancel.clone();
         let environment = self.cluster.environment();
         let (now_us, seed) = (environment.now_us(), environment.seed());
-        let evaluation = move |deadline, view: Option<MachineView>, documents: Vec<Document>| {
-            let view = view.unwrap_or_else(|| machine.view());
+        let evaluation = move |(deadline, processor_time), view: Option<_>, documents: Vec<_>| {
+            let view: MachineView = view.unwrap_or_else(|| machine.view());
             let active = view.active().ok_or_else(|| Rejection::NoModule.failure())?;
             check_module(&view, &caller)?;
             let call = view.read_call(caller.clone(), deadline, &cancel);
             let mut call = call.ok_or_else(|| Rejection::NoModule.failure())?;
             call.context.time_us = call.context.time_us.max(now_us);
             call.context.seed = seed;
+            call.processor_time = processor_time;
             let result = active.module.evaluate(call, &session, &request, &documents);
             Ok(Evaluated { digest: active.digest, result, view, documents })
         };
-        // The evaluation of large requests and documents takes long.
-        if size <= SHORT_REQUEST_BYTES_MAX
-            && documents.is_empty()
+        let contents = documents.iter().filter_map(|document| document.content.as_ref());
+        if size + contents.map(Bytes::len).sum::<usize>() <= SHORT_INPUT_BYTES_MAX
             && let Some(short) = self.evaluator.short()
         {
-            let limit = deadline.min(short.limit);
-            let evaluated = short.run(|| evaluation(limit, view.clone(), Vec::new()))?;
+            let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME));
+            let evaluated = short.run(|| evaluation(limits, view.clone(), documents))?;
             let is_cut_off = matches!(evaluated.result, Err(ReadError::Deadline))
-                && limit < deadline
+                && std::time::Instant::now() < deadline
                 && !context.cancel.is_cancelled();
             if !is_cut_off {
                 return Ok(evaluated);
             }
             short.was_cut_off();
+            documents = evaluated.documents;
         }
-        Box::pin(self.evaluator.run(move || evaluation(deadline, view, documents))).await
+        Box::pin(self.evaluator.run(move || evaluation((deadline, None), view, documents))).await
     }
 
     /// Lets the active module turn a failure into the answer to an HTTP request. Returns `None` if
