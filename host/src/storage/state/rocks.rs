@@ -28,6 +28,10 @@ use super::snapshot::OwnedSnapshot;
 use super::{StateError, StateStore, is_void, portion};
 
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
+
+/// Size of the Bloom filter of a write buffer, as a share of the buffer. Most rows that are read
+/// from RocksDB are not in a write buffer, and the filter saves the search there.
+const BUFFER_FILTER_SHARE: f64 = 0.01;
 /// Limit for flushes and compactions together, in bytes per second.
 const BACKGROUND_BYTES: i64 = 64 << 20;
 /// Number of table files in level 0 at which RocksDB merges them into the next level. Each merge
@@ -302,6 +306,8 @@ fn rocks_options(chosen: RocksStateOptions) -> Options {
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     let mut options = shared_options(&table, chosen.write_buffer_bytes, BACKGROUND_BYTES);
+    options.set_memtable_prefix_bloom_ratio(BUFFER_FILTER_SHARE);
+    options.set_memtable_whole_key_filtering(true);
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_zero_file_num_compaction_trigger(LEVEL0_FILES);
     options.set_target_file_size_base(FILE_BYTES);
