@@ -13,7 +13,7 @@ pub fn digest(document: &[u8]) -> [u8; 16] {
 
 /// Returns a digest as text, for example as the `ETag` of a table.
 pub fn text(digest: &[u8; 16]) -> String {
-    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    format!("{:032x}", u128::from_be_bytes(*digest))
 }
 
 #[cfg(test)]

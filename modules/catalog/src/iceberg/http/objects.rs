@@ -118,6 +118,12 @@ impl Call<'_> {
     }
 
     pub(super) fn commit(&self, kind: Kind) -> Evaluated {
+        // The host evaluates the request again with the document. Parses the body only then.
+        if self.scope.documents.is_empty()
+            && let Ok(object) = self.object(kind)
+        {
+            return Ok(Evaluation::Read(vec![object.metadata.location]));
+        }
         let commit = Commit::parse(&self.request.body)?;
         let object = (self.warehouse(), &self.levels()[..], self.name());
         self.proceed(self.scope.commit(kind, object, &commit)?)

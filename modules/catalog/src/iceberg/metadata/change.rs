@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::additions::Additions;
 use super::commit::Update;
 use super::error::{Error, Result, ensure};
-use super::json::Json;
+use super::json::{Json, Output};
 use super::table::{FORMAT_VERSION_MAX, Numbered, Table, without_slash};
 use crate::iceberg::random::parse_uuid;
 
@@ -168,8 +168,13 @@ impl<'a> Change<'a> {
         }
         let (name, default) = PREVIOUS_MAX;
         let limit = self.table.properties.get(name).and_then(|limit| limit.parse().ok());
+        let mut entry = Output::default();
+        entry.open('{');
+        entry.field("timestamp-ms").number(previous_ms);
+        entry.field("metadata-file").string(previous);
+        entry.close('}');
         let log = &mut self.table.metadata_log;
-        log.push((previous_ms, previous.to_owned()));
+        log.push(entry.finish().into());
         let excess = log.len().saturating_sub(limit.unwrap_or(default).max(1));
         log.drain(..excess);
         self.checked().map(Some)

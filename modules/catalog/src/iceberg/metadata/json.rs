@@ -5,9 +5,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::io::Write as _;
 
-use serde_core::de::{Deserialize, DeserializeSeed, Deserializer, Error as _, MapAccess, Visitor};
+use serde_core::de::{Deserialize, Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::error::{Error, Result, ensure, invalid};
@@ -66,16 +65,20 @@ pub(in crate::iceberg) struct Object<'a> {
 impl<'a> Object<'a> {
     /// Reads an object.
     pub(in crate::iceberg) fn parse(text: &'a str) -> Result<Self> {
-        read_object(text, None).map(|(object, _)| object)
+        Self::parse_with(text, []).map(|(object, [])| object)
     }
 
-    /// Reads an object and the items of its field `list`. This passes over the text only once,
-    /// which matters for the list of snapshots: it is most of a document.
-    pub(in crate::iceberg) fn parse_with(
+    /// Reads an object, and the items of the fields that `lists` names. A missing list is empty.
+    /// This passes over the text only once, which matters for the history of a table: it is most of
+    /// a document.
+    pub(in crate::iceberg) fn parse_with<const N: usize>(
         text: &'a str,
-        list: &str,
-    ) -> Result<(Self, Vec<&'a str>)> {
-        read_object(text, Some(list))
+        lists: [&str; N],
+    ) -> Result<(Self, [Vec<&'a str>; N])> {
+        let mut reader = serde_json::Deserializer::from_str(text);
+        let parts = reader.deserialize_map(ObjectVisitor { lists });
+        let parts = parts.and_then(|parts| reader.end().map(|()| parts));
+        parts.map_err(|error| Error::Invalid(format!("Invalid JSON: {error}")))
     }
 
     /// Returns the text of a field, unless it is missing or null.
@@ -128,13 +131,6 @@ impl<'a> Object<'a> {
     }
 }
 
-fn read_object<'a>(text: &'a str, list: Option<&str>) -> Result<(Object<'a>, Vec<&'a str>)> {
-    let mut reader = serde_json::Deserializer::from_str(text);
-    let parts = ObjectVisitor { list }.deserialize(&mut reader);
-    let parts = parts.and_then(|parts| reader.end().map(|()| parts));
-    parts.map_err(|error| Error::Invalid(format!("Invalid JSON: {error}")))
-}
-
 /// Returns the error for a field that must be there.
 fn missing(name: &str) -> Error {
     Error::Invalid(format!("Cannot parse missing field: {name}"))
@@ -143,9 +139,17 @@ fn missing(name: &str) -> Error {
 /// Returns the number in a field of an object of which the text consists. Reads no further than to
 /// this field. The text must be valid JSON.
 pub(in crate::iceberg) fn find_number(text: &str, name: &str) -> Result<i64> {
-    struct Search<'n>(&'n str, Option<i64>);
+    find_numbers(text, [name]).map(|[number]| number)
+}
 
-    impl<'de> Visitor<'de> for &mut Search<'_> {
+/// Works as [`find_number`] for several fields.
+pub(in crate::iceberg) fn find_numbers<const N: usize>(
+    text: &str,
+    names: [&str; N],
+) -> Result<[i64; N]> {
+    struct Search<'n, const N: usize>([(&'n str, Option<i64>); N]);
+
+    impl<'de, const N: usize> Visitor<'de> for &mut Search<'_, N> {
         type Value = ();
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -153,25 +157,26 @@ pub(in crate::iceberg) fn find_number(text: &str, name: &str) -> Result<i64> {
         }
 
         fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-            while let Some(Name(name)) = map.next_key()? {
-                if name == self.0 {
-                    self.1 = Some(map.next_value()?);
-                    return Ok(());
+            while self.0.iter().any(|(_, found)| found.is_none())
+                && let Some(Name(name)) = map.next_key()?
+            {
+                match self.0.iter_mut().find(|(wanted, _)| name == *wanted) {
+                    Some((_, found)) => *found = Some(map.next_value()?),
+                    None => drop(map.next_value::<IgnoredAny>()?),
                 }
-                map.next_value::<serde_core::de::IgnoredAny>()?;
             }
             Ok(())
         }
     }
 
-    let mut search = Search(name, None);
+    let mut search = Search(names.map(|name| (name, None)));
     let mut reader = serde_json::Deserializer::from_str(text);
     // The reader complains about the rest of the object, which was left unread on purpose.
     let outcome = reader.deserialize_map(&mut search);
-    match (search.1, outcome) {
-        (Some(number), _) => Ok(number),
-        (None, Ok(())) => Err(missing(name)),
-        (None, Err(error)) => invalid(format!("Cannot parse field {name}: {error}")),
+    match (search.0.iter().find(|(_, found)| found.is_none()), outcome) {
+        (None, _) => Ok(search.0.map(|(_, found)| found.unwrap_or_default())),
+        (Some((name, _)), Ok(())) => Err(missing(name)),
+        (Some((name, _)), Err(error)) => invalid(format!("Cannot parse field {name}: {error}")),
     }
 }
 
@@ -202,44 +207,37 @@ impl<'de: 'a, 'a> Deserialize<'de> for Name<'a> {
     }
 }
 
-/// Reads the fields of an object, and the items of one of them.
-struct ObjectVisitor<'l> {
-    list: Option<&'l str>,
+/// Reads the fields of an object, and the items of some of them.
+struct ObjectVisitor<'l, const N: usize> {
+    lists: [&'l str; N],
 }
 
-impl<'de> DeserializeSeed<'de> for ObjectVisitor<'_> {
-    type Value = (Object<'de>, Vec<&'de str>);
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for ObjectVisitor<'_> {
-    type Value = (Object<'de>, Vec<&'de str>);
+impl<'de, const N: usize> Visitor<'de> for ObjectVisitor<'_, N> {
+    type Value = (Object<'de>, [Vec<&'de str>; N]);
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let (mut fields, mut items) = (Vec::<(Cow<'de, str>, &'de str)>::new(), None);
+        let mut fields = Vec::<(Cow<'de, str>, &'de str)>::new();
+        let mut items = [const { None }; N];
         while let Some(Name(name)) = map.next_key()? {
-            let is_list = self.list.is_some_and(|list| name == list);
-            if is_list && items.is_some() || fields.iter().any(|(field, _)| *field == name) {
+            let list = self.lists.iter().position(|list| name == *list).map(|at| &mut items[at]);
+            if matches!(list, Some(Some(_))) || fields.iter().any(|(field, _)| *field == name) {
                 return Err(A::Error::custom(format!("duplicate field {name}")));
             }
             if fields.len() == FIELDS_MAX {
                 return Err(A::Error::custom(format!("more than {FIELDS_MAX} fields")));
             }
-            if is_list {
-                let list = map.next_value::<Option<Vec<&'de RawValue>>>()?.unwrap_or_default();
-                items = Some(list.into_iter().map(RawValue::get).collect());
+            if let Some(list) = list {
+                let found = map.next_value::<Option<Vec<&'de RawValue>>>()?.unwrap_or_default();
+                *list = Some(found.into_iter().map(RawValue::get).collect());
             } else {
                 fields.push((name, map.next_value::<&'de RawValue>()?.get()));
             }
         }
-        Ok((Object { fields }, items.unwrap_or_default()))
+        Ok((Object { fields }, items.map(Option::unwrap_or_default)))
     }
 }
 
@@ -281,7 +279,8 @@ impl Output {
     /// Writes an integer.
     pub(in crate::iceberg) fn number(&mut self, number: impl Into<i64>) {
         self.separate();
-        write!(self.text, "{}", number.into()).expect("a number can be written to memory");
+        let number: i64 = number.into();
+        serde_json::to_writer(&mut self.text, &number).expect("a number can be written to memory");
     }
 
     /// Writes `true` or `false`.

@@ -63,8 +63,8 @@ pub struct Table<'a> {
     pub(super) partition_statistics: Vec<(i64, Json<'a>)>,
     /// The times in milliseconds since 1970 at which snapshots became current.
     pub(super) snapshot_log: Vec<(i64, i64)>,
-    /// The times of earlier versions of the document, with their locations.
-    pub(super) metadata_log: Vec<(i64, String)>,
+    /// The entries with time and location of earlier versions of the document, the oldest first.
+    pub(super) metadata_log: Vec<Json<'a>>,
     /// All other fields.
     pub(super) others: Vec<(String, Json<'a>)>,
 }
@@ -115,11 +115,6 @@ impl Table<'_> {
     /// Fails if the document has no such schema, or if it is invalid.
     pub fn schema(&self) -> Result<Schema> {
         Schema::parse(check::find(&self.schemas, self.current_schema_id, "schema")?)
-    }
-
-    /// Returns the locations of earlier versions of the document, the oldest first.
-    pub fn previous_documents(&self) -> impl Iterator<Item = &str> {
-        self.metadata_log.iter().map(|(_, location)| location.as_str())
     }
 
     /// Returns whether a branch or tag refers to a snapshot. For the branch `main`, earlier times

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Numbered, Result, Table};
 use crate::iceberg::metadata::error::{Error, ensure};
+use crate::iceberg::metadata::json::Object;
 use crate::iceberg::metadata::order::SortOrder;
 use crate::iceberg::metadata::partition::PartitionSpec;
 use crate::iceberg::metadata::schema::Index;
@@ -30,6 +31,11 @@ impl Table<'_> {
             format!("UUID is required in format v{}", self.format_version)
         })?;
         self.check_layout(&[], &[])?;
+        for entry in &self.metadata_log {
+            let entry = Object::parse(entry)?;
+            entry.need::<i64>("timestamp-ms")?;
+            entry.need::<String>("metadata-file")?;
+        }
         self.check_snapshots()
     }
 

@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 
 use super::{BTreeMap, Json, Numbered, Result, Snapshot, SnapshotRef, Table};
 use crate::iceberg::metadata::error::{Error, ensure, invalid};
-use crate::iceberg::metadata::json::{Object, find_number, text_of};
+use crate::iceberg::metadata::json::{Object, find_number, find_numbers, text_of};
 use crate::iceberg::metadata::partition::{FIRST_FIELD_ID, PartitionSpec};
 use crate::iceberg::metadata::snapshot::MAIN;
 
@@ -49,7 +49,10 @@ impl<'a> Table<'a> {
     /// # Errors
     /// Fails if the text is no metadata document of version 1 to 3.
     pub fn parse(document: &'a [u8]) -> Result<Self> {
-        let (object, snapshots) = Object::parse_with(text_of(document)?, "snapshots")?;
+        let history = ["snapshots", "snapshot-log", "metadata-log"];
+        let (object, [snapshots, snapshot_log, metadata_log]) =
+            Object::parse_with(text_of(document)?, history)?;
+        let logged = |entry| find_numbers(entry, ["timestamp-ms", "snapshot-id"]).map(Into::into);
         let format_version = object.need::<i32>("format-version")?;
         let format_version = u8::try_from(format_version).unwrap_or(u8::MAX);
         ensure((1..=FORMAT_VERSION_MAX).contains(&format_version), || {
@@ -93,8 +96,8 @@ impl<'a> Table<'a> {
             partition_statistics: keyed(&object, "partition-statistics", |file| {
                 find_number(file, "snapshot-id")
             })?,
-            snapshot_log: log(&object, "snapshot-log", "snapshot-id")?,
-            metadata_log: log(&object, "metadata-log", "metadata-file")?,
+            snapshot_log: snapshot_log.into_iter().map(logged).collect::<Result<_>>()?,
+            metadata_log: metadata_log.into_iter().map(Cow::Borrowed).collect(),
             others: object.others(&KNOWN),
         })
     }
@@ -206,18 +209,4 @@ fn refs(object: &Object<'_>, current: Option<i64>) -> Result<BTreeMap<String, Sn
         Ok((name, SnapshotRef::parse(&Object::parse(json.get())?)?))
     };
     refs.into_iter().map(read).collect()
-}
-
-/// Returns the entries of a log: times with a value each.
-fn log<'a, T: serde_core::Deserialize<'a>>(
-    object: &Object<'a>,
-    name: &str,
-    value: &str,
-) -> Result<Vec<(i64, T)>> {
-    let entries = items(object, name)?.unwrap_or_default().into_iter();
-    let read = |entry| {
-        let entry = Object::parse(entry)?;
-        Ok((entry.need("timestamp-ms")?, entry.need(value)?))
-    };
-    entries.map(read).collect()
 }

@@ -43,7 +43,7 @@ impl Table<'_> {
         let files = self.statistics.iter().chain(&self.partition_statistics);
         let files = files.map(|(_, json)| json.len() + 1);
         let properties = self.properties.iter().map(|(key, value)| key.len() + value.len() + 8);
-        let entries = self.metadata_log.iter().map(|(_, file)| file.len() + 60);
+        let entries = self.metadata_log.iter().map(|entry| entry.len() + 1);
         let lists: usize =
             numbered.chain(snapshots).chain(files).chain(properties).chain(entries).sum();
         lists + 70 * self.snapshot_log.len() + FIELDS_BYTES
@@ -99,13 +99,6 @@ impl Table<'_> {
             out.close('}');
         }
         out.close(']');
-        out.field("metadata-log").open('[');
-        for (time, file) in &self.metadata_log {
-            out.open('{');
-            out.field("timestamp-ms").number(*time);
-            out.field("metadata-file").string(file);
-            out.close('}');
-        }
-        out.close(']');
+        out.field("metadata-log").list(self.metadata_log.iter().map(|entry| &**entry));
     }
 }

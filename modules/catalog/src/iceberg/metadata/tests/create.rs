@@ -172,7 +172,7 @@ fn a_commit_ends_a_staged_creation() {
     assert_eq!((table.format_version, table.location.as_str()), (3, "s3://lake/staged"));
     assert_eq!((table.last_column_id, table.last_partition_id), (1, 1000));
     assert_eq!((table.current_snapshot_id, table.next_row_id), (Some(5), 10));
-    assert_eq!(table.previous_documents().count(), 0);
+    assert_eq!(table.metadata_log.len(), 0);
     assert_eq!(table.properties.len(), 1, "the client has already seen the defaults");
 }
 

@@ -207,7 +207,7 @@ fn the_log_of_documents_is_limited_by_a_property() {
         document = change(&document, &set(3));
     }
     let table = Table::parse(&document).unwrap();
-    assert_eq!(table.previous_documents().count(), 3);
+    assert_eq!(table.metadata_log.len(), 3);
     let document = change(&document, &set(0));
     let log = json(&document)["metadata-log"].clone();
     let time = NOW + 4000;
