@@ -10,7 +10,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use quorate::load::Plan;
 use quorate_tests::bench::compare::Rounds;
@@ -67,6 +67,8 @@ struct Arguments {
 async fn main() -> Result<()> {
     let Arguments { clients, peers, seconds, rounds, dir, out, tables, lake, secure, state, gib } =
         Arguments::parse();
+    // The location of a warehouse must not contain `.`.
+    let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
     let dir = tempfile::Builder::new().prefix("quorate-bench").tempdir_in(dir)?;
     if let Some(count) = tables {
         ensure!(count > tables::FEW, "--tables must be greater than {}", tables::FEW);
