@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use openraft::ReadPolicy;
+use openraft::{RaftState, ReadPolicy};
 use quorate_wire::{Failure, errors};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout, timeout_at};
@@ -26,7 +26,7 @@ use super::network::Peers;
 use super::service::stopped;
 use super::{Raft, wire};
 use crate::proto::peer::ReadIndexRequest;
-use crate::types::{Lsn, NodeId, Vote};
+use crate::types::{Lsn, NodeId, TypeConfig, Vote};
 
 /// Maximum number of reads that wait for the next request. Further reads wait for a place in the
 /// queue.
@@ -223,8 +223,8 @@ impl Reads {
         }
         let remote = self.peers.get(leader.id, &leader.address).map_err(Status::unavailable)?;
         // Published metrics could show a vote that this frontend has already replaced.
-        let vote = self.raft.with_raft_state(|state| wire::vote_out(state.vote_ref())).await;
-        let request = ReadIndexRequest { vote: Some(vote.map_err(stopped)?) };
+        let vote = read_state(&self.raft, |state| wire::vote_out(state.vote_ref())).await?;
+        let request = ReadIndexRequest { vote: Some(vote) };
         let reply = remote.control.clone().read_index(remote.request(request)).await?;
         Ok(Lsn(reply.into_inner().lsn))
     }
@@ -242,7 +242,7 @@ async fn confirm(raft: &Raft) -> Result<Lsn, Status> {
 /// when the reads began. The vote shows the same for the sender. So this function sends no
 /// heartbeats if the sender and this leader are a majority.
 pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Result<Lsn, Status> {
-    let confirmed = raft.with_raft_state(move |state| {
+    let confirmed = read_state(raft, move |state| {
         let leads = state.server_state.is_leader() && *state.vote_ref() == vote;
         let voters = state.membership_state.effective().get_joint_config();
         // Only a committed entry of its own term shows a leader which entries are committed.
@@ -250,10 +250,22 @@ pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Res
         (leads && is_majority([vote.leader_id.node_id, sender], voters))
             .then_some(Lsn(committed.index))
     });
-    match confirmed.await.map_err(stopped)? {
+    match confirmed.await? {
         Some(lsn) => Ok(lsn),
         None => confirm(raft).await,
     }
+}
+
+/// Reads the state of openraft in its own task. `Raft::with_raft_state` does the same, but logs an
+/// error if the caller has stopped waiting, as reads do whenever the leader changes.
+async fn read_state<T: Send + 'static>(
+    raft: &Raft,
+    read: impl FnOnce(&RaftState<TypeConfig>) -> T + Send + 'static,
+) -> Result<T, Status> {
+    let (reply, answer) = oneshot::channel();
+    let asked = raft.external_request(move |state| drop(reply.send(read(state))));
+    asked.await.map_err(stopped)?;
+    answer.await.map_err(stopped)
 }
 
 /// Returns whether two frontends are a majority of each set of voters. A membership has two sets
