@@ -7,12 +7,14 @@
 #![allow(clippy::unwrap_used, reason = "a benchmark may end at anything")]
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use quorate::types::{Lsn, Outcome};
 use quorate::wasm::{EntryContext, EntryRun, Module, Overlay, Runtime, RuntimeOptions};
 use quorate_tests::{modules, sim};
 use quorate_wire::Codec;
+use rustix::time::{ClockId, clock_gettime};
 
 const VALUE: [u8; 128] = [b'v'; 128];
 const KEYS: u64 = 1000;
@@ -33,7 +35,7 @@ fn put(number: u64) -> Bytes {
 fn entries(module: &Arc<Module>, commands: u64) -> f64 {
     let payloads: Vec<_> = (0..commands).map(put).collect();
     let mut overlay = Overlay::default();
-    let started = processor_ns();
+    let started = processor_time();
     for entry in 0..ENTRIES {
         let limits = module.description().limits;
         let mut run = EntryRun::new(module, limits, Bytes::from_static(b"\x10\x02kv"));
@@ -43,7 +45,7 @@ fn entries(module: &Arc<Module>, commands: u64) -> f64 {
             assert!(matches!(outcome, Outcome::Applied(_)), "{outcome:?}");
         }
     }
-    (processor_ns() - started) as f64 / ENTRIES as f64 / 1e3
+    (processor_time() - started).as_secs_f64() * 1e6 / ENTRIES as f64
 }
 
 /// Returns the median times of the first command of an entry and of each further one, in
@@ -64,9 +66,8 @@ fn measure(module: &Arc<Module>) -> [f64; 2] {
     })
 }
 
-fn processor_ns() -> u64 {
-    let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
-    text.split(' ').next().unwrap().parse().unwrap()
+fn processor_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap()
 }
 
 fn main() {
