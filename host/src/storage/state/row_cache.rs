@@ -12,7 +12,6 @@
 //! - A view adds what it has read from the database only while no later commit has begun.
 
 use std::collections::{HashMap, VecDeque};
-use std::hash::{DefaultHasher, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
@@ -49,16 +48,13 @@ pub(super) struct Committing<'a> {
 
 #[derive(Default)]
 struct Part {
-    /// The rows by the hash of their key. Of several keys with one hash, only the last one is
-    /// remembered.
-    rows: HashMap<u64, Row>,
-    /// The hashes in the order in which they were added.
-    order: VecDeque<u64>,
+    rows: HashMap<Bytes, Row>,
+    /// The keys in the order in which they were added.
+    order: VecDeque<Bytes>,
     bytes: usize,
 }
 
 struct Row {
-    key: Bytes,
     /// `None` if the state does not have the key.
     value: Option<Bytes>,
     /// The row has had this value since this commit or an earlier one.
@@ -66,8 +62,8 @@ struct Row {
 }
 
 impl Row {
-    fn bytes(&self) -> usize {
-        FIXED_BYTES + self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
+    fn bytes(&self, key: &[u8]) -> usize {
+        FIXED_BYTES + key.len() + self.value.as_ref().map_or(0, Bytes::len)
     }
 }
 
@@ -82,8 +78,7 @@ impl RowCache {
         let committing = self.enter();
         let since = self.begun.load(Ordering::Relaxed);
         for (key, value) in writes {
-            let hash = hash(key);
-            self.part(hash).change(hash, key, value.as_ref(), since);
+            self.part(key).change(key, value.as_ref(), since);
         }
         committing
     }
@@ -105,28 +100,28 @@ impl RowCache {
 
     /// Returns the value that a key had after `commit`, if it is remembered.
     pub fn get(&self, key: &[u8], commit: u64) -> Option<Option<Bytes>> {
-        let hash = hash(key);
-        let part = self.part(hash);
-        let row = part.rows.get(&hash).filter(|row| row.key[..] == *key && row.since <= commit)?;
+        let part = self.part(key);
+        let row = part.rows.get(key).filter(|row| row.since <= commit)?;
         Some(row.value.clone())
     }
 
     /// Remembers the value that a key had after `commit`, unless a later commit has begun.
     pub fn add(&self, key: &[u8], value: Option<&Bytes>, commit: u64) {
-        let row = Row { key: Bytes::copy_from_slice(key), value: value.cloned(), since: commit };
-        if row.bytes() > ROW_BYTES_MAX {
+        let row = Row { value: value.cloned(), since: commit };
+        if row.bytes(key) > ROW_BYTES_MAX {
             return;
         }
-        let hash = hash(key);
-        let mut part = self.part(hash);
+        let mut part = self.part(key);
         // A commit that begins after this check waits for this part before it changes the row.
         if self.begun.load(Ordering::SeqCst) == commit {
-            part.add(hash, row);
+            part.add(Bytes::copy_from_slice(key), row);
         }
     }
 
-    fn part(&self, hash: u64) -> MutexGuard<'_, Part> {
-        self.parts[hash as usize % PARTS].lock()
+    /// Locks the part for a key, which the sum of its bytes chooses.
+    fn part(&self, key: &[u8]) -> MutexGuard<'_, Part> {
+        let sum = key.iter().copied().fold(0, u8::wrapping_add);
+        self.parts[usize::from(sum) % PARTS].lock()
     }
 }
 
@@ -137,35 +132,34 @@ impl Drop for Committing<'_> {
 }
 
 impl Part {
-    fn add(&mut self, hash: u64, row: Row) {
-        self.bytes += row.bytes();
-        match self.rows.insert(hash, row) {
-            Some(replaced) => self.bytes -= replaced.bytes(),
-            None => self.order.push_back(hash),
+    fn add(&mut self, key: Bytes, row: Row) {
+        self.bytes += row.bytes(&key);
+        match self.rows.insert(key.clone(), row) {
+            Some(replaced) => self.bytes -= replaced.bytes(&key),
+            None => self.order.push_back(key),
         }
         self.forget_oldest();
     }
 
     /// Changes the value of a key, if it is remembered.
-    fn change(&mut self, hash: u64, key: &[u8], value: Option<&Bytes>, since: u64) {
-        let row = self.rows.get_mut(&hash).filter(|row| row.key[..] == *key);
-        let Some(row) = row else { return };
-        self.bytes -= row.bytes();
-        (row.value, row.since) = (value.cloned(), since);
-        if row.bytes() > ROW_BYTES_MAX {
-            self.rows.remove(&hash);
-            self.order.retain(|remembered| *remembered != hash);
+    fn change(&mut self, key: &[u8], value: Option<&Bytes>, since: u64) {
+        let Some(row) = self.rows.get_mut(key) else { return };
+        self.bytes -= row.bytes(key);
+        *row = Row { value: value.cloned(), since };
+        if row.bytes(key) > ROW_BYTES_MAX {
+            self.rows.remove(key);
+            self.order.retain(|remembered| remembered != key);
             return;
         }
-        self.bytes += row.bytes();
+        self.bytes += row.bytes(key);
         self.forget_oldest();
     }
 
     fn remove(&mut self, low: &[u8], high: &[u8], since: u64) {
-        for row in self.rows.values_mut().filter(|row| *low <= row.key[..] && row.key[..] < *high) {
-            self.bytes -= row.bytes();
-            (row.value, row.since) = (None, since);
-            self.bytes += row.bytes();
+        for (key, row) in self.rows.iter_mut().filter(|(key, _)| (low..high).contains(&&key[..])) {
+            self.bytes -= row.bytes(key);
+            *row = Row { value: None, since };
+            self.bytes += row.bytes(key);
         }
     }
 
@@ -173,16 +167,9 @@ impl Part {
         while self.bytes > PART_BYTES_MAX
             && let Some(oldest) = self.order.pop_front()
         {
-            self.bytes -= self.rows.remove(&oldest).map_or(0, |row| row.bytes());
+            self.bytes -= self.rows.remove(&oldest).map_or(0, |row| row.bytes(&oldest));
         }
     }
-}
-
-/// Returns the hash of a key.
-fn hash(key: &[u8]) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    hasher.write(key);
-    hasher.finish()
 }
 
 #[cfg(test)]
@@ -241,7 +228,7 @@ mod tests {
         assert_eq!(cache.get(&key(ROWS - 1), 1), None);
         for part in &cache.parts {
             let part = part.lock();
-            let bytes: usize = part.rows.values().map(Row::bytes).sum();
+            let bytes: usize = part.rows.iter().map(|(key, row)| row.bytes(key)).sum();
             assert!(part.bytes == bytes && bytes <= PART_BYTES_MAX);
             assert_eq!(part.rows.len(), part.order.len());
         }
