@@ -258,7 +258,7 @@ impl Documents {
         self.wait_discarded(location, deadline).await;
         let folder = folders.of(location, deadline).await?;
         let create = async |fresh| {
-            let claim = folders.claim(&folder, fresh, deadline).await?;
+            let claim = folders.own_claim(&folder, fresh, deadline).await?;
             let created = folder.calls.create(&**store, Some(&claim), location, content, deadline);
             Ok::<_, Failure>(created.await)
         };

@@ -205,7 +205,7 @@ impl Folders {
 
     /// Returns the claim with which this cluster writes to a folder. Its markers were read at most
     /// `fresh` ago.
-    pub async fn claim(
+    pub async fn own_claim(
         &self,
         folder: &Folder,
         fresh: Duration,
