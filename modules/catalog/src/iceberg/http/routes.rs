@@ -100,16 +100,16 @@ const SHOWN_CHARS_MAX: usize = 200;
 /// Fails if there is no such path, if it does not have the method, or if the operation is not
 /// offered.
 pub fn find(request: &HttpRequest) -> Result<(Operation, Vec<String>), Refusal> {
-    let shown: String = request.path.chars().take(SHOWN_CHARS_MAX).collect();
     let (method, parts) = (request.method.as_str(), request.path.split('/').collect::<Vec<_>>());
-    let mut matching = ROUTES.iter().filter(|(_, template, _)| fits(template, &parts));
-    let same_path = matching.clone().next();
-    let Some((_, template, operation)) = matching.find(|(wanted, ..)| *wanted == method) else {
-        return Err(match same_path {
-            None => {
+    let has_path = |(_, template, _): &Route| fits(template, &parts);
+    let found = ROUTES.iter().find(|route| route.0 == method && has_path(route));
+    let Some((_, template, operation)) = found else {
+        let shown: String = request.path.chars().take(SHOWN_CHARS_MAX).collect();
+        return Err(match ROUTES.iter().any(has_path) {
+            true => Refusal::new(Reason::Method, format!("{shown} has no method {method}")),
+            false => {
                 Refusal::new(Reason::NoRoute, format!("No route for request: {method} {shown}"))
             }
-            Some(_) => Refusal::new(Reason::Method, format!("{shown} has no method {method}")),
         });
     };
     let Some(operation) = operation else {
