@@ -109,7 +109,7 @@ fn plan() -> Option<&'static Plan> {
 
 /// Kills the process if [`CRASH_AT`] names this point and its count is reached.
 pub fn crash_point(name: &str) {
-    debug_assert!(!ENABLED || CRASH_POINTS.contains(&name), "{name} is not in the list");
+    assert!(!ENABLED || CRASH_POINTS.contains(&name), "{name} is not in the list");
     if ENABLED && plan().is_some_and(|plan| plan.reach(name)) {
         // A signal to the own process cannot fail. The abort ensures that no code runs afterwards.
         let _ = kill_process(getpid(), Signal::KILL);

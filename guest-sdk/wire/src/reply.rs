@@ -112,7 +112,7 @@ impl Codec for Rows {
         self.columns.encode(out);
         out.count(self.rows.len());
         for row in &self.rows {
-            debug_assert_eq!(row.len(), self.columns.len(), "a row must fill its columns");
+            assert_eq!(row.len(), self.columns.len(), "a row must fill its columns");
             row.iter().for_each(|value| value.encode(out));
         }
     }

@@ -154,7 +154,7 @@ pub(super) fn register(connection: &Connection, name: &str, guard: &Arc<Guard>) 
         move |context| {
             let _held = begin(&guard, context).map_err(|failure| guard.stop(failure))?;
             let arguments: Vec<Value> = context.iter().map(table::value).collect();
-            debug_assert!(arguments.len() >= least, "the rewriter counts arguments");
+            assert!(arguments.len() >= least, "the rewriter counts arguments");
             let strict = !matches!(body, Body::Loose(_));
             if strict && arguments.contains(&Value::Null) {
                 return Ok(Cell(Value::Null));

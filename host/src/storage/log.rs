@@ -338,7 +338,7 @@ impl Log {
             if plan.disk.is_empty() || state.removals == plan.removals {
                 let mut entries = entries?;
                 entries.append(&mut plan.cached);
-                debug_assert!(entries.is_sorted_by(|a, b| a.log_id.index + 1 == b.log_id.index));
+                assert!(entries.is_sorted_by(|a, b| a.log_id.index + 1 == b.log_id.index));
                 return Ok(entries);
             }
             plan = state.plan(range.clone(), bytes_max);

@@ -206,10 +206,7 @@ impl Overlay {
 
     /// Ends the latest savepoint and keeps its writes.
     pub fn commit(&mut self) {
-        let Some(layer) = self.saved.pop() else {
-            debug_assert!(false, "commit without a savepoint");
-            return;
-        };
+        let layer = self.saved.pop().expect("a commit needs a savepoint");
         let below = self.top_layer();
         below.bytes += layer.bytes;
         if below.writes.is_empty() {
@@ -222,12 +219,10 @@ impl Overlay {
 
     /// Ends the latest savepoint and drops its writes.
     pub fn rollback(&mut self) {
-        let dropped = self.saved.pop();
-        debug_assert!(dropped.is_some(), "rollback without a savepoint");
+        let dropped = self.saved.pop().expect("a rollback needs a savepoint");
         // The rows that the layer had deleted are back.
-        let writes = dropped.iter().flat_map(|layer| &layer.writes);
-        let gaps = self.gaps.get_mut();
-        writes.filter(|(_, value)| value.is_none()).for_each(|(key, _)| gaps.fill(key));
+        let deleted = dropped.writes.iter().filter(|(_, value)| value.is_none());
+        deleted.for_each(|(key, _)| self.gaps.get_mut().fill(key));
     }
 
     /// Returns the writes since the latest open savepoint, or all writes if none is open.

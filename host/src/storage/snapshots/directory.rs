@@ -154,7 +154,7 @@ impl DirectorySnapshots {
 
     /// Makes a snapshot the newest one, unless there is a newer one by now. Returns the newest.
     fn replace(&self, files: Arc<Files>) -> Arc<Files> {
-        debug_assert!(
+        assert!(
             (self.mark)(&*self.state.view())
                 .map_or(true, |mark| mark.last >= Some(files.manifest.last)),
             "the snapshot contains entries that the state has not applied"
