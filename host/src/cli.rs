@@ -35,6 +35,8 @@ mod verify;
 use std::num::NonZero;
 
 use clap::{Parser, Subcommand};
+use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 
 /// Commits to Iceberg tables, for benchmarks.
 pub use bench::Appends;
@@ -136,29 +138,33 @@ fn run(command: Command) -> Result<(), Exit> {
         threads.worker_threads(processors.div_ceil(PROCESSORS_PER_WORKER));
     }
     let runtime = threads.enable_all().build()?;
-    let done = runtime.block_on(async {
-        match command {
-            Command::Start(arguments) => start::run(arguments).await,
-            Command::Stop(arguments) => stop::run(arguments).await,
-            Command::Dev(arguments) => dev::run(arguments).await,
-            Command::Bench(arguments) => bench::run(arguments).await,
-            Command::Cert(arguments) => cert::run(&arguments),
-            Command::Cluster(arguments) => cluster::run(arguments).await,
-            Command::Lake(arguments) => lake::run(arguments).await,
-            Command::Manual(arguments) => manual::run(&arguments),
-            Command::Module(arguments) => module::run(arguments).await,
-            Command::Recover(arguments) => recover::run(arguments).await,
-            Command::Replay(arguments) => replay::run(arguments).await,
-            Command::Snapshot(arguments) => snapshot::run(arguments).await,
-            Command::Sql(arguments) => sql::run(arguments).await,
-            Command::Subscribe(arguments) => subscribe::run(arguments).await,
-            Command::Token(arguments) => token::run(arguments).await,
-            Command::Verify(arguments) => verify::run(arguments).await,
-        }
-    });
+    let done = runtime.block_on(execute(command));
     // Do not wait for blocking threads: one of them may hang in a read from a disk that failed.
     runtime.shutdown_background();
     done
+}
+
+/// Returns the future of a command. With a box for each, a change of one command does not make the
+/// compiler optimise all others again.
+fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
+    match command {
+        Command::Start(arguments) => start::run(arguments).boxed_local(),
+        Command::Stop(arguments) => stop::run(arguments).boxed_local(),
+        Command::Dev(arguments) => dev::run(arguments).boxed_local(),
+        Command::Bench(arguments) => bench::run(arguments).boxed_local(),
+        Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
+        Command::Cluster(arguments) => cluster::run(arguments).boxed_local(),
+        Command::Lake(arguments) => lake::run(arguments).boxed_local(),
+        Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
+        Command::Module(arguments) => module::run(arguments).boxed_local(),
+        Command::Recover(arguments) => recover::run(arguments).boxed_local(),
+        Command::Replay(arguments) => replay::run(arguments).boxed_local(),
+        Command::Snapshot(arguments) => snapshot::run(arguments).boxed_local(),
+        Command::Sql(arguments) => sql::run(arguments).boxed_local(),
+        Command::Subscribe(arguments) => subscribe::run(arguments).boxed_local(),
+        Command::Token(arguments) => token::run(arguments).boxed_local(),
+        Command::Verify(arguments) => verify::run(arguments).boxed_local(),
+    }
 }
 
 /// Prints the error and returns the exit code. A closed standard output is no error: for example,

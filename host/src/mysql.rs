@@ -45,7 +45,7 @@ use std::io::Write as _;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use futures_util::StreamExt;
+use futures_util::{FutureExt, StreamExt};
 use mysql_common::constants::CapabilityFlags;
 use quorate_wire::Failure;
 use tokio::net::TcpListener;
@@ -80,10 +80,11 @@ pub async fn serve(
                     match services.sessions().open(address) {
                         Ok(session) => {
                             let (tls, shutdown) = (services.tls(), shutdown.clone());
-                            connections.spawn(async move {
+                            let serving = async move {
                                 connection::run(stream, address, session, tls, shutdown).await;
                                 drop(place);
-                            });
+                            };
+                            connections.spawn(serving.boxed());
                         }
                         Err(failure) => refuse(stream, &failure),
                     }

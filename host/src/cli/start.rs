@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use clap::Args;
+use futures_util::FutureExt;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -130,7 +131,7 @@ async fn serve(
         // `stop` first.
         biased;
         () = stops.stop.cancelled() => return Ok(()),
-        started = Frontend::start(options, stops.stop.clone()) => {
+        started = Frontend::start(options, stops.stop.clone()).boxed_local() => {
             started.map_err(|error| Exit::new(exit::code(error.ending()), error))?
         }
         () = starter.relay(waits) => return Ok(()),

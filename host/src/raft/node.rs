@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fmt, io};
 
+use futures_util::FutureExt;
 use openraft::ConfigError;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::Fatal;
@@ -228,10 +229,10 @@ impl Node {
             fence: fence.clone(),
         };
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-        tasks.spawn(stop.clone().run_until_cancelled_owned(watch.run()));
-        tasks.spawn(stop.clone().run_until_cancelled_owned(timers));
-        tasks.spawn(stop.clone().run_until_cancelled_owned(batcher.run()));
-        tasks.spawn(stop.clone().run_until_cancelled_owned(asking.run()));
+        let (watch, batcher, asking) = (watch.run(), batcher.run(), asking.run());
+        for task in [watch.boxed(), timers.boxed(), batcher.boxed(), asking.boxed()] {
+            tasks.spawn(stop.clone().run_until_cancelled_owned(task));
+        }
         tasks.close();
         Ok(Self {
             id,

@@ -54,7 +54,7 @@ impl ClientRuntime {
 
     /// Starts a server that runs statements.
     pub fn serve(&self, server: impl Future<Output = ()> + Send + 'static) {
-        self.serving.spawn_on(server, self.runtime().handle());
+        self.serving.spawn_on(server.boxed(), self.runtime().handle());
     }
 
     /// Waits until all servers have ended that [`serve`](Self::serve) started.
@@ -70,7 +70,7 @@ impl ClientRuntime {
     ) -> impl FnOnce(CancellationToken) -> BoxFuture<'static, ()> {
         let runtime = self.handle();
         move |stop| {
-            let running = runtime.spawn(run(stop));
+            let running = runtime.spawn(run(stop).boxed());
             async { running.await.expect("the task does not panic") }.boxed()
         }
     }

@@ -44,7 +44,7 @@ use crate::types::{Frontend as Registered, FrontendKind, NodeId, Ports};
 use crate::{grpc, http, mysql, rest};
 
 /// The catalog module, with which a new cluster starts.
-const CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
+static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
 /// Time for running statements to end when the frontend stops gracefully.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time for running statements to end when the frontend must stop quickly.

@@ -124,9 +124,8 @@ impl Tasks {
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        self.add(name, |stop| async move {
-            stop.run_until_cancelled_owned(task).await;
-        });
+        let task = self.stop.clone().run_until_cancelled_owned(task.boxed());
+        self.list.push((name, task.map(drop).boxed()));
     }
 
     /// Adds a task that ends by itself after its token is cancelled.

@@ -5,8 +5,7 @@
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{
-    BinaryOperator, Expr, GroupByExpr, Select, SelectItem, Visit, visit_expressions,
-    visit_expressions_mut,
+    BinaryOperator, Expr, GroupByExpr, Select, SelectItem, VisitMut, visit_expressions_mut,
 };
 
 use super::{Step, absent, function_name};
@@ -23,11 +22,11 @@ const COPIED_BYTES_MAX: usize = SQL_BYTES_MAX;
 /// is the length of the expressions that were copied in this statement so far.
 pub(super) fn fold(select: &mut Select, copied_bytes: &mut usize) -> Step {
     let grouped = !matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty());
-    if grouped || aggregates(&select.projection) || aggregates(&select.having) {
+    if grouped || aggregates(&mut select.projection) || aggregates(&mut select.having) {
         return ControlFlow::Continue(());
     }
     let Some(mut having) = select.having.take() else { return ControlFlow::Continue(()) };
-    let visited = visit_expressions_mut(&mut having, |expr| {
+    let visited = visit(&mut having, &mut |expr| {
         let aliased = select.projection.iter().find_map(|item| match (item, &*expr) {
             (SelectItem::ExprWithAlias { expr, alias }, Expr::Identifier(name))
                 if alias.value.eq_ignore_ascii_case(&name.value) =>
@@ -58,8 +57,18 @@ pub(super) fn fold(select: &mut Select, copied_bytes: &mut usize) -> Step {
     ControlFlow::Continue(())
 }
 
-fn aggregates(tree: &impl Visit) -> bool {
-    let found = visit_expressions(tree, |expr| match expr {
+/// Calls `visitor` for each expression, inner ones first. The type of the visitor is erased,
+/// because the compiler generates code for the whole syntax tree for each type.
+fn visit(
+    tree: &mut impl VisitMut,
+    visitor: &mut dyn FnMut(&mut Expr) -> ControlFlow<()>,
+) -> ControlFlow<()> {
+    visit_expressions_mut(tree, visitor)
+}
+
+/// Returns whether a tree has an aggregate function. Does not change the tree.
+fn aggregates(tree: &mut impl VisitMut) -> bool {
+    let found = visit(tree, &mut |expr| match expr {
         Expr::Function(call)
             if call.over.is_none()
                 && function_name(call).is_some_and(|name| AGGREGATES.contains(&name.as_str())) =>

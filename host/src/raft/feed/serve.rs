@@ -91,7 +91,7 @@ impl Feeds {
     ) -> Result<ReceiverStream<Result<FeedPart, Status>>, Status> {
         let place = Place::take(self)?;
         let (parts, queue) = mpsc::channel(PARTS_QUEUED_MAX);
-        tokio::spawn(async move {
+        let feeding = async move {
             let feed = Feed {
                 feeds: &place.feeds,
                 subscriber,
@@ -106,7 +106,8 @@ impl Feeds {
                 // A subscriber that is gone needs no reason.
                 let _ = parts.send(Err(status)).await;
             }
-        });
+        };
+        tokio::spawn(feeding.boxed());
         Ok(ReceiverStream::new(queue))
     }
 

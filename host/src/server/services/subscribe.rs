@@ -12,6 +12,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use futures_util::FutureExt;
 use quorate_wire::{Failure, errors};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -59,14 +60,15 @@ impl Subscriptions {
         let (messages, receiver) = mpsc::channel(MESSAGES_MAX);
         let (ended, end) = oneshot::channel();
         let (machine, stop) = (self.machine.clone(), self.stop.clone());
-        tokio::spawn(async move {
+        let feeding = async move {
             let failure = Feed::new(machine, stop, filter, cursor, messages).run().await;
             if let Some(failure) = failure {
                 // A send error means that the client has disconnected.
                 let _ = ended.send(failure);
             }
             drop(place);
-        });
+        };
+        tokio::spawn(feeding.boxed());
         Ok(Stream { messages: receiver, end: Some(end) })
     }
 }
