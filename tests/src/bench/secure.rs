@@ -4,6 +4,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 use futures_util::FutureExt;
@@ -32,6 +33,10 @@ const USER: &str = "shop";
 const PASSWORD: &str = "Sieb-2-Otter";
 /// Minimum number of statements per second in the closed cluster, relative to the open one.
 const RATIO_MIN: f64 = 0.9;
+/// The load on one cluster before it is the turn of the other. The clusters differ by a tenth, and
+/// the speed of a shared machine changes by more than that within seconds.
+const TURN: Plan =
+    Plan { warm_up: Duration::from_millis(100), duration: Duration::from_millis(400), rate: None };
 
 /// A protocol of clients.
 #[derive(Debug, Clone, Copy)]
@@ -56,7 +61,8 @@ struct Entrance<'a> {
     protocol: Protocol,
 }
 
-/// Measures both clusters and prints the results. Then measures logins and prints these.
+/// Measures both clusters and prints the results. Then measures logins and prints these. Divides
+/// the time of all `rounds` into short turns.
 ///
 /// # Errors
 /// If a cluster does not answer, all statements of a run fail, or a login fails.
@@ -72,6 +78,8 @@ pub async fn run(dir: &Path, clients: &[usize], rounds: Rounds) -> Result<()> {
     };
     let (closed, open) = tokio::task::spawn_blocking(start).await??;
     println!("{}", report::header());
+    let turns = rounds.plan.duration.div_duration_f64(TURN.duration) * rounds.count as f64;
+    let rounds = Rounds { count: turns.ceil() as usize, plan: TURN };
     let mut rows = Vec::new();
     for protocol in [Protocol::Mysql, Protocol::Grpc] {
         for operation in [Operation::Put, Operation::Get] {
@@ -81,7 +89,7 @@ pub async fn run(dir: &Path, clients: &[usize], rounds: Rounds) -> Result<()> {
             for clients in clients {
                 let load = (operation, *clients);
                 let figures = rounds.compare(&name, load, &[&closed], &[&open]).await?;
-                let [closed, open] = [&figures[0], &figures[1]].map(|one| one.per_second.median);
+                let [closed, open] = [&figures[0], &figures[1]].map(|one| one.operations as f64);
                 ratios.push((*clients, closed / open));
             }
             rows.push(ratio(&name, &ratios));
