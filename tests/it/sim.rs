@@ -5,9 +5,11 @@ use std::process::Command;
 use quorate_tests::Ended;
 use quorate_tests::sim::Mutation;
 
-/// Runs the simulation, which must succeed, and returns what it has printed.
+/// Runs the simulation, which must succeed, and returns what it has printed. It gets the lowest
+/// priority, because the tests that run meanwhile depend on real time.
 fn sim(arguments: &[&str]) -> String {
-    Ended::of(Command::new(env!("CARGO_BIN_EXE_sim")).args(arguments)).expect(0, &[])
+    let program = ["-n", "19", env!("CARGO_BIN_EXE_sim")];
+    Ended::of(Command::new("nice").args(program).args(arguments)).expect(0, &[])
 }
 
 #[test]
