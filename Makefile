@@ -17,8 +17,9 @@ help:             ## what there is
 setup:            ## install what the build needs and this machine lacks
 	@xtask/setup.sh host guest client
 
-build: setup      ## the program, with the catalog in it
-	$(call say,compiling Quorate and its libraries (some ten minutes the first time))
+build:            ## the program, with the catalog in it
+	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib
+	$(call say,compiling Quorate (up to ten minutes in a new clone))
 	@cargo build --locked -p quorate
 
 production: setup ## the program with all optimisations: target/package/production/quorate
@@ -45,14 +46,17 @@ demo: build       ## the main job shown: SQL, failover, hot swap
 
 # Tests whose names contain `cargo_component` need a tool that compiles for four minutes.
 tests = not test(cargo_component)
-# Many tests wait for disks, elections and clients, so there are more of them than processors.
-threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2)
+# Many tests wait for disks, elections and clients, so there are more of them than processors. Two
+# more run in the background: see .config/nextest.toml.
+threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
 test: build       ## all tests but those of test-component
-	@xtask/setup.sh c lake azurite package >/dev/null
-	$(call say,compiling and running the tests (some ten minutes the first time))
-	@cargo test --locked --doc --workspace
+	@xtask/setup.sh c package
+	$(call say,compiling the tests (some six minutes the first time))
+	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	$(call say,running the tests (some nine minutes on two cores))
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
+	@cargo test --locked --quiet --doc --workspace
 
 test-component: build  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component

@@ -24,8 +24,9 @@
 # library. Otherwise Cargo would compile RocksDB itself, file by file, which takes three times as
 # long. Without the file, all Cargo commands fail and name it.
 #
-# Usage: xtask/setup.sh [PART]...
-# Without an argument, it sets up host and guest.
+# Usage: xtask/setup.sh [PART]... [-- COMMAND...]
+# Without a part, it sets up host and guest. COMMAND runs only if RocksDB must be compiled, and at
+# the same time. It cannot link RocksDB yet.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -81,7 +82,7 @@ source_of() {
 }
 
 # Compiles the source of RocksDB in the crate librocksdb-sys, with RocksDB's own build files and
-# clang. Twenty files are compiled together, which takes five minutes on two cores instead of 22. On
+# clang. Forty files are compiled together, which takes three minutes on two cores instead of 22. On
 # x86-64, the target processor is `westmere`, the first with instructions for CRC32C. RocksDB
 # checksums every block with CRC32C, and would compute it in software otherwise.
 setup_rocksdb() {
@@ -93,28 +94,40 @@ setup_rocksdb() {
     [ -n "$sys" ] && [ -n "$lz4" ] || die "cannot find the sources of RocksDB with cargo metadata"
     [ "$(uname -m)" = x86_64 ] && portable=westmere
     library=${QUORATE_CACHE:-$HOME/.cache/quorate}/rocksdb-${sys##*+}-$portable
-    if [ ! -f "$library/librocksdb.a" ]; then
-        install_packages cmake ninja-build
-        say "compiling RocksDB ${sys##*+} (about five minutes on two cores, once for all clones)"
-        local build="$library.build"
-        mkdir -p "$build"
-        cmake -S "$sys/rocksdb" -B "$build" -G Ninja -Wno-dev \
-            -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ \
-            -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG" \
-            -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib" -DPORTABLE=$portable \
-            -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=20 \
-            -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
-            -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
-            >"$library.log" || die "cannot configure RocksDB: see $library.log"
-        ninja -C "$build" rocksdb || die "cannot compile RocksDB: the errors are above"
-        mkdir -p "$library"
-        # Renamed into place, so that an interrupted copy is never linked.
-        cp "$build/librocksdb.a" "$library/librocksdb.a.part"
-        mv "$library/librocksdb.a.part" "$library/librocksdb.a"
-        rm -rf "$build" "$library.log"
-    fi
-    wanted=$(printf '# Written by xtask/setup.sh.\n[env]\nROCKSDB_LIB_DIR = "%s"\nROCKSDB_STATIC = "1"' "$library")
+    # Without ROCKSDB_STATIC, Cargo needs the library only when it links a program. The linker still
+    # takes the static library, because the folder has no other.
+    wanted=$(printf '# Written by xtask/setup.sh.\n[env]\nROCKSDB_LIB_DIR = "%s"' "$library")
     [ "$(cat "$config" 2>/dev/null)" = "$wanted" ] || printf '%s\n' "$wanted" >"$config"
+    [ -f "$library/librocksdb.a" ] && return 0
+
+    # If this script fails or is interrupted, Cargo must ask for it again.
+    trap "rm -f ${config@Q}; jobs -p | xargs -r kill" EXIT
+    install_packages cmake ninja-build
+    local build="$library.build" log="$library.log" ninja
+    mkdir -p "$build"
+    cmake -S "$sys/rocksdb" -B "$build" -G Ninja -Wno-dev \
+        -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ \
+        -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG" \
+        -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib" -DPORTABLE=$portable \
+        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40 \
+        -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
+        -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
+        >"$log" || die "cannot configure RocksDB: see $log"
+    # With the lowest priority, RocksDB gets the processors that the other command leaves idle.
+    nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
+    ninja=$!
+    if [ "${#meanwhile[@]}" != 0 ]; then
+        say "compiling Quorate and its libraries (about ten minutes on two cores)"
+        "${meanwhile[@]}"
+    fi
+    say "compiling RocksDB ${sys##*+} (up to three minutes on two cores, once for all clones)"
+    tail --pid=$ninja -s 0.2 -n 1 -f "$log" >&2
+    wait $ninja || die "cannot compile RocksDB: see $log"
+    mkdir -p "$library"
+    # Renamed into place, so that an incomplete library is never linked.
+    mv "$build/librocksdb.a" "$library/librocksdb.a"
+    rm -rf "$build" "$log"
+    trap - EXIT
 }
 
 debian_target=/usr/lib/rustlib/wasm32-unknown-unknown/lib
@@ -252,8 +265,14 @@ setup_rustberg() {
     printf '%s\n' "$folder"
 }
 
-[ "$#" = 0 ] && set -- host guest
-for part in "$@"; do
+parts=()
+while [ "$#" != 0 ] && [ "$1" != -- ]; do
+    parts+=("$1")
+    shift
+done
+meanwhile=("${@:2}")
+[ "${#parts[@]}" = 0 ] && parts=(host guest)
+for part in "${parts[@]}"; do
     case "$part" in
     host) setup_host ;;
     guest) setup_guest ;;
