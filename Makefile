@@ -9,7 +9,7 @@ say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin bench --
 
-.PHONY: help setup build production package test-package run demo test test-component sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security lint deny
+.PHONY: help setup build production package test-package run demo test test-component sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -90,6 +90,9 @@ prove-lake: build  ## kills and module changes while Iceberg tables grow; then t
 
 prove-security: build  ## attacks on every port, and what was answered; needs root
 	cargo run --locked -p quorate-tests --bin prove-security -- $(args)
+
+bindings: setup   ## the SDK's bindings, after a change of wit/
+	cargo run --locked -p xtask --features bindings -- bindings
 
 lint: setup       ## formatting, lints
 	cargo fmt --check

@@ -77,6 +77,7 @@ fn files() -> Vec<(String, String)> {
     let root = xtask::workspace();
     let folders = ["host", "sql", "guest-sdk", "modules", "tests", "xtask"];
     let mut found: Vec<_> = folders.iter().flat_map(|name| sources(&root.join(name))).collect();
+    found.retain(|path| *path != xtask::bindings::path());
     found.sort();
     let read = |path: PathBuf| {
         let text = fs::read_to_string(&path).expect("sources can be read");
@@ -366,6 +367,13 @@ fn errors_of_the_parser_are_in_the_table_of_errors() {
 #[test]
 fn before_the_set_up_cargo_says_what_to_run() {
     let folder = tempfile::tempdir().expect("there is room for a folder");
+#[test]
+fn the_bindings_of_the_sdk_are_those_of_the_interface() {
+    let bindings = fs::read_to_string(xtask::bindings::path()).expect("the file can be read");
+    let head = xtask::bindings::head().expect("the interface can be read");
+    assert!(bindings.starts_with(&head), "wit/ has changed: run `make bindings`");
+}
+
     let config = xtask::workspace().join(".cargo/config.toml");
     fs::create_dir(folder.path().join(".cargo")).expect("the folder is empty");
     fs::copy(config, folder.path().join(".cargo/config.toml")).expect("the file can be read");

@@ -11,15 +11,9 @@ use crate::machine::{
 use crate::store::{Deletion, Job, Page, ReadStore, WriteStore};
 
 #[doc(hidden)]
-#[allow(unsafe_code, missing_docs, clippy::all)] // generated
-pub mod bindings {
-    wit_bindgen::generate!({
-        path: "../wit",
-        world: "state-machine",
-        pub_export_macro: true,
-        default_bindings_module: "quorate_guest::glue::bindings",
-    });
-}
+#[allow(unsafe_code, missing_docs, clippy::all)]
+#[rustfmt::skip]
+pub mod bindings;
 
 use bindings::exports::quorate::machine::machine as exported;
 use bindings::quorate::machine::{context, events, jobs, store, trace as host_trace, types};

@@ -8,6 +8,7 @@
 //! The host's build script calls [`build_module`] while cargo holds the lock of its target folder.
 //! So modules are built in a separate target folder.
 
+pub mod bindings;
 pub mod clang;
 mod toolchain;
 
@@ -177,7 +178,11 @@ fn target_dir(name: &str) -> PathBuf {
 /// Fails if the file cannot be read.
 pub fn sha256(path: &Path) -> Result<String> {
     let bytes = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    Ok(Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hexadecimal(&Sha256::digest(bytes)))
+}
+
+fn hexadecimal(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the compiler flags. They remove absolute paths from the output, so that equal sources

@@ -7,7 +7,8 @@ use anyhow::{Context, Result, bail};
 use xtask::{MODULES, Module, build_module, default_out_dir, sha256};
 
 const USAGE: &str = "usage: cargo run -p xtask -- modules [--out DIR] [NAME[@VERSION]]...
-       cargo run -p xtask -- c FOLDER COMPONENT [NAME=VALUE]...";
+       cargo run -p xtask -- c FOLDER COMPONENT [NAME=VALUE]...
+       cargo run -p xtask --features bindings -- bindings";
 
 fn main() -> ExitCode {
     match run(std::env::args().skip(1)) {
@@ -23,6 +24,8 @@ fn run(mut args: impl Iterator<Item = String>) -> Result<()> {
     match args.next().as_deref() {
         Some("modules") => modules(args),
         Some("c") => c_module(&args.collect::<Vec<_>>()),
+        #[cfg(feature = "bindings")]
+        Some("bindings") => xtask::bindings::generate(),
         _ => bail!(USAGE),
     }
 }
