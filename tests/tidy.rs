@@ -270,6 +270,9 @@ fn nothing_is_left_unfinished() {
 #[test]
 fn every_file_belongs_to_a_module() {
     let all = files();
+    let lines = all.iter().flat_map(|(_, text)| text.lines());
+    let declared = |line: &str| Some(line.strip_suffix(';')?.rsplit_once("mod ")?.1.to_owned());
+    let modules: Vec<_> = lines.filter_map(declared).collect();
     let is_reached = |path: &Path| {
         let folder = path.parent().unwrap_or(path);
         let module = if path.ends_with("mod.rs") { folder } else { path };
@@ -277,7 +280,7 @@ fn every_file_belongs_to_a_module() {
         // Cargo compiles these files without a `mod` line.
         ["lib", "main", "build"].contains(&&*module)
             || ["tests", "benches"].iter().any(|name| folder.ends_with(name))
-            || all.iter().any(|(_, text)| text.contains(&format!("mod {module};")))
+            || modules.iter().any(|declared| *declared == module)
     };
     let lost = all.iter().map(|(name, _)| name).filter(|name| !is_reached(Path::new(name)));
     report(&lost.map(|name| format!("{name}: no `mod` line names it")).collect::<Vec<_>>());
@@ -365,15 +368,15 @@ fn errors_of_the_parser_are_in_the_table_of_errors() {
 }
 
 #[test]
-fn before_the_set_up_cargo_says_what_to_run() {
-    let folder = tempfile::tempdir().expect("there is room for a folder");
-#[test]
 fn the_bindings_of_the_sdk_are_those_of_the_interface() {
     let bindings = fs::read_to_string(xtask::bindings::path()).expect("the file can be read");
     let head = xtask::bindings::head().expect("the interface can be read");
     assert!(bindings.starts_with(&head), "wit/ has changed: run `make bindings`");
 }
 
+#[test]
+fn before_the_set_up_cargo_says_what_to_run() {
+    let folder = tempfile::tempdir().expect("there is room for a folder");
     let config = xtask::workspace().join(".cargo/config.toml");
     fs::create_dir(folder.path().join(".cargo")).expect("the folder is empty");
     fs::copy(config, folder.path().join(".cargo/config.toml")).expect("the file can be read");
