@@ -55,8 +55,8 @@ test: build       ## all tests but those of test-component
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests (some nine minutes on two cores))
-	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 	@cargo test --locked --quiet --doc --workspace
+	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 
 test-component: build  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component

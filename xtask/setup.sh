@@ -105,11 +105,15 @@ setup_rocksdb() {
     install_packages cmake ninja-build
     local build="$library.build" log="$library.log" ninja
     mkdir -p "$build"
+    # RocksDB's library contains its command line tools, which no option leaves out.
+    printf '%s\n' 'file(GLOB_RECURSE tools tools/*.cc)' \
+        'set_source_files_properties(${tools} PROPERTIES HEADER_FILE_ONLY ON)' >"$build/no-tools.cmake"
     cmake -S "$sys/rocksdb" -B "$build" -G Ninja -Wno-dev \
         -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ \
         -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG" \
         -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib" -DPORTABLE=$portable \
         -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40 \
+        -DCMAKE_PROJECT_INCLUDE="$build/no-tools.cmake" \
         -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
         -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
         >"$log" || die "cannot configure RocksDB: see $log"
@@ -117,7 +121,7 @@ setup_rocksdb() {
     nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
     ninja=$!
     if [ "${#meanwhile[@]}" != 0 ]; then
-        say "compiling Quorate and its libraries (about ten minutes on two cores)"
+        say "compiling Quorate and its libraries (twelve minutes on two cores, RocksDB beside them)"
         "${meanwhile[@]}"
     fi
     say "compiling RocksDB ${sys##*+} (up to three minutes on two cores, once for all clones)"
