@@ -220,7 +220,8 @@ fn plant(client: &Mariadb) -> (Secrets, Vec<String>) {
     for statement in [
         format!("CREATE USER jack IDENTIFIED BY '{OTHER}'"),
         format!("CREATE USER jill IDENTIFIED WITH mysql_native_password AS '*{digits}'"),
-        format!("CREATE ROLE r COMMENT '{COMMENT}'"),
+        // Compression can replace the ends of a text together with the bytes beside them.
+        format!("CREATE ROLE r COMMENT 'begin {COMMENT} end'"),
     ] {
         let answer = client.ok(&format!("{statement}; SELECT @@last_lsn AS lsn"));
         let (_, lsn) = answer.column("lsn")[0].split_once(':').expect("generation and LSN");
