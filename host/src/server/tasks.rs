@@ -124,8 +124,7 @@ impl Tasks {
         name: &'static str,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        let task = self.stop.clone().run_until_cancelled_owned(task.boxed());
-        self.list.push((name, task.map(drop).boxed()));
+        self.add(name, |stop| stop.run_until_cancelled_owned(task.boxed()).map(drop));
     }
 
     /// Adds a task that ends by itself after its token is cancelled.
