@@ -125,7 +125,7 @@ setup_rocksdb() {
         "${meanwhile[@]}"
     fi
     say "compiling RocksDB ${sys##*+} (up to three minutes on two cores, once for all clones)"
-    tail --pid=$ninja -s 0.2 -n 1 -f "$log" >&2
+    tail --pid=$ninja -s 0.2 -n 1 -f "$log" | sed -nu '/^\[/p' >&2
     wait $ninja || die "cannot compile RocksDB: see $log"
     mkdir -p "$library"
     # Renamed into place, so that an incomplete library is never linked.
