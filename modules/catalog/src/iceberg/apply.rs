@@ -117,7 +117,10 @@ impl Change<'_> {
                 let object = self.commit(*swap)?;
                 return Ok(Done { answer: answer::loaded(&object, None), object: Some(object.id) });
             }
-            Action::CommitAll(swaps) => {
+            Action::CommitAll { swaps, unchanged } => {
+                for (id, version) in unchanged {
+                    self.at_version(id, version)?;
+                }
                 swaps.into_iter().try_for_each(|swap| self.commit(swap).map(drop))?;
             }
             Action::Rename { object, namespace, name } => self.rename(&object, namespace, name)?,

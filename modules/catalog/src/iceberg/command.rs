@@ -85,7 +85,13 @@ pub enum Action {
     /// Creates, changes or replaces one table or view. The answer is its metadata.
     Commit(Box<Swap>),
     /// Creates or changes several tables: all or none.
-    CommitAll(Vec<Swap>),
+    CommitAll {
+        /// The tables that change.
+        swaps: Vec<Swap>,
+        /// The ids of the tables that the transaction names but does not change, and the versions
+        /// that have met its requirements. The tables must still have these versions.
+        unchanged: Vec<(u64, u64)>,
+    },
     /// Gives a table or view another name or namespace.
     Rename {
         /// The table or view.
@@ -140,7 +146,6 @@ codec!(enum Action {
     3 = SetProperties { namespace, set, remove },
     4 = DropNamespace { namespace },
     5 = Commit(swap),
-    6 = CommitAll(swaps),
     7 = Rename { object, namespace, name },
     8 = Drop { object, purge },
     9 = Recover { id, warehouse, from, to },
@@ -148,6 +153,7 @@ codec!(enum Action {
     11 = AlterWarehouse { warehouse, set },
     13 = ForceDropWarehouse { warehouse },
     14 = ForceDropNamespace { namespace },
+    15 = CommitAll { swaps, unchanged },
 });
 
 /// A table or view with the name that it had when the request was evaluated.

@@ -120,15 +120,18 @@ impl Change<'_> {
                 return Ok((object, place, None));
             }
         };
-        let object = OBJECTS.get(self.store, &id).filter(|object| object.version == old_version);
-        let Some(object) = object else {
-            return Err(Refusal::new(Reason::Conflict, "the table has changed meanwhile"));
-        };
+        let object = self.at_version(id, old_version)?;
         let (place, definition) = (self.place(object.namespace)?, DEFINITIONS.get(self.store, &id));
         // A registered document may have a higher number than the last one.
         let number = names::document_number(&metadata.location).unwrap_or(0);
         let version = number.max(old_version + 1);
         Ok((Object { version, metadata, changed: self.stamp, ..object }, place, definition))
+    }
+
+    /// Returns a table or view. Fails if it has changed since the evaluation saw this version.
+    pub(super) fn at_version(&self, id: u64, version: u64) -> Result<Object, Refusal> {
+        let object = OBJECTS.get(self.store, &id).filter(|object| object.version == version);
+        object.ok_or_else(|| Refusal::new(Reason::Conflict, "the table has changed meanwhile"))
     }
 
     /// Adds new snapshots to the history of a table and removes expired ones.

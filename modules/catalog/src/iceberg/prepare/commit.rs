@@ -69,12 +69,12 @@ impl Scope<'_> {
         }
         let mut random = self.random();
         let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
-        let mut refusal = None;
+        let (mut unchanged, mut refusal) = (Vec::new(), None);
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
             match self.step(Kind::Table, table, commit, &mut random) {
                 Ok(Step::Read(location)) => missing.push(location),
-                Ok(Step::Unchanged(_)) => {}
+                Ok(Step::Unchanged(object)) => unchanged.push((object.id, object.version)),
                 // All tables of a transaction change together, so the others were changed too.
                 Ok(Step::Repeated(_)) => return Ok(None),
                 Ok(Step::Swap(swap, document)) => {
@@ -88,7 +88,9 @@ impl Scope<'_> {
             (false, _) => Some(Prepared::Read(missing)),
             (true, Some(refusal)) => return Err(refusal),
             (true, None) if swaps.is_empty() => None,
-            (true, None) => Some(Prepared::Write(documents, Action::CommitAll(swaps))),
+            (true, None) => {
+                Some(Prepared::Write(documents, Action::CommitAll { swaps, unchanged }))
+            }
         })
     }
 

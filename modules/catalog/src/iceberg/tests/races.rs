@@ -6,6 +6,7 @@ use super::client::{Client, append, new_table, request, snapshot};
 
 const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
 const TABLES: &str = "/v1/lake/namespaces/shop/tables";
+const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
 #[test]
 fn a_request_on_a_moved_state_changes_nothing() {
@@ -33,6 +34,24 @@ fn a_request_on_a_moved_state_changes_nothing() {
         assert!(before == (client.harness.store.clone(), client.harness.documents.clone()));
         client.check();
     }
+}
+
+#[test]
+fn a_transaction_fails_if_a_table_on_which_it_only_has_requirements_has_changed() {
+    let mut client = Client::with_table();
+    client.create("items");
+    let name = |table: &str| json!({ "namespace": ["shop"], "name": table });
+    let mut changed = append(None, snapshot(1));
+    changed["identifier"] = name("items");
+    let is_empty = json!({ "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": null });
+    let required =
+        json!({ "identifier": name("orders"), "requirements": [is_empty], "updates": [] });
+    let body = json!({ "table-changes": [changed, required] });
+    let writing = client.evaluate(&request("POST", TRANSACTION, &body, &[]));
+    client.append("orders", None, snapshot(2));
+    let before = client.harness.store.clone();
+    assert_eq!(client.write(&writing).status, 409);
+    assert!(before == client.harness.store);
 }
 
 #[test]
