@@ -22,9 +22,11 @@ build:            ## the program, with the catalog in it
 	$(call say,compiling Quorate (up to ten minutes in a new clone))
 	@cargo build --locked -p quorate
 
+# The clients of `make bench` link `catalog`, which is also a `cdylib`, so Cargo compiles its
+# libraries with other flags. Naming it here lets both builds share all libraries.
 production: setup ## the program with all optimisations: target/package/production/quorate
 	$(call say,compiling Quorate with all optimisations (a quarter of an hour the first time))
-	@cargo build --locked -p quorate --no-default-features --profile production \
+	@cargo build --locked -p quorate -p catalog --no-default-features --profile production \
 		--target-dir $(target)/package
 
 package: production  ## the same as a Debian package and as a tarball, in target/package
