@@ -263,7 +263,7 @@ impl Session {
     ) {
         let name = match consistency {
             Consistency::Session => "session",
-            Consistency::Linearizable => "linearizable",
+            Consistency::Linearizable | Consistency::LinearizableChange => "linearizable",
             Consistency::Bounded { max_staleness } => {
                 let staleness_ms = u64::try_from(max_staleness.as_millis()).unwrap_or(u64::MAX);
                 self.store("max_staleness_ms", Value::from(staleness_ms));

@@ -1,6 +1,8 @@
 //! Modules answer HTTP requests.
 
+use quorate::cli::Appends;
 use quorate_tests::{Cluster, lake, modules};
+use serde_json::{Value, json};
 
 #[test]
 fn what_is_written_through_one_frontend_is_read_through_the_next() {
@@ -53,4 +55,36 @@ fn a_change_builds_on_what_was_just_written_through_another_frontend() {
         let dropped = first.ask("DELETE", &format!("{tables}/orders"), "");
         assert_eq!(dropped.0, 404, "{dropped:?}");
     }
+}
+
+#[test]
+fn commits_through_changing_frontends_neither_conflict_nor_get_lost() {
+    const COMMITS: usize = 90;
+    let warehouse = crate::folder();
+    let cluster = Cluster::start(3);
+    lake::create(&cluster, warehouse.path());
+    let ask = |at: usize, method: &str, path: &str, body: &str| {
+        let path = format!("/v1/lake/namespaces{path}");
+        let (status, answer) = cluster.frontends[at % 3].ask(method, &path, body);
+        assert_eq!(status, 200, "{method} {path} {body}: {answer}");
+        answer
+    };
+    ask(0, "POST", "", r#"{"namespace": ["shop"]}"#);
+    let table = r#"{"name": "orders", "schema": {"type": "struct", "fields": []}}"#;
+    let created = ask(0, "POST", "/shop/tables", table);
+    let mut appends = Appends::after(created.as_bytes()).expect("the table has metadata");
+    for round in 0..COMMITS {
+        // On an outdated state, the requirements of the append fail.
+        let append = appends.commit(1, COMMITS).to_string();
+        ask(2 * round, "POST", "/shop/tables/orders", &append);
+        // This commit has no requirements. On an outdated state, its document lacks the append.
+        let update = json!({ "action": "set-properties", "updates": { round.to_string(): "" } });
+        let commit = json!({ "requirements": [], "updates": [update] }).to_string();
+        ask(2 * round + 1, "POST", "/shop/tables/orders", &commit);
+    }
+    let loaded = ask(0, "GET", "/shop/tables/orders", "");
+    let loaded: Value = serde_json::from_str(&loaded).expect("the answer is JSON");
+    let metadata = &loaded["metadata"];
+    assert_eq!(metadata["snapshots"].as_array().map(Vec::len), Some(COMMITS));
+    assert!((0..COMMITS).all(|round| metadata["properties"][round.to_string()] == ""));
 }

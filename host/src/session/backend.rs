@@ -21,6 +21,10 @@ pub enum Consistency {
     Session,
     /// The state includes every write that any frontend acknowledged before the statement began.
     Linearizable,
+    /// As `Linearizable`, for a request that may be a change. If its evaluation reads documents and
+    /// ends with new documents and a command, the state may be older. `apply` refuses such a
+    /// command if the state no longer names the documents that were read.
+    LinearizableChange,
     /// The state includes the LSN in [`StatementContext::token`], and is at most this old.
     Bounded {
         /// The greatest age of the state.

@@ -97,7 +97,7 @@ impl HttpReply {
 }
 
 impl Session {
-    /// Lets the module answer an HTTP request. The module sees all writes that any frontend
+    /// Lets the module answer an HTTP request. The answer reflects all writes that any frontend
     /// acknowledged before the call. Requests wait while no leader is known, for at most
     /// `query_timeout`. Errors become answers too: see [`Sessions::http_failure`].
     ///
@@ -131,10 +131,11 @@ impl Session {
         let running = self.begin(statement, false);
         // Clients may write through one frontend and read through the next, without a session that
         // would pass on what they have seen.
-        let consistency = Consistency::Linearizable;
+        let (consistency, effect) = match request.method.as_str() {
+            "GET" | "HEAD" | "OPTIONS" => (Consistency::Linearizable, Effect::None),
+            _ => (Consistency::LinearizableChange, Effect::Possible),
+        };
         let context = super::StatementContext { consistency, ..self.context(&running) };
-        let reads = matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS");
-        let effect = if reads { Effect::None } else { Effect::Possible };
         let backend = self.sessions.backend();
         let answer = backend.execute(context, Statement::Module(Request::Http(request.pack())));
         let answer = running.wait(effect, answer).await;

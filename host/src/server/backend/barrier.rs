@@ -1,6 +1,8 @@
 //! Makes a read wait until this frontend's state is recent enough for its consistency level
 //! (ReadIndex: Raft thesis 6.4).
 
+use std::time::Duration;
+
 use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
@@ -8,6 +10,11 @@ use tokio::time::Instant;
 use crate::cluster::Cluster;
 use crate::session::{Consistency, StatementContext};
 use crate::types::{LogPosition, Lsn};
+
+/// Time after a confirmation by the leader in which changes may go ahead without another one. A
+/// frontend without a leader soon makes them wait again. They then fail before they have written
+/// anything, and not with an unknown outcome.
+const DEFERRAL_TIME: Duration = Duration::from_millis(50);
 
 /// Delays reads on one frontend until its state is recent enough.
 pub struct Barrier {
@@ -44,12 +51,12 @@ impl Barrier {
         let needed = match context.consistency {
             Consistency::Any => return Ok(()),
             Consistency::Session => token,
-            Consistency::Linearizable => self.confirm(context.deadline).await?.max(token),
+            Consistency::Linearizable | Consistency::LinearizableChange => {
+                self.confirm(context.deadline).await?.max(token)
+            }
             Consistency::Bounded { max_staleness } => {
-                let known = *self.confirmed.lock();
-                let recent = known.filter(|known| known.asked.elapsed() <= max_staleness);
-                let lsn = match recent {
-                    Some(confirmed) => confirmed.lsn,
+                let lsn = match self.confirmed_within(max_staleness) {
+                    Some(lsn) => lsn,
                     None => self.confirm(context.deadline).await?,
                 };
                 lsn.max(token)
@@ -59,6 +66,21 @@ impl Barrier {
             return Ok(());
         }
         self.cluster.wait_applied(needed, context.deadline).await
+    }
+
+    /// Returns whether a request may be evaluated before it [waits](Self::wait), as
+    /// [`Consistency::LinearizableChange`] describes.
+    pub fn may_defer(&self, context: &StatementContext) -> bool {
+        let machine = self.cluster.machine();
+        context.consistency == Consistency::LinearizableChange
+            && machine.usable().is_ok()
+            && self.confirmed_within(DEFERRAL_TIME).is_some_and(|lsn| machine.lsn() >= lsn)
+    }
+
+    /// Returns the last LSN that the leader has confirmed, unless it was asked longer ago.
+    fn confirmed_within(&self, age_max: Duration) -> Option<Lsn> {
+        let known = *self.confirmed.lock();
+        known.filter(|known| known.asked.elapsed() <= age_max).map(|known| known.lsn)
     }
 
     /// Checks that the log contains a position that the client has seen in another generation of

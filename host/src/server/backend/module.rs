@@ -14,7 +14,7 @@ use bytes::Bytes;
 use quorate_wire::{Codec, Failure, Reply, errors};
 use tokio::time::Instant;
 
-use self::decide::{Decided, Decision};
+use self::decide::{Decided, Decision, Evaluated};
 use self::documents::Written;
 use super::Services;
 use crate::raft::ProposeError;
@@ -45,7 +45,10 @@ impl Services {
         context: StatementContext,
         request: Request,
     ) -> Result<Answer, Failure> {
-        self.barrier.wait(&context).await?;
+        let mut is_deferred = self.barrier.may_defer(&context);
+        if !is_deferred {
+            self.barrier.wait(&context).await?;
+        }
         if self.cluster.machine().view().active().is_none() {
             // A frontend that has just joined may not have applied the first activation yet.
             self.barrier.catch_up(context.deadline).await?;
@@ -54,7 +57,17 @@ impl Services {
         let (mut conflicts, mut missing) = (0, None);
         for _ in 0..EVALUATIONS_MAX {
             let began = Instant::now();
-            let Decided { lsn, digest, decision } = self.decide(&context, &request).await?;
+            let evaluated = self.evaluate_with_documents(&context, &request).await;
+            if is_deferred && !evaluated.as_ref().is_ok_and(Evaluated::replaces_documents) {
+                // `apply` does not check this result, so it must come from a confirmed state.
+                // If the evaluation has used up the time, its own error tells the reason.
+                let failure = evaluated.err();
+                self.barrier.wait(&context).await.map_err(|late| failure.unwrap_or(late))?;
+                is_deferred = false;
+                continue;
+            }
+            let Decided { lsn, digest, decision } =
+                self.decide(&context, &request, evaluated?).await?;
             let (command, written) = match decision {
                 Decision::Listing(listing, view) => {
                     return Box::pin(self.run_listing(&context, view, listing)).await;

@@ -47,11 +47,20 @@ pub enum Decision {
 }
 
 /// The result of one call of the module.
-struct Evaluated {
+pub struct Evaluated {
     view: MachineView,
     digest: ModuleDigest,
     result: Result<Evaluation, ReadError>,
     documents: Vec<Document>,
+}
+
+impl Evaluated {
+    /// Returns whether the module has read documents, and wants to write others for a command.
+    pub fn replaces_documents(&self) -> bool {
+        let Ok(Evaluation::Write(writing)) = &self.result else { return false };
+        let has_command = matches!(writing.then, Then::Command(_));
+        has_command && !self.documents.is_empty() && !writing.documents.is_empty()
+    }
 }
 
 /// Returns a request as the program's log shows it, without passwords.
@@ -71,53 +80,65 @@ pub fn excerpt(request: &Request) -> String {
 }
 
 impl Services {
-    /// Evaluates a request. Reads the documents that the module asks for, and writes those that its
-    /// decision needs.
-    pub(super) async fn decide(
+    /// Calls the module until it asks for no more documents, and reads those that it asks for.
+    /// Stops after [`ROUNDS_MAX`] rounds of reads.
+    pub(super) async fn evaluate_with_documents(
         &self,
         context: &StatementContext,
         request: &Arc<Request>,
-    ) -> Result<Decided, Failure> {
+    ) -> Result<Evaluated, Failure> {
         let mut reading = Reading::default();
-        let mut view = None;
-        for _ in 0..=ROUNDS_MAX {
-            let documents = reading.take();
-            let evaluated = self.evaluate(context, request, view.take(), documents).await?;
-            let Evaluated { view: state, digest, result, documents } = evaluated;
-            let lsn = state.lsn().0;
-            let decision = match result {
-                Ok(Evaluation::Reply(reply)) => Decision::Reply(reply),
-                Ok(Evaluation::Listing(listing)) => Decision::Listing(listing, state),
-                Ok(Evaluation::Command(command)) => Decision::Command(command, None),
-                Ok(Evaluation::Read(wanted)) => {
-                    reading.put_back(documents);
-                    Box::pin(self.read(context, wanted, &mut reading)).await?;
-                    // The next call sees the same state, so that commits of other clients cannot
-                    // make the module ask for ever newer documents.
-                    view = Some(state);
-                    continue;
-                }
-                Ok(Evaluation::Write(writing)) => {
-                    // Storage keeps the old data while the view exists.
-                    drop(state);
-                    let written = Box::pin(self.write(context, &writing)).await?;
-                    match writing.then {
-                        Then::Reply(reply) => Decision::Reply(reply),
-                        Then::Command(command) => Decision::Command(command, Some(written)),
-                    }
-                }
-                Err(error) => {
-                    if let ReadError::Trap(why) = &error {
-                        let statement = excerpt(request);
-                        tracing::warn!(lsn, statement, "a statement trapped: {why}");
-                    }
-                    return Err(error.failure());
-                }
+        let (mut view, mut rounds) = (None, 0);
+        loop {
+            let evaluated = self.evaluate(context, request, view, reading.take()).await?;
+            let wanted = match evaluated.result {
+                Ok(Evaluation::Read(wanted)) if rounds < ROUNDS_MAX => wanted,
+                _ => return Ok(evaluated),
             };
-            return Ok(Decided { lsn, digest, decision });
+            reading.put_back(evaluated.documents);
+            Box::pin(self.read(context, wanted, &mut reading)).await?;
+            // The next call sees the same state, so that commits of other clients cannot make the
+            // module ask for ever newer documents.
+            (view, rounds) = (Some(evaluated.view), rounds + 1);
         }
-        let message = format!("the module asked for documents more than {ROUNDS_MAX} times");
-        Err(Failure::of(errors::OTHER, message))
+    }
+
+    /// Returns the decision that the last evaluation of a request contains. Writes the documents
+    /// that the decision needs.
+    pub(super) async fn decide(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+        Evaluated { view, digest, result, .. }: Evaluated,
+    ) -> Result<Decided, Failure> {
+        let lsn = view.lsn().0;
+        let decision = match result {
+            Ok(Evaluation::Reply(reply)) => Decision::Reply(reply),
+            Ok(Evaluation::Listing(listing)) => Decision::Listing(listing, view),
+            Ok(Evaluation::Command(command)) => Decision::Command(command, None),
+            Ok(Evaluation::Write(writing)) => {
+                // Storage keeps the old data while the view exists.
+                drop(view);
+                let written = Box::pin(self.write(context, &writing)).await?;
+                match writing.then {
+                    Then::Reply(reply) => Decision::Reply(reply),
+                    Then::Command(command) => Decision::Command(command, Some(written)),
+                }
+            }
+            Ok(Evaluation::Read(_)) => {
+                let message =
+                    format!("the module asked for documents more than {ROUNDS_MAX} times");
+                return Err(Failure::of(errors::OTHER, message));
+            }
+            Err(error) => {
+                if let ReadError::Trap(why) = &error {
+                    let statement = excerpt(request);
+                    tracing::warn!(lsn, statement, "a statement trapped: {why}");
+                }
+                return Err(error.failure());
+            }
+        };
+        Ok(Decided { lsn, digest, decision })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
