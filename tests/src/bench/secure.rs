@@ -11,6 +11,7 @@ use futures_util::FutureExt;
 use quorate::load::{Client, Plan};
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{ExecuteRequest, execute_request};
+use tokio::sync::Mutex;
 use tonic::Request;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
@@ -55,10 +56,17 @@ struct Site {
     authorization: Option<MetadataValue<Ascii>>,
 }
 
-/// A cluster that is measured with one protocol.
-struct Entrance<'a> {
+/// The connections of clients to a cluster. They stay open for all turns, because the first
+/// statements on a connection with TLS still pay for parts of the handshake.
+struct Connected<'a> {
     site: &'a Site,
-    protocol: Protocol,
+    connections: Connections,
+}
+
+/// One connection for each client.
+enum Connections {
+    Mysql(Vec<Arc<Mutex<Connection>>>),
+    Grpc(Vec<Channel>),
 }
 
 /// Measures both clusters and prints the results. Then measures logins and prints these. Divides
@@ -84,9 +92,10 @@ pub async fn run(dir: &Path, clients: &[usize], rounds: Rounds) -> Result<()> {
     for protocol in [Protocol::Mysql, Protocol::Grpc] {
         for operation in [Operation::Put, Operation::Get] {
             let name = format!("{}/{}", protocol.name(), operation.name());
-            let [closed, open] = [&closed, &open].map(|site| Entrance { site, protocol });
             let mut ratios = Vec::new();
             for clients in clients {
+                let closed = closed.connect(protocol, *clients).await?;
+                let open = open.connect(protocol, *clients).await?;
                 let load = (operation, *clients);
                 let figures = rounds.compare(&name, load, &[&closed], &[&open]).await?;
                 let [closed, open] = [&figures[0], &figures[1]].map(|one| one.operations as f64);
@@ -179,9 +188,30 @@ impl Site {
         let leader = cluster.leader(0);
         Self { name, cluster, leader, login, authorization }
     }
+
+    /// Connects clients to the frontends in turn, beginning with the leader.
+    async fn connect(&self, protocol: Protocol, clients: usize) -> Result<Connected<'_>> {
+        let mut frontends: Vec<_> = self.cluster.frontends.iter().collect();
+        frontends.rotate_left(self.leader);
+        let connections = match protocol {
+            Protocol::Mysql => {
+                let mut all = Vec::new();
+                for frontend in frontends.into_iter().cycle().take(clients) {
+                    let connection = Connection::open(frontend.query_port(), &self.login).await?;
+                    all.push(Arc::new(Mutex::new(connection)));
+                }
+                Connections::Mysql(all)
+            }
+            Protocol::Grpc => {
+                let addresses: Vec<_> = frontends.into_iter().map(Frontend::rpc).collect();
+                Connections::Grpc(channels(&addresses, clients, self.login.tls.as_deref()).await?)
+            }
+        };
+        Ok(Connected { site: self, connections })
+    }
 }
 
-impl System for Entrance<'_> {
+impl System for Connected<'_> {
     fn name(&self) -> &'static str {
         self.site.name
     }
@@ -190,27 +220,23 @@ impl System for Entrance<'_> {
         self.site.cluster.processes()
     }
 
-    fn run(&self, operation: Operation, clients: usize, plan: Plan) -> Running<'_> {
+    /// There are always as many clients as connections.
+    fn run(&self, operation: Operation, _: usize, plan: Plan) -> Running<'_> {
         async move {
-            let Site { cluster, leader, login, authorization, .. } = self.site;
-            let mut frontends: Vec<_> = cluster.frontends.iter().collect();
-            frontends.rotate_left(*leader);
-            if let Protocol::Mysql = self.protocol {
-                let mut all = Vec::new();
-                for frontend in frontends.into_iter().cycle().take(clients) {
-                    let connection = Connection::open(frontend.query_port(), login).await?;
-                    all.push(MysqlClient { connection, operation });
+            match &self.connections {
+                Connections::Mysql(all) => {
+                    let client = |connection| MysqlClient { connection, operation };
+                    measure(self, plan, all.iter().cloned().map(client).collect()).await
                 }
-                return measure(self, plan, all).await;
+                Connections::Grpc(all) => {
+                    let client = |channel| GrpcClient {
+                        client: ClientClient::new(channel),
+                        authorization: self.site.authorization.clone(),
+                        operation,
+                    };
+                    measure(self, plan, all.iter().cloned().map(client).collect()).await
+                }
             }
-            let addresses: Vec<_> = frontends.into_iter().map(Frontend::rpc).collect();
-            let channels = channels(&addresses, clients, login.tls.as_deref()).await?;
-            let client = |channel| GrpcClient {
-                client: ClientClient::new(channel),
-                authorization: authorization.clone(),
-                operation,
-            };
-            measure(self, plan, channels.into_iter().map(client).collect()).await
         }
         .boxed_local()
     }
@@ -218,13 +244,13 @@ impl System for Entrance<'_> {
 
 /// A client with a connection of its own.
 struct MysqlClient {
-    connection: Connection,
+    connection: Arc<Mutex<Connection>>,
     operation: Operation,
 }
 
 impl Client for MysqlClient {
     async fn request(&mut self, n: u64) -> Result<()> {
-        self.connection.run(&statement(self.operation, n)).await
+        self.connection.lock().await.run(&statement(self.operation, n)).await
     }
 }
 
