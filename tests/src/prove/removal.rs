@@ -9,6 +9,7 @@ use anyhow::{Context, Result};
 use quorate::proto::client::ExecuteRequest;
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::execute_request::Request;
+use quorate::proto::client::execute_response::Body;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
@@ -68,9 +69,9 @@ pub fn run(dir: &Path, partitions: u64) -> Result<Vec<Row>> {
     runtime.block_on(execute(&mut client, "DROP DATABASE large FORCE"))?;
     let dropped = ms(began.elapsed());
     eventually_within(LIMIT, "all rows are removed", || {
-        let jobs = "SELECT COUNT(*) AS n FROM quorate.jobs";
-        let left = leader.mariadb().run(jobs).ok()?;
-        (left.column("n") == ["0"]).then_some(())
+        // A new `mariadb` process for each check would take processor time from the frontends.
+        let jobs = runtime.block_on(execute(&mut client, "SELECT 1 FROM quorate.jobs")).ok()?;
+        matches!(jobs, Some(Body::Rows(left)) if left.rows.is_empty()).then_some(())
     });
     let ended = Instant::now();
     let stalls = disk.stop();
@@ -103,11 +104,11 @@ async fn connect(address: &str) -> Result<Client> {
     Ok(ClientClient::new(channel.connect().await?))
 }
 
-async fn execute(client: &mut Client, statement: &str) -> Result<()> {
+async fn execute(client: &mut Client, statement: &str) -> Result<Option<Body>> {
     let request = Some(Request::Statement(statement.to_owned()));
     let request = ExecuteRequest { request, ..ExecuteRequest::default() };
-    client.execute(request).await.with_context(|| statement.to_owned())?;
-    Ok(())
+    let answer = client.execute(request).await.with_context(|| statement.to_owned())?;
+    Ok(answer.into_inner().body)
 }
 
 /// Creates tables with [`PARTITIONS`] partitions each in the database `large`.
