@@ -4,10 +4,11 @@
 use std::fs;
 use std::process::Command;
 
-use quorate_tests::{Cluster, Connection, Ended, Frontend, Mariadb, binary, eventually, modules};
+use quorate_tests::{
+    Cluster, Connection, Ended, Frontend, Mariadb, binary, eventually, files, modules,
+};
 
-/// The passwords of `root` and of other users, and the comment of a role. They have nothing in common
-/// with other texts, so that compression leaves them readable.
+/// The passwords of `root` and of other users, and the comment of a role.
 const ROOT: &str = "Zq7vKx2mWp9";
 const OTHER: &str = "Hc4tRb8nYs3";
 const COMMENT: &str = "Jf6dLg1uXe5";
@@ -220,8 +221,7 @@ fn plant(client: &Mariadb) -> (Secrets, Vec<String>) {
     for statement in [
         format!("CREATE USER jack IDENTIFIED BY '{OTHER}'"),
         format!("CREATE USER jill IDENTIFIED WITH mysql_native_password AS '*{digits}'"),
-        // Compression can replace the ends of a text together with the bytes beside them.
-        format!("CREATE ROLE r COMMENT 'begin {COMMENT} end'"),
+        format!("CREATE ROLE r COMMENT '{COMMENT}'"),
     ] {
         let answer = client.ok(&format!("{statement}; SELECT @@last_lsn AS lsn"));
         let (_, lsn) = answer.column("lsn")[0].split_once(':').expect("generation and LSN");
@@ -287,9 +287,15 @@ fn passwords_and_tokens_appear_nowhere() {
     let path = file.to_str().expect("temporary paths are text");
     run_as_root(&["snapshot", "save", path, "--server", &rpc]);
     let backup = fs::read(&file).expect("the backup can be read");
-    assert!(contains(&backup, COMMENT), "the backup has the rows as they are");
     // A restored cluster needs the hashes, so the backup has them.
     assert_absent(&secrets.clear, "the backup", &backup);
+    // The rows in a backup are compressed, which can hide a text.
+    let restored = dir.path().join("restored");
+    let target = restored.to_str().expect("temporary paths are text");
+    run_as_root(&["snapshot", "restore", path, "--host", "127.0.0.1", "--meta-dir", target]);
+    let rows = files::state_bytes(&restored);
+    assert!(contains(&rows, COMMENT), "the restored state has the role");
+    assert_absent(&secrets.clear, "the restored state", &rows);
 
     frontend.stop();
     let meta_dir = frontend.meta_dir().display().to_string();

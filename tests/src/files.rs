@@ -8,6 +8,7 @@ use std::process::Command;
 
 use quorate::state_machine::StateSummary;
 use quorate::storage::{RocksState, RocksStateOptions, StateStore};
+use quorate::types::Range;
 
 use crate::Ended;
 
@@ -75,6 +76,18 @@ pub fn sources(folder: &Path) -> Vec<PathBuf> {
 pub fn state_in(meta: &Path) -> PathBuf {
     let found = files(&meta.join("state"), "");
     found.into_iter().find(|path| path.is_dir()).expect("there is a state")
+}
+
+/// Returns the keys and values of all rows in a stopped frontend's state, one after the other.
+///
+/// # Panics
+/// If the state cannot be read.
+pub fn state_bytes(meta: &Path) -> Vec<u8> {
+    let state = RocksState::open_read_only(&state_in(meta), RocksStateOptions::default());
+    let view = state.expect("a stopped frontend's state opens").view();
+    let all = Range { low: &[], high: &[u8::MAX], reverse: false };
+    let rows = view.scan(all, usize::MAX, usize::MAX).expect("the state can be read");
+    rows.pairs.into_iter().flat_map(|(key, value)| [key, value]).flatten().collect()
 }
 
 /// Changes the state digest of a stopped frontend, as a bug in applying would.
