@@ -73,7 +73,7 @@ impl Tables {
         let catalog::Command::Iceberg(command) = command else { return Ok(()) };
         match command.action {
             Action::Commit(swap) => self.swap(*swap)?,
-            Action::CommitAll { swaps, .. } => {
+            Action::Transaction { swaps, .. } => {
                 swaps.into_iter().try_for_each(|swap| self.swap(swap))?;
             }
             Action::Rename { object, name, .. } => self.live(&object.name)?.name = name,

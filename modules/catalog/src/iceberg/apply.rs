@@ -117,7 +117,10 @@ impl Change<'_> {
                 let object = self.commit(*swap)?;
                 return Ok(Done { answer: answer::loaded(&object, None), object: Some(object.id) });
             }
-            Action::CommitAll { swaps, unchanged } => {
+            Action::CommitAll(swaps) => {
+                return self.run(Action::Transaction { swaps, unchanged: Vec::new() });
+            }
+            Action::Transaction { swaps, unchanged } => {
                 for (id, version) in unchanged {
                     self.at_version(id, version)?;
                 }

@@ -84,8 +84,10 @@ pub enum Action {
     },
     /// Creates, changes or replaces one table or view. The answer is its metadata.
     Commit(Box<Swap>),
+    /// A [`Transaction`](Self::Transaction) without unchanged tables, as older logs contain it.
+    CommitAll(Vec<Swap>),
     /// Creates or changes several tables: all or none.
-    CommitAll {
+    Transaction {
         /// The tables that change.
         swaps: Vec<Swap>,
         /// The ids of the tables that the transaction names but does not change, and the versions
@@ -146,6 +148,7 @@ codec!(enum Action {
     3 = SetProperties { namespace, set, remove },
     4 = DropNamespace { namespace },
     5 = Commit(swap),
+    6 = CommitAll(swaps),
     7 = Rename { object, namespace, name },
     8 = Drop { object, purge },
     9 = Recover { id, warehouse, from, to },
@@ -153,7 +156,7 @@ codec!(enum Action {
     11 = AlterWarehouse { warehouse, set },
     13 = ForceDropWarehouse { warehouse },
     14 = ForceDropNamespace { namespace },
-    15 = CommitAll { swaps, unchanged },
+    15 = Transaction { swaps, unchanged },
 });
 
 /// A table or view with the name that it had when the request was evaluated.

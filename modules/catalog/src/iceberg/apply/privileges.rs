@@ -56,7 +56,9 @@ impl Change<'_> {
             Action::SetProperties { namespace, .. } => self.on_namespace(Alter, *namespace),
             Action::DropNamespace { namespace } => self.on_namespace(Drop, *namespace),
             Action::Commit(swap) => self.on_swap(swap),
-            Action::CommitAll { swaps, .. } => swaps.iter().try_for_each(|swap| self.on_swap(swap)),
+            Action::CommitAll(swaps) | Action::Transaction { swaps, .. } => {
+                swaps.iter().try_for_each(|swap| self.on_swap(swap))
+            }
             Action::Rename { object, namespace, .. } => match OBJECTS.get(self.store, &object.id) {
                 Some(found) if found.namespace != *namespace => {
                     self.on_object(&[Drop], &found)?;

@@ -40,6 +40,7 @@ fn commands_are_logged_in_these_bytes() {
             b"\x03\x06\x01\x01a\x01b\x01\x01c",
         ),
         (Action::DropNamespace { namespace: 6 }, b"\x04\x06"),
+        (Action::CommitAll(Vec::new()), b"\x06\x00"),
         (
             Action::Rename { object: named(), namespace: 8, name: text("u") },
             b"\x07\x07\x06\x01t\x08\x01u",
@@ -60,7 +61,10 @@ fn commands_are_logged_in_these_bytes() {
             b"\x0d\x05\x01w",
         ),
         (Action::ForceDropNamespace { namespace: 6 }, b"\x0e\x06"),
-        (Action::CommitAll { swaps: Vec::new(), unchanged: vec![(7, 3)] }, b"\x0f\x00\x01\x07\x03"),
+        (
+            Action::Transaction { swaps: Vec::new(), unchanged: vec![(7, 3)] },
+            b"\x0f\x00\x01\x07\x03",
+        ),
     ] {
         let command = Command { action, client: Client::Http { key: Some((1, 2)) } };
         assert_golden(&command, &[bytes, b"\x01\x01\x01\x02"].concat());

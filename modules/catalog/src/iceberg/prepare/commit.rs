@@ -89,7 +89,7 @@ impl Scope<'_> {
             (true, Some(refusal)) => return Err(refusal),
             (true, None) if swaps.is_empty() => None,
             (true, None) => {
-                Some(Prepared::Write(documents, Action::CommitAll { swaps, unchanged }))
+                Some(Prepared::Write(documents, Action::Transaction { swaps, unchanged }))
             }
         })
     }
