@@ -59,10 +59,14 @@ impl Services {
             let began = Instant::now();
             let evaluated = self.evaluate_with_documents(&context, &request).await;
             if is_deferred && !evaluated.as_ref().is_ok_and(Evaluated::replaces_documents) {
-                // `apply` does not check this result, so it must come from a confirmed state.
-                // If the evaluation has used up the time, its own error tells the reason.
-                let failure = evaluated.err();
-                self.barrier.wait(&context).await.map_err(|late| failure.unwrap_or(late))?;
+                // `apply` does not check this result, so it must come from a confirmed state. Only
+                // a failure at the deadline is final, because no time is left to confirm it.
+                if let Some(failure) = evaluated.err()
+                    && Instant::now() >= context.deadline
+                {
+                    return Err(failure);
+                }
+                self.barrier.wait(&context).await?;
                 is_deferred = false;
                 continue;
             }
