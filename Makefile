@@ -19,7 +19,7 @@ setup:            ## install what the build needs and this machine lacks
 
 build:            ## the program, with the catalog in it
 	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib
-	$(call say,compiling Quorate (up to ten minutes in a new clone))
+	$(call say,compiling Quorate (ten to fifteen minutes in a new clone))
 	@cargo build --locked -p quorate
 
 # The clients of `make bench` link `catalog`, which is also a `cdylib`, so Cargo compiles its

@@ -63,7 +63,7 @@ struct Connected<'a> {
     connections: Connections,
 }
 
-/// One connection for each client.
+/// One connection or channel for each client. Several channels of gRPC share a connection.
 enum Connections {
     Mysql(Vec<Arc<Mutex<Connection>>>),
     Grpc(Vec<Channel>),
@@ -220,7 +220,7 @@ impl System for Connected<'_> {
         self.site.cluster.processes()
     }
 
-    /// There are always as many clients as connections.
+    /// There are always as many clients as were connected.
     fn run(&self, operation: Operation, _: usize, plan: Plan) -> Running<'_> {
         async move {
             match &self.connections {
