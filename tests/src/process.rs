@@ -2,17 +2,16 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use quorate::faults;
 use rustix::process::Signal;
 
 use crate::program::{Ended, binary, run_program, send_signal};
-use crate::{Mariadb, eventually};
+use crate::{Mariadb, eventually, free_ports};
 
 const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -40,9 +39,9 @@ pub struct Frontend {
 }
 
 impl Frontend {
-    /// Prepares a frontend on ports that were free just now. Does not start it. `helper` is the
-    /// address of a frontend to join through; `module` is the file of the first module of a new
-    /// cluster, instead of the catalog.
+    /// Prepares a frontend on free ports. Does not start it. `helper` is the address of a frontend
+    /// to join through; `module` is the file of the first module of a new cluster, instead of the
+    /// catalog.
     ///
     /// # Panics
     /// If no ports are free.
@@ -401,47 +400,4 @@ impl Drop for Frontend {
 pub fn crash_points(operations: &[&str]) -> impl Iterator<Item = &'static str> {
     let is_in = move |point: &&str| operations.iter().any(|operation| point.starts_with(operation));
     faults::CRASH_POINTS.into_iter().filter(is_in)
-}
-
-/// The range of [`free_ports`]. It is below the ports that the kernel assigns to outgoing
-/// connections: one of these could take the port of a frontend that is being restarted.
-const PORTS: std::ops::Range<u16> = 10_000..32_000;
-/// Distance between the first candidates of processes with consecutive ids. Most processes need
-/// fewer ports, so two of them that search at the same time do not find the same ones.
-const PORTS_APART: u32 = 97;
-/// Number of consecutive ports that `quorate dev` needs for three frontends.
-const DEV_PORTS: u16 = 15;
-
-/// Returns ports to try, without end. Each call continues after the ports of the calls before.
-fn candidates() -> impl Iterator<Item = u16> {
-    static TRIED: AtomicU32 = AtomicU32::new(0);
-    let count = u32::from(PORTS.end - PORTS.start);
-    std::iter::repeat_with(move || {
-        let number = TRIED.fetch_add(1, Ordering::Relaxed);
-        let at = std::process::id().wrapping_mul(PORTS_APART).wrapping_add(number) % count;
-        PORTS.start + u16::try_from(at).expect("`at` is below the number of ports")
-    })
-}
-
-fn is_free(port: u16) -> bool {
-    TcpListener::bind(("127.0.0.1", port)).is_ok()
-}
-
-/// Returns ports that were free just now.
-///
-/// # Panics
-/// If loopback has no free ports.
-pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
-    let mut free = candidates().take(PORTS.len()).filter(|port| is_free(*port));
-    std::array::from_fn(|_| free.next().expect("loopback has free ports"))
-}
-
-/// Returns the first of fifteen consecutive ports that were free just now, for `quorate dev`.
-///
-/// # Panics
-/// If loopback has no such ports.
-pub fn free_dev_ports() -> u16 {
-    let mut first = candidates().take(PORTS.len());
-    let free = first.find(|first| (*first..first + DEV_PORTS).all(is_free));
-    free.expect("loopback has free ports")
 }
