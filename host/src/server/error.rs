@@ -55,7 +55,7 @@ pub enum StartError {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// A port cannot be bound.
-    #[error("{key} {port} on {address} cannot be used: {source}")]
+    #[error("{key} {port} on {address} cannot be used")]
     Port {
         /// The configuration key of the port.
         key: &'static str,
@@ -92,7 +92,7 @@ pub enum StartError {
         needed_bytes: u64,
     },
     /// The first module's file cannot be read.
-    #[error("module file {path} cannot be read: {source}")]
+    #[error("module file {path} cannot be read")]
     ModuleFile {
         /// The path of the module's file.
         path: PathBuf,
