@@ -38,6 +38,9 @@ pub(super) fn shared_options(
     let buffers = (WRITE_BUFFERS_BYTES / write_buffer_bytes).clamp(2, WRITE_BUFFERS_MAX);
     options.set_max_write_buffer_number(buffers as i32);
     options.set_max_background_jobs(2);
+    // Otherwise the last reader of files that a compaction has replaced deletes them itself. That
+    // can be the thread that applies entries, and all writes would wait for the file system.
+    options.set_avoid_unnecessary_blocking_io(true);
     options.set_bytes_per_sync(SYNC_BYTES);
     options.set_ratelimiter(background_bytes, RATE_REFILL_US, RATE_FAIRNESS);
     options.set_stats_dump_period_sec(0);
