@@ -37,6 +37,10 @@ const BACKGROUND_BYTES: i64 = 64 << 20;
 /// Number of table files in level 0 at which RocksDB merges them into the next level. Each merge
 /// rewrites much of that level. Twice the default, because frequent flushes make small files.
 const LEVEL0_FILES: i32 = 8;
+/// Maximum size of the level into which level 0 is merged, in bytes. A file of level 0 spans almost
+/// all keys, so each merge rewrites that whole level, even after a few small writes. With RocksDB's
+/// default, that was up to 256 MiB every sixteen seconds.
+const BASE_LEVEL_BYTES: u64 = 32 << 20;
 /// Size of the table files that merges write, in bytes. Many file systems free the space of a
 /// deleted file at once, and fsyncs of the log wait meanwhile: up to 200 ms for a file of 64 MiB,
 /// which is RocksDB's default.
@@ -310,6 +314,7 @@ fn rocks_options(chosen: RocksStateOptions) -> Options {
     options.set_memtable_whole_key_filtering(true);
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_zero_file_num_compaction_trigger(LEVEL0_FILES);
+    options.set_max_bytes_for_level_base(BASE_LEVEL_BYTES);
     options.set_target_file_size_base(FILE_BYTES);
     options.set_max_open_files(OPEN_FILES_MAX);
     options
