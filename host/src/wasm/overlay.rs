@@ -120,6 +120,9 @@ impl Overlay {
         for (key, _) in pairs {
             self.delete(key);
         }
+        // The ranges of consecutive steps touch, so a large removal needs only one gap.
+        let emptied_end = next.clone().unwrap_or_else(|| Bytes::copy_from_slice(high));
+        self.gaps.get_mut().add(Bytes::copy_from_slice(low), emptied_end);
         Ok(Deleted { rows, bytes, next })
     }
 

@@ -213,7 +213,7 @@ fn a_deleted_range_is_passed_once_and_then_skipped_from_wherever_a_scan_begins()
     let view = MapView::of(pairs.iter().map(|key| (key.as_str(), "v")), usize::MAX);
     let rows = Arc::new(AtomicUsize::new(0));
     let mut overlay = Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) }));
-    delete_range(&mut overlay, b"k00010", b"k04990").unwrap();
+    pairs[10..4_990].iter().for_each(|key| overlay.delete(key.clone().into()));
     let read = |low: &str, reverse| {
         let before = rows.load(Ordering::Relaxed);
         let range = Range { low: low.as_bytes(), high: b"k04991", reverse };
@@ -228,6 +228,21 @@ fn a_deleted_range_is_passed_once_and_then_skipped_from_wherever_a_scan_begins()
         assert_eq!(pairs, found, "from {low}");
         assert!(rows < 100, "{rows} rows were read from {low}");
     }
+}
+
+#[test]
+fn a_range_that_was_deleted_in_steps_is_skipped_by_the_first_scan() {
+    let pairs: Vec<_> = (0..5_000).map(|n| format!("k{n:05}")).collect();
+    let view = MapView::of(pairs.iter().map(|key| (key.as_str(), "v")), usize::MAX);
+    let rows = Arc::new(AtomicUsize::new(0));
+    let mut overlay = Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) }));
+    let mut next = Some(bytes("a"));
+    while let Some(low) = next {
+        next = overlay.delete_step(&low, b"k04999", 1).unwrap().next;
+    }
+    rows.store(0, Ordering::Relaxed);
+    assert_eq!(keys(&overlay.scan(all(false), 9, 99).unwrap()), ["k04999"]);
+    assert_eq!(rows.load(Ordering::Relaxed), 1);
 }
 
 #[derive(Debug, Clone)]
