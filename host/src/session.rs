@@ -245,7 +245,7 @@ impl Session {
     pub fn make_interactive(&mut self) {
         self.interactive = true;
         let timeout = variables::unsigned(&self.values, "interactive_timeout");
-        self.store("wait_timeout", Value::from(timeout));
+        self.store("wait_timeout", signed(timeout));
     }
 
     /// Sets the names of the cipher and of the version of TLS, for `SHOW STATUS`.
@@ -265,14 +265,13 @@ impl Session {
             Consistency::Session => "session",
             Consistency::Linearizable | Consistency::LinearizableChange => "linearizable",
             Consistency::Bounded { max_staleness } => {
-                let staleness_ms = u64::try_from(max_staleness.as_millis()).unwrap_or(u64::MAX);
-                self.store("max_staleness_ms", Value::from(staleness_ms));
+                self.store("max_staleness_ms", signed(max_staleness.as_millis()));
                 "bounded"
             }
             Consistency::Any => "any",
         };
         self.store("read_consistency", Value::from(name));
-        self.store("query_timeout", Value::from(timeout.as_secs().max(1)));
+        self.store("query_timeout", signed(timeout.as_secs().max(1)));
         self.store("wait_lsn", Value::from(wait_lsn.to_string()));
     }
 

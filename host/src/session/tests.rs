@@ -226,6 +226,14 @@ async fn the_wanted_consistency_reaches_the_backend() {
 }
 
 #[tokio::test]
+async fn a_request_with_the_default_options_does_not_copy_the_variables() {
+    let (_, sessions, mut session) = session();
+    session.set_options(Consistency::Session, Duration::from_secs(300), LogPosition::default());
+    session.execute("SHOW FRONTENDS").await.unwrap();
+    assert!(Arc::ptr_eq(&session.values, &sessions.globals()));
+}
+
+#[tokio::test]
 async fn set_takes_values_from_variables_and_expressions() {
     let (fake, _, mut session) = session();
     session
