@@ -12,10 +12,12 @@ use quorate::proto::client::execute_request::Request;
 use quorate::proto::client::execute_response::Body;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
+use tokio::time::{MissedTickBehavior, interval};
 use tonic::transport::Channel;
 
 use super::answers::{Answers, ms};
 use super::disk::DiskWatch;
+use super::load::WRITE_INTERVAL;
 use super::report::Row;
 use super::{Profile, settle};
 use crate::endurance::history::Ended;
@@ -132,7 +134,8 @@ async fn create(frontend: &Frontend, tables: u64) -> Result<()> {
     join_all(creators).await
 }
 
-/// Changes a database again and again until `stop` is set. No other client uses this database.
+/// Changes a database at the pace of [`WRITE_INTERVAL`] until `stop` is set. No other client uses
+/// this database.
 async fn write(
     address: String,
     number: usize,
@@ -141,7 +144,10 @@ async fn write(
 ) -> Result<()> {
     let mut client = connect(&address).await?;
     execute(&mut client, &format!("CREATE DATABASE w{number}")).await?;
+    let mut pace = interval(WRITE_INTERVAL);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for change in 0_u64.. {
+        pace.tick().await;
         if stop.load(Ordering::Relaxed) {
             break;
         }
