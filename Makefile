@@ -9,7 +9,7 @@ say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin bench --
 
-.PHONY: help setup build production package test-package run demo test test-component sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+.PHONY: help setup build production package test-package run demo test test-component test-defects sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -46,13 +46,16 @@ demo: build       ## the main job shown: SQL, failover, hot swap
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)"
 
-# Tests whose names contain `cargo_component` need a tool that compiles for four minutes.
-tests = not test(cargo_component)
+# Two kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
+# tool that compiles for four minutes. The second tests the simulation instead of the program.
+component_tests = test(cargo_component)
+defect_tests = test(a_defect_put_in_on_purpose)
+tests = not ($(component_tests) or $(defect_tests))
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
-test: build       ## all tests but those of test-component
+test: build       ## all tests but those of test-component and test-defects
 	@xtask/setup.sh c package
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
@@ -62,7 +65,10 @@ test: build       ## all tests but those of test-component
 
 test-component: build  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component
-	@cargo nextest run --locked -p quorate-tests --no-fail-fast -E 'test(cargo_component)'
+	@cargo nextest run --locked -p quorate-tests --no-fail-fast -E '$(component_tests)'
+
+test-defects: build  ## the simulation finds each defect that is injected on purpose
+	@cargo nextest run --locked --workspace -E '$(defect_tests)'
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	cargo run --locked --quiet -p quorate-tests --bin sim -- $(if $(SEED),--seed $(SEED),$(args))
