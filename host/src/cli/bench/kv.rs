@@ -165,19 +165,25 @@ impl Workload for Kv<'_> {
         if !self.is_begun {
             return Ok(());
         }
-        // Puts that were under way may still add keys, so look again after the last deletion.
+        // '0' follows '/'.
+        let (first, end) = (format!("{}/", self.site.name), format!("{}0", self.site.name));
+        // Each query continues at the last deleted key. From `first` it would pass all deleted keys
+        // again, because they stay in the database until a compaction.
+        let mut low = first.clone();
         loop {
             let mut client = self.site.client().await.map_err(|exit| exit.error)?;
-            // '0' follows '/'.
-            let name = &self.site.name;
-            let query = format!("RANGE {name}/ {name}0 LIMIT {PAGE}");
+            let query = format!("RANGE {low} {end} LIMIT {PAGE}");
             let found = latest_rows(&mut client, &query, TIMEOUT).await?;
-            if found.rows.is_empty() {
-                return Ok(());
-            }
-            let delete = |row| Some(format!("DELETE {}", table::cell(&found, row, "key")?));
-            let deletions: Option<Vec<_>> = found.rows.iter().map(delete).collect();
-            self.site.execute(deletions.context("the answer has no keys")?).await?;
+            let keys = found.rows.iter().map(|row| table::cell(&found, row, "key"));
+            let keys: Vec<_> = keys.collect::<Option<_>>().context("the answer has no keys")?;
+            low = match keys.last() {
+                Some(last) => last.clone(),
+                None if low == first => return Ok(()),
+                // Puts that were under way may have added keys before `low`.
+                None => first.clone(),
+            };
+            let deletions: Vec<_> = keys.iter().map(|key| format!("DELETE {key}")).collect();
+            self.site.execute(deletions).await?;
         }
     }
 }
