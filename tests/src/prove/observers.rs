@@ -19,9 +19,9 @@ const VOTERS: usize = 3;
 const OBSERVERS: usize = 20;
 /// Number of clients that write, all through the leader.
 const CLIENTS: usize = 4;
-/// Minimum time between the beginnings of two writes of a client. That gives 100 writes per second,
+/// Minimum time between the beginnings of two writes of a client. That gives 40 writes per second,
 /// which twenty observers on two cores can apply.
-const WRITE_INTERVAL: Duration = Duration::from_millis(40);
+const WRITE_INTERVAL: Duration = Duration::from_millis(100);
 /// Time over which the leader's processor time is measured, with and without observers in turn.
 const PHASE: Duration = Duration::from_secs(20);
 /// Number of measurements with observers.
@@ -82,8 +82,10 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
                 cluster.frontends[*observer].stop();
             }
             without.0.push(phase(&cluster, leader, &load)?);
+            // Twenty starts at once would keep the voters from the processors for longer than an
+            // election timeout.
             for observer in &observers {
-                cluster.frontends[*observer].start();
+                cluster.frontends[*observer].start_and_wait();
             }
         }
         let (without, with) = (without.mean(), with.mean());
