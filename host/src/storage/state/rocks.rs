@@ -37,7 +37,7 @@ const BACKGROUND_BYTES: i64 = 64 << 20;
 /// Number of table files in level 0 at which RocksDB merges them into the next level. Each merge
 /// rewrites much of that level. Twice the default, because frequent flushes make small files.
 const LEVEL0_FILES: i32 = 8;
-/// Maximum size of the level into which level 0 is merged, in bytes. A file of level 0 spans almost
+/// Target size of the level into which level 0 is merged, in bytes. A file of level 0 spans almost
 /// all keys, so each merge rewrites that whole level, even after a few small writes. With RocksDB's
 /// default, that was up to 256 MiB every sixteen seconds.
 const BASE_LEVEL_BYTES: u64 = 32 << 20;

@@ -176,14 +176,19 @@ impl View for Counting {
     }
 }
 
+/// Returns an overlay over a view with these keys, and the number of rows that scans have read.
+fn counting(keys: &[String]) -> (Overlay, Arc<AtomicUsize>) {
+    let view = MapView::of(keys.iter().map(|key| (key.as_str(), "v")), usize::MAX);
+    let rows = Arc::new(AtomicUsize::new(0));
+    (Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) })), rows)
+}
+
 #[test]
 fn a_queue_that_loses_its_first_row_again_and_again_reads_each_row_a_few_times() {
     const ROWS: usize = 2_000;
     let pairs: Vec<_> = (0..ROWS).map(|n| format!("k{n:05}")).collect();
     for reverse in [false, true] {
-        let view = MapView::of(pairs.iter().map(|key| (key.as_str(), "v")), usize::MAX);
-        let rows = Arc::new(AtomicUsize::new(0));
-        let mut overlay = Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) }));
+        let (mut overlay, rows) = counting(&pairs);
         for taken in 0..ROWS {
             // Each command has a savepoint, and some fail.
             overlay.savepoint();
@@ -210,9 +215,7 @@ fn a_queue_that_loses_its_first_row_again_and_again_reads_each_row_a_few_times()
 fn a_deleted_range_is_passed_once_and_then_skipped_from_wherever_a_scan_begins() {
     const ROWS: usize = 5_000;
     let pairs: Vec<_> = (0..ROWS).map(|n| format!("k{n:05}")).collect();
-    let view = MapView::of(pairs.iter().map(|key| (key.as_str(), "v")), usize::MAX);
-    let rows = Arc::new(AtomicUsize::new(0));
-    let mut overlay = Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) }));
+    let (mut overlay, rows) = counting(&pairs);
     pairs[10..4_990].iter().for_each(|key| overlay.delete(key.clone().into()));
     let read = |low: &str, reverse| {
         let before = rows.load(Ordering::Relaxed);
@@ -233,9 +236,7 @@ fn a_deleted_range_is_passed_once_and_then_skipped_from_wherever_a_scan_begins()
 #[test]
 fn a_range_that_was_deleted_in_steps_is_skipped_by_the_first_scan() {
     let pairs: Vec<_> = (0..5_000).map(|n| format!("k{n:05}")).collect();
-    let view = MapView::of(pairs.iter().map(|key| (key.as_str(), "v")), usize::MAX);
-    let rows = Arc::new(AtomicUsize::new(0));
-    let mut overlay = Overlay::new(Arc::new(Counting { view, rows: Arc::clone(&rows) }));
+    let (mut overlay, rows) = counting(&pairs);
     let mut next = Some(bytes("a"));
     while let Some(low) = next {
         next = overlay.delete_step(&low, b"k04999", 1).unwrap().next;
