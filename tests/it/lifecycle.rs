@@ -222,6 +222,24 @@ fn a_module_is_installed_only_with_a_signature_that_the_cluster_trusts() {
 }
 
 #[test]
+fn a_frontend_without_a_leader_reports_once_that_it_can_run_a_module() {
+    let mut cluster = Cluster::start_with(3, Some(modules::KV));
+    cluster.frontends[0].module(&["install", modules::KV_TWIN]).expect(0, &[]);
+    cluster.frontends.iter_mut().for_each(Frontend::stop);
+    let seen = cluster.frontends[0].log().len();
+    let reports = |cluster: &Cluster| {
+        cluster.frontends[0].log()[seen..].matches("this frontend can run module kv@").count()
+    };
+    cluster.frontends[0].start();
+    // The frontend tries the second module after it has found no leader for the first one.
+    eventually("the frontend has tried both modules", || (reports(&cluster) >= 2).then_some(()));
+    cluster.frontends[1..].iter_mut().for_each(Frontend::start);
+    cluster.wait_whole();
+    cluster.frontends[0].mariadb().ok("ACTIVATE MODULE 'kv@1.0.1'; PUT a 1");
+    assert_eq!(reports(&cluster), 2, "{}", cluster.frontends[0].log());
+}
+
+#[test]
 fn after_a_start_modules_are_compiled_before_they_are_activated_and_applying_waits_for_none() {
     let mut cluster = Cluster::start_with(3, Some(modules::KV));
     cluster.frontends[0].module(&["install", modules::KV_TWIN]).expect(0, &[]);

@@ -55,6 +55,8 @@ struct Tried {
     /// Modules that this frontend could not load because of its own fault, or whose result it could
     /// not write to the log. Holds the pause before the next attempt. These modules are tried last.
     faulty: BTreeMap<ModuleDigest, Duration>,
+    /// The last reported result for each module: why this frontend cannot run it, or none.
+    reported: BTreeMap<ModuleDigest, Option<String>>,
     /// Modules that may be needed at once: the active, the previous and the scheduled one.
     wanted: BTreeSet<ModuleDigest>,
     /// LSNs of the activation and of the schedule for which `wanted` was determined.
@@ -84,6 +86,20 @@ impl Tried {
         let there = installed.filter(|module| !matches!(module.state, ModuleState::Retired(_)));
         let ranked = there.filter_map(|module| Some((rank(&module)?, module)));
         ranked.min_by_key(|(rank, _)| *rank).map(|(_, module)| module)
+    }
+
+    /// Tells the operator whether this frontend can run a module, unless the result is the same as
+    /// before. A frontend that lags or has no leader tries each module again and again.
+    fn report(&mut self, module: &ModuleStatus, refusal: &Option<String>) {
+        let before = self.reported.insert(module.manifest.digest, refusal.clone());
+        if before.as_ref() == Some(refusal) {
+            return;
+        }
+        let name = format!("{}@{}", module.description.name, module.description.version);
+        match refusal {
+            None => tracing::info!("this frontend can run module {name}"),
+            Some(reason) => tracing::warn!("this frontend cannot run module {name}: {reason}"),
+        }
     }
 }
 
@@ -263,7 +279,7 @@ impl ModuleCheck {
 
     /// Loads a module and records the result in the log. Returns the epoch in which it was tried,
     /// or the pause before the next attempt.
-    async fn acknowledge(&self, module: &ModuleStatus) -> Result<Epoch, Duration> {
+    async fn acknowledge(&mut self, module: &ModuleStatus) -> Result<Epoch, Duration> {
         let (machine, digest) = (self.cluster.machine().clone(), module.manifest.digest);
         let (node, epoch) = (self.cluster.identity().node, machine.view().epoch());
         let tried = self.cluster.blocking(move || machine.load_module(digest)).await;
@@ -276,11 +292,7 @@ impl ModuleCheck {
             }
             Ok(Err(error)) => Some(error.to_string()),
         };
-        let name = format!("{}@{}", module.description.name, module.description.version);
-        match &refusal {
-            None => tracing::info!("this frontend can run module {name}"),
-            Some(reason) => tracing::warn!("this frontend cannot run module {name}: {reason}"),
-        }
+        self.tried.report(module, &refusal);
         if self.cluster.catch_up().await.is_err() {
             return Err(LOOK_INTERVAL);
         }
