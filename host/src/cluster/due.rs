@@ -19,8 +19,9 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// is proposed again.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 /// Pause after a command, as a multiple of the time that the command took. During the pause, only
-/// commands of clients run.
-const REST: u32 = 1;
+/// commands of clients run. Stepped work thus takes at most a quarter of the time, which leaves
+/// processors free for the compactions that it causes.
+const REST: u32 = 3;
 
 /// A command, and the time from which the leader may propose it.
 pub(in crate::cluster) struct Due {
