@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::answers::Answers;
 use crate::endurance::client::Client;
@@ -88,6 +88,14 @@ impl Deref for Load {
     }
 }
 
+/// Returns a timer that ticks at most once in the time `every`. After a slow write, a client does
+/// not catch up on the ticks that it has missed.
+pub fn pace(every: Duration) -> Interval {
+    let mut pace = interval(every);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pace
+}
+
 async fn write(
     mut writer: Writer,
     number: usize,
@@ -96,8 +104,7 @@ async fn write(
     every: Duration,
 ) -> Result<History> {
     let mut is_put = true;
-    let mut pace = interval(every);
-    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut pace = pace(every);
     while !stop.load(Ordering::Relaxed) {
         pace.tick().await;
         let sent = Instant::now();

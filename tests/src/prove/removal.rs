@@ -12,12 +12,11 @@ use quorate::proto::client::execute_request::Request;
 use quorate::proto::client::execute_response::Body;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
-use tokio::time::{MissedTickBehavior, interval};
 use tonic::transport::Channel;
 
 use super::answers::{Answers, ms};
 use super::disk::DiskWatch;
-use super::load::WRITE_INTERVAL;
+use super::load::{WRITE_INTERVAL, pace};
 use super::report::Row;
 use super::{Profile, settle};
 use crate::endurance::history::Ended;
@@ -144,8 +143,7 @@ async fn write(
 ) -> Result<()> {
     let mut client = connect(&address).await?;
     execute(&mut client, &format!("CREATE DATABASE w{number}")).await?;
-    let mut pace = interval(WRITE_INTERVAL);
-    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut pace = pace(WRITE_INTERVAL);
     for change in 0_u64.. {
         pace.tick().await;
         if stop.load(Ordering::Relaxed) {
