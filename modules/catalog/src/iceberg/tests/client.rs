@@ -10,6 +10,12 @@ use crate::{Catalog, Command as Logged};
 
 /// The folder of the warehouse.
 pub const LAKE: &str = "s3://bucket/lake";
+/// The path of the tables in the namespace `shop`.
+pub const TABLES: &str = "/v1/lake/namespaces/shop/tables";
+/// The path of the table that most tests use.
+pub const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
+/// The path for a commit to several tables.
+pub const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
 /// A client with the warehouse `lake`.
 pub struct Client {

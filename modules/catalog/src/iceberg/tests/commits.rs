@@ -2,11 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, append, new_table, snapshot};
+use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot};
 use crate::iceberg::keys::{CHANGES, HISTORY};
-
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
-const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
 #[test]
 fn a_requirement_that_does_not_hold_is_a_conflict() {

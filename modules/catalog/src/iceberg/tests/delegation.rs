@@ -2,10 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Answer, Client, LAKE, new_table, request};
+use super::client::{Answer, Client, LAKE, ORDERS, TABLES, new_table, request};
 
-const TABLES: &str = "/v1/lake/namespaces/shop/tables";
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
 const DELEGATION: (&str, &str) =
     ("x-iceberg-access-delegation", "remote-signing, vended-credentials");
 const JACK: u64 = 100;

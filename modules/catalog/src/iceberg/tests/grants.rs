@@ -2,12 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, append, new_table, request, snapshot};
+use super::client::{Client, ORDERS, TABLES, append, new_table, request, snapshot};
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::keys::GRANTS;
 
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
-const TABLES: &str = "/v1/lake/namespaces/shop/tables";
 const JACK: u64 = 100;
 const JILL: u64 = 101;
 

@@ -3,9 +3,7 @@
 use quorate_guest::HttpRequest;
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, append, new_table, request, snapshot};
-
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
+use super::client::{Client, LAKE, ORDERS, append, new_table, request, snapshot};
 
 /// The paths that accept a body.
 const PATHS: [&str; 10] = [

@@ -2,12 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Answer, Client, append, new_table, request, snapshot};
+use super::client::{Answer, Client, ORDERS, append, new_table, request, snapshot};
 use crate::iceberg::keys::OUTCOMES;
 use crate::iceberg::outcome::LIFETIME_US;
 
 const KEY: &str = "017F22E2-79B0-7CC3-98C4-DC0C0C07398F";
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
 
 fn send(client: &mut Client, key: &str, method: &str, path: &str, body: &Value) -> Answer {
     client.send(&request(method, path, body, &[("idempotency-key", key)]))

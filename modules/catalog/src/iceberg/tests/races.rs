@@ -2,11 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, append, new_table, request, snapshot};
-
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
-const TABLES: &str = "/v1/lake/namespaces/shop/tables";
-const TRANSACTION: &str = "/v1/lake/transactions/commit";
+use super::client::{Client, ORDERS, TABLES, TRANSACTION, append, new_table, request, snapshot};
 
 #[test]
 fn a_request_on_a_moved_state_changes_nothing() {

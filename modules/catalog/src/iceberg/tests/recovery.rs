@@ -2,14 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, logged, snapshot};
+use super::client::{Client, ORDERS, logged, snapshot};
 use crate::iceberg::command::Action;
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, HISTORY, last_dropped, namespace_id, warehouse_id,
 };
 use crate::iceberg::removal::RECOVERABLE_US;
-
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
 
 /// Returns the command that recovers the last dropped table `shop.orders` as `name`.
 fn recover(client: &Client, name: &str) -> Option<crate::Command> {

@@ -3,10 +3,7 @@
 use quorate_guest::errors;
 use serde_json::{Value, json};
 
-use super::client::{Client, new_table};
-
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
-const TABLES: &str = "/v1/lake/namespaces/shop/tables";
+use super::client::{Client, ORDERS, TABLES, new_table};
 
 fn set(properties: Value) -> Value {
     json!({ "updates": properties })

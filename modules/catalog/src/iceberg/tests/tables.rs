@@ -2,10 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, append, new_table, request, snapshot};
-
-const TABLES: &str = "/v1/lake/namespaces/shop/tables";
-const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
+use super::client::{Client, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {
