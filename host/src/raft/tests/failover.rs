@@ -245,7 +245,8 @@ async fn a_leader_alone_that_cannot_apply_answers_in_time_and_stops() {
 async fn a_fault_that_cannot_pass_stops_the_frontend_and_says_why() {
     let member = Member::start(1, Profile::Fast).await;
     member.node.initialize(&member.proxy.address).await.unwrap();
-    until("it leads", || member.is_leader()).await;
+    // Otherwise the fault could hit the leader's blank entry, and nothing would be proposed.
+    member.write("before").await;
     let fault = ApplyError { retryable: false, message: "the state is damaged".to_owned() };
     member.ledger.fail(Some(fault));
     let proposed = member.node.proposer().propose(&Caller::HOST, note("lost"), soon()).await;
