@@ -174,13 +174,16 @@ impl World {
     }
 
     /// Returns whether the frontend of a host runs, but its registry lists no other member. This
-    /// happens if all others were replaced while it was down.
+    /// happens if all others were replaced while it was down. No leader calls a dropped frontend,
+    /// so that one also needs the current address of a member.
     fn knows_no_member(&self, at: usize) -> bool {
         let Some(running) = self.running(at) else { return false };
         let view = running.cluster.machine().view();
         let is_listed = |other: usize| {
             let own = self.hosts[other].disk.identity();
-            own.is_some_and(|own| view.frontend(own.node).is_some())
+            own.and_then(|own| view.frontend(own.node)).is_some_and(|listed| {
+                !self.is_dropped(at) || listed.address() == self.network.address(other)
+            })
         };
         !self.members().into_iter().any(|other| other != at && is_listed(other))
     }
