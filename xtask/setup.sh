@@ -177,7 +177,8 @@ setup_guest() {
 setup_component() {
     local version=0.21.1
     setup_guest
-    cargo component --version 2>/dev/null | grep -qF "$version" && return 0
+    # Inside a new clone, Cargo fails until the part `host` has completed its configuration.
+    (cd / && cargo component --version 2>/dev/null) | grep -qF "$version" && return 0
     say "installing cargo-component $version from source (about four minutes on two cores)"
     cargo install --quiet --locked --debug "cargo-component@$version" ||
         die "could not install cargo-component $version"
