@@ -39,6 +39,7 @@ mod package;
 mod prove;
 mod recover;
 mod refusals;
+mod releases;
 mod rest;
 mod secure_clients;
 mod sessions;

@@ -1,0 +1,200 @@
+//! The data that a release has stored opens whole, and gives the answers that it gave then.
+//!
+//! The README beside the fixtures describes them, and the format of `expected.txt`.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use quorate_tests::{Ended, Frontend, binary, files};
+use serde_json::Value;
+
+/// The folder that the stored locations of tables name.
+const HOME: &str = "/tmp/quorate-release-49c0d13";
+/// The port in the stored address of the frontend.
+const EDIT_LOG_PORT: &str = "62900";
+/// The fields of HTTP answers that `expected.txt` lists.
+const FIELDS: [&str; 8] = [
+    "current-snapshot-id",
+    "holder",
+    "metadata-location",
+    "name",
+    "sql",
+    "table-uuid",
+    "token",
+    "view-uuid",
+];
+
+fn fixtures() -> PathBuf {
+    xtask::workspace().join("tests/fixtures/49c0d13")
+}
+
+fn fixture(name: &str) -> String {
+    fs::read_to_string(fixtures().join(name)).expect("the fixture can be read")
+}
+
+fn password(user: &str) -> String {
+    format!("{user}-pw")
+}
+
+/// Returns the requests of a section of `expected.txt`, each with the lines of its answer.
+fn section(name: &str) -> Vec<(String, Vec<String>)> {
+    let (text, heading) = (fixture("expected.txt"), format!("## {name}"));
+    let lines = text.lines().skip_while(|line| *line != heading).skip(1);
+    let mut requests: Vec<(String, Vec<String>)> = Vec::new();
+    for line in lines.take_while(|line| !line.starts_with("## ")) {
+        match line.strip_prefix("> ") {
+            Some(request) => requests.push((request.to_owned(), Vec::new())),
+            None => requests.last_mut().expect("a request comes first").1.push(line.to_owned()),
+        }
+    }
+    assert!(!requests.is_empty(), "the section {name} has no requests");
+    requests
+}
+
+/// A frontend of this program, with a fresh copy of the release's warehouse.
+struct Release {
+    frontend: Frontend,
+    /// Keeps other tests, also those of other clones, away from the folder and the port.
+    _lock: File,
+}
+
+impl Release {
+    fn new() -> Self {
+        let lock = File::create(format!("{HOME}.lock")).expect("a test may write files");
+        lock.lock().expect("the file can be locked");
+        if Path::new(HOME).exists() {
+            files::remove(Path::new(HOME));
+        }
+        let mut frontend = Frontend::new(Path::new(HOME), None, None);
+        frontend.register_as("127.0.0.1");
+        frontend.configure("edit_log_port", EDIT_LOG_PORT);
+        frontend.log_in("root", &password("root"));
+        unpack("warehouse.tar.xz");
+        Self { frontend, _lock: lock }
+    }
+
+    fn with_data_directory() -> Self {
+        let release = Self::new();
+        unpack("data.tar.xz");
+        fs::rename(Path::new(HOME).join("data"), release.frontend.meta_dir())
+            .expect("the archive has the folder");
+        release
+    }
+
+    fn meta_dir(&self) -> String {
+        self.frontend.meta_dir().display().to_string()
+    }
+
+    /// Runs `quorate` as `root`, in the folder of the fixtures.
+    fn quorate(&self, arguments: &[&str]) -> Ended {
+        let mut command = Command::new(binary());
+        command.args(arguments).current_dir(fixtures());
+        command.env("QUORATE_ENDPOINTS", self.frontend.rpc());
+        Ended::of(command.env("QUORATE_PASSWORD", password("root")))
+    }
+
+    /// Sends the requests of these sections and compares the answers.
+    fn assert_answers(&self, sections: &[&str]) {
+        for (request, expected) in sections.iter().flat_map(|name| section(name)) {
+            assert_eq!(self.answer(&request), expected, "{request}");
+        }
+    }
+
+    fn answer(&self, request: &str) -> Vec<String> {
+        match request.splitn(3, ' ').collect::<Vec<_>>()[..] {
+            ["sql", user, statements] => self.sql(user, statements),
+            ["http", user, path] => self.http(user, path),
+            ["activate", module] => self.activate(module),
+            ["quorate", ..] => {
+                let ended = self.quorate(&request.split(' ').skip(1).collect::<Vec<_>>());
+                println!("{request}: {ended:?}");
+                vec![format!("exit {}", ended.code.expect("no signal ends the command"))]
+            }
+            _ => panic!("unknown kind of request: {request}"),
+        }
+    }
+
+    /// Returns the rows, or the number of the error.
+    fn sql(&self, user: &str, statements: &str) -> Vec<String> {
+        match self.frontend.mariadb().login(user, &password(user)).run(statements) {
+            Ok(output) => output.text.lines().skip(1).map(str::to_owned).collect(),
+            Err(error) => {
+                println!("{error}");
+                let errors = error.lines().filter(|line| line.starts_with("ERROR "));
+                errors.map(|line| line.split(' ').take(2).collect::<Vec<_>>().join(" ")).collect()
+            }
+        }
+    }
+
+    /// Returns the status, and the sorted [`FIELDS`] of the body.
+    fn http(&self, user: &str, path: &str) -> Vec<String> {
+        let token = match user {
+            "token" => fixture("token.txt").trim().to_owned(),
+            user => self.login_token(user),
+        };
+        let header = format!("Authorization: Bearer {token}\r\n");
+        let (status, body) = self.frontend.ask_with("GET", path, &header, "");
+        let mut fields = BTreeSet::new();
+        collect_fields(&serde_json::from_str(&body).expect("the body is JSON"), &mut fields);
+        [status.to_string()].into_iter().chain(fields).collect()
+    }
+
+    fn login_token(&self, user: &str) -> String {
+        let secret = password(user);
+        let form = format!("grant_type=client_credentials&client_id={user}&client_secret={secret}");
+        let header = "Content-Type: application/x-www-form-urlencoded\r\n";
+        let (_, body) = self.frontend.ask_with("POST", "/v1/oauth/tokens", header, &form);
+        let answer: Value = serde_json::from_str(&body).expect("the body is JSON");
+        answer["access_token"].as_str().unwrap_or_else(|| panic!("no token: {body}")).to_owned()
+    }
+
+    /// Activates a module as soon as the frontend can run it, and accepts what that breaks.
+    fn activate(&self, module: &str) -> Vec<String> {
+        let plan = self.sql("root", &format!("EXPLAIN ACTIVATE MODULE '{module}'"));
+        let token = plan.iter().find_map(|line| line.strip_prefix("Token\t"));
+        let breaking = token.map(|token| format!("BREAKING '{token}'")).unwrap_or_default();
+        self.frontend.mariadb().ok(&format!("ACTIVATE MODULE '{module}' {breaking}"));
+        Vec::new()
+    }
+}
+
+fn unpack(archive: &str) {
+    let mut tar = Command::new("tar");
+    tar.args(["--no-same-owner", "-C", HOME, "-xJf"]).arg(fixtures().join(archive));
+    Ended::of(&mut tar).expect(0, &[]);
+}
+
+fn collect_fields(value: &Value, fields: &mut BTreeSet<String>) {
+    match value {
+        Value::Array(items) => items.iter().for_each(|item| collect_fields(item, fields)),
+        Value::Object(members) => {
+            for (key, value) in members {
+                if FIELDS.contains(&key.as_str()) {
+                    fields.insert(format!("\"{key}\":{value}"));
+                }
+                collect_fields(value, fields);
+            }
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn the_data_directory_of_a_release_replays_to_its_digests_and_gives_its_answers() {
+    let mut release = Release::with_data_directory();
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    release.assert_answers(&["read", "data", "write"]);
+}
+
+#[test]
+fn the_backup_of_a_release_is_restored_and_gives_its_answers() {
+    let mut release = Release::new();
+    let meta_dir = release.meta_dir();
+    let place = ["--meta-dir", &meta_dir, "--host", "127.0.0.1", "--edit-log-port", EDIT_LOG_PORT];
+    release.quorate(&[&["snapshot", "restore", "backup.qbk"], &place[..]].concat()).expect(0, &[]);
+    release.frontend.start_and_wait();
+    release.assert_answers(&["read", "backup", "write"]);
+}
