@@ -16,7 +16,8 @@ fn main() -> anyhow::Result<()> {
     let out = std::env::var("OUT_DIR")?;
     for module in MODULES {
         let path = xtask::build_module(&module, Path::new(&out))?;
-        let name = format!("{}_{}", module.name, module.version.replace('.', "_"));
+        let variant = module.variant.map(|version| format!("_{}", version.replace('.', "_")));
+        let name = format!("{}{}", module.name, variant.unwrap_or_default());
         println!("cargo:rustc-env=MODULE_{}={}", name.to_uppercase(), path.display());
     }
     // Frontends share compiled modules in this folder beside the program. It is emptied, because

@@ -10,7 +10,7 @@ use quorate_wire::errors::{Entry, TABLE};
 
 /// Layers of the host, lowest first. A file may import from its own module and from lower layers,
 /// but not from another module of the same layer.
-const LAYERS: [&[&str]; 19] = [
+const LAYERS: [&[&str]; 17] = [
     &["faults"],
     &["types"],
     &["config"],
@@ -28,14 +28,11 @@ const LAYERS: [&[&str]; 19] = [
     &["session"],
     &["mysql", "grpc", "http", "rest"],
     &["server"],
-    &["load"],
-    &["cli"],
 ];
 
 /// Imports that the order of layers allows, but the design forbids.
-const BANS: [(&str, &[&str]); 6] = [
+const BANS: [(&str, &[&str]); 5] = [
     ("wasm", &["storage"]),
-    ("cli", &["storage", "state_machine", "raft"]),
     ("mysql", BELOW_SERVICES),
     ("grpc", BELOW_SERVICES),
     ("http", BELOW_SERVICES),
@@ -144,9 +141,28 @@ fn every_folder_of_the_host_is_a_layer() {
         .into_iter()
         .map(|(name, _)| name)
         .filter(|name| name.starts_with("host/src/") && !known(name))
-        .filter(|name| !["host/src/lib.rs", "host/src/main.rs"].contains(&name.as_str()))
+        .filter(|name| name != "host/src/lib.rs")
         .collect();
     report(&findings);
+}
+
+#[test]
+fn the_program_leaves_storage_and_consensus_to_the_library() {
+    let banned = ["storage", "state_machine", "raft"].map(|layer| format!("quorate::{layer}"));
+    check_lines(|name, line| {
+        let found = banned.iter().find(|path| line.contains(*path))?;
+        name.starts_with("host/cli/").then(|| format!("the program imports {found}"))
+    });
+}
+
+#[test]
+fn the_library_depends_on_no_module() {
+    let manifest = fs::read_to_string(xtask::workspace().join("host/Cargo.toml"));
+    assert!(!manifest.expect("the file can be read").contains("modules/"));
+    check_lines(|name, line| {
+        let is_found = name.starts_with("host/src/") && line.contains("QUORATE_CATALOG");
+        is_found.then(|| "the library embeds the catalog".to_owned())
+    });
 }
 
 #[test]

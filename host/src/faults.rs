@@ -3,7 +3,7 @@
 //! modules.
 //!
 //! Without the cargo feature `fault-injection`, the functions here do nothing, and the compiler
-//! removes their calls. `make package` builds the program without the feature.
+//! removes their calls. Only a build of the tests turns the feature on.
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};

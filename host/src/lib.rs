@@ -1,12 +1,13 @@
 //! Quorate: a replicated state machine whose rules are a WebAssembly module.
 //!
+//! This library is the server. It contains no module: the program in `cli` supplies the first one.
+//!
 //! Each module below is a layer. A layer may import only lower layers. `ARCHITECTURE.md` lists the
 //! layers in order, and `tests/tidy.rs` checks the imports.
 
 #![warn(missing_docs)]
 
 pub mod access;
-pub mod cli;
 pub mod cluster;
 pub mod config;
 pub mod documents;
@@ -14,7 +15,6 @@ pub mod faults;
 pub mod grpc;
 pub mod http;
 pub mod incoming;
-pub mod load;
 pub mod maintenance;
 pub mod mysql;
 pub mod proto;

@@ -4,7 +4,7 @@
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use quorate::load::Plan;
+use quorate_cli::load::Plan;
 use quorate_tests::bench::{compare::Rounds, state};
 use quorate_tests::{
     Cluster, Ended, Frontend, binary, eventually, lake, modules, run_program, send_signal,

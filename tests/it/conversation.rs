@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use quorate::cli::Conversation;
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{ExecuteRequest, execute_request};
+use quorate_cli::Conversation;
 use quorate_tests::writes::assert_present;
 use quorate_tests::{Cluster, eventually};
 use tokio::runtime::Runtime;

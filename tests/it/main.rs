@@ -6,6 +6,7 @@ mod accounts;
 mod backup;
 mod bench;
 mod catalog;
+mod catalog_limits;
 mod claims;
 mod component;
 mod connections;

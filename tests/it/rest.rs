@@ -1,6 +1,6 @@
 //! Modules answer HTTP requests.
 
-use quorate::cli::Appends;
+use quorate_cli::Appends;
 use quorate_tests::{Cluster, lake, modules};
 use serde_json::{Value, json};
 

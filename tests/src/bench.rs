@@ -2,7 +2,7 @@
 //! the catalog. [`lake`] compares Iceberg tables with another catalog. [`secure`] measures the price
 //! of TLS, accounts and grants. [`state`] measures a cluster with a large state.
 //!
-//! The loop of [`::quorate::load`] drives all systems that are compared.
+//! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
 pub mod aims;
 pub mod compare;
@@ -25,9 +25,9 @@ pub mod threads;
 pub mod usage;
 pub mod zookeeper;
 
-use ::quorate::cli::tls;
-use ::quorate::load::Plan;
 use futures_util::future::LocalBoxFuture;
+use quorate_cli::load::Plan;
+use quorate_cli::tls;
 use tokio_rustls::rustls::ClientConfig;
 use tonic::transport::{Channel, Endpoint};
 

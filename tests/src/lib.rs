@@ -36,18 +36,18 @@ pub use wait::{eventually, eventually_async, eventually_within};
 /// Module files, built from the sources in this repository before the tests.
 pub mod modules {
     /// The catalog that a new cluster starts with.
-    pub const CATALOG_1: &str = env!("MODULE_CATALOG_1_0_0");
+    pub const CATALOG_1: &str = env!("MODULE_CATALOG");
     /// The catalog with one visible addition.
     pub const CATALOG_2: &str = env!("MODULE_CATALOG_2_0_0");
     /// The key/value module, version 1.0.0.
-    pub const KV: &str = env!("MODULE_KV_1_0_0");
+    pub const KV: &str = env!("MODULE_KV");
     /// The same module as version 1.0.1.
     pub const KV_TWIN: &str = env!("MODULE_KV_1_0_1");
     /// Version 2.0.0 of the key/value module, with another schema. It can also serve rows of the
     /// first schema.
     pub const KV_2: &str = env!("MODULE_KV_2_0_0");
     /// A module that misbehaves on request.
-    pub const FAULTY: &str = env!("MODULE_FAULTY_1_0_0");
+    pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.
     pub const FAULTY_2: &str = env!("MODULE_FAULTY_2_0_0");
 }

@@ -5,7 +5,7 @@
 //! component is written only if its bytes change, so that its modification time does not trigger
 //! other builds.
 //!
-//! The host's build script calls [`build_module`] while cargo holds the lock of its target folder.
+//! The program's build script calls [`build_module`] while cargo holds the lock of its target folder.
 //! So modules are built in a separate target folder.
 
 pub mod bindings;
@@ -19,14 +19,14 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 
-use toolchain::Toolchain;
+use toolchain::{TARGET, Toolchain};
 
-const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "guest";
 
 /// The size of a guest's stack in linear memory. The stack lies at the start of that memory, so an
 /// overflow traps at a fixed address on every machine, before the native stack overflows. The stack
-/// is also most of the memory with which a small guest begins.
+/// is also most of the memory with which a small guest begins. `.cargo/config.toml` has the same
+/// size for `cargo component build`.
 const STACK_BYTES: u32 = 128 << 10;
 
 /// A module of this repository in one version.
@@ -34,21 +34,24 @@ const STACK_BYTES: u32 = 128 << 10;
 pub struct Module {
     /// The name of the package and of the module.
     pub name: &'static str,
-    /// The version that the module reports when it is built with `features`.
-    pub version: &'static str,
+    /// The version that `features` give the module. `None` for the version of its package.
+    pub variant: Option<&'static str>,
     /// The cargo features of this version.
     pub features: &'static [&'static str],
 }
 
+/// The catalog that the program contains.
+pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
+
 /// The Rust modules of this repository, including the other versions that tests activate.
 pub const MODULES: [Module; 7] = [
-    Module { name: "catalog", version: "1.0.0", features: &[] },
-    Module { name: "catalog", version: "2.0.0", features: &["v2"] },
-    Module { name: "kv", version: "1.0.0", features: &[] },
-    Module { name: "kv", version: "1.0.1", features: &["twin"] },
-    Module { name: "kv", version: "2.0.0", features: &["v2"] },
-    Module { name: "faulty", version: "1.0.0", features: &[] },
-    Module { name: "faulty", version: "2.0.0", features: &["schema2"] },
+    CATALOG,
+    Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
+    Module { name: "kv", variant: None, features: &[] },
+    Module { name: "kv", variant: Some("1.0.1"), features: &["twin"] },
+    Module { name: "kv", variant: Some("2.0.0"), features: &["v2"] },
+    Module { name: "faulty", variant: None, features: &[] },
+    Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
 ];
 
 /// The sources of the modules, relative to the workspace. A build script must run again when they
@@ -62,13 +65,28 @@ impl Module {
     /// Fails if this repository has no such module.
     pub fn find(name: &str, version: &str) -> Result<Self> {
         let mut all = MODULES.into_iter();
-        all.find(|module| module.name == name && module.version == version)
+        all.find(|module| module.name == name && module.version() == version)
             .with_context(|| format!("this repository has no module {name}@{version}"))
+    }
+
+    /// Returns the version that the module reports.
+    ///
+    /// # Panics
+    /// If the package has no version of its own in its `Cargo.toml`.
+    pub fn version(&self) -> String {
+        let of_package = || {
+            let path = workspace().join("modules").join(self.name).join("Cargo.toml");
+            let manifest = fs::read_to_string(path).ok()?;
+            let version = manifest.lines().find_map(|line| line.strip_prefix("version = \""))?;
+            Some(version.split('"').next()?.to_owned())
+        };
+        let version = self.variant.map(str::to_owned).or_else(of_package);
+        version.expect("the Cargo.toml of a module has a line with its version")
     }
 
     /// Returns the name of the component file.
     pub fn file_name(&self) -> String {
-        format!("{}-{}.wasm", self.name, self.version)
+        format!("{}-{}.wasm", self.name, self.version())
     }
 }
 
@@ -77,7 +95,8 @@ impl Module {
 pub fn workspace() -> PathBuf {
     let own = std::env::var("CARGO_MANIFEST_DIR");
     let own = own.unwrap_or_else(|_| env!("CARGO_MANIFEST_DIR").to_owned());
-    Path::new(&own).parent().expect("all crates are in folders of the workspace").to_owned()
+    let root = Path::new(&own).ancestors().find(|folder| folder.join("xtask").is_dir());
+    root.expect("all crates are in folders of the workspace").to_owned()
 }
 
 /// Returns the default folder for components. It does not depend on cargo's target folder.
@@ -92,10 +111,12 @@ pub fn default_out_dir() -> PathBuf {
 /// result is not a valid component.
 pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
     let workspace = workspace();
-    let target_dir = target_dir("guest");
+    // All versions of a package have the same output path. In one folder, Cargo would compile each
+    // again after every build of another one.
+    let target_dir = target_dir("guest").join(module.variant.unwrap_or("own"));
     fs::create_dir_all(&target_dir)
         .with_context(|| format!("cannot create {}", target_dir.display()))?;
-    // All versions of a package have the same output path, so only one build may run at a time.
+    // Another build must not replace the output before it is read.
     let lock_path = target_dir.join("modules.lock");
     let lock = fs::File::create(&lock_path)
         .and_then(|file| file.lock().map(|()| file))
@@ -122,29 +143,31 @@ pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Builds packages with `cargo component`, as module authors do, and returns the paths of the
-/// components.
+/// Runs a plain `cargo component build` in the folder of a crate, as module authors do. Returns the
+/// path of the component.
 ///
 /// # Errors
-/// Fails if `cargo component` or a compiler for the target is not installed, or if a package does
-/// not compile.
-pub fn build_with_cargo_component(packages: &[&str]) -> Result<Vec<PathBuf>> {
-    let workspace = workspace();
-    let target_dir = target_dir("component");
-    let mut cargo = Toolchain::find(&workspace)?.cargo(&workspace);
-    cargo.args(["component", "build", "--locked", "--profile", PROFILE, "--target", TARGET]);
-    for package in packages {
-        cargo.args(["--package", package]);
-    }
-    cargo.env("CARGO_TARGET_DIR", &target_dir);
+/// Fails if `cargo component` or a compiler for modules is not installed, or if the crate does not
+/// compile.
+pub fn build_with_cargo_component(folder: &Path, name: &str, target_dir: &Path) -> Result<PathBuf> {
+    let toolchain = Toolchain::find(&workspace())?;
+    let mut cargo = toolchain.cargo(folder);
+    cargo.args(["component", "build", "--locked"]).env("CARGO_TARGET_DIR", target_dir);
+    let target = match toolchain {
+        Toolchain::Default => "wasm32-wasip1",
+        // Debian has no standard library for the default target of `cargo component`.
+        Toolchain::Debian => {
+            cargo.args(["--target", TARGET]);
+            TARGET
+        }
+    };
     let status = cargo.status().context("cannot run cargo")?;
     anyhow::ensure!(
         status.success(),
         "`cargo component build` failed; its messages are above. If the command is missing, \
          `xtask/setup.sh component` installs it"
     );
-    let folder = target_dir.join(TARGET).join(PROFILE);
-    Ok(packages.iter().map(|package| folder.join(package).with_extension("wasm")).collect())
+    Ok(target_dir.join(target).join("debug").join(name).with_extension("wasm"))
 }
 
 /// Returns a command that starts bash in `folder`, with a compiler for modules in PATH and without
@@ -166,10 +189,11 @@ pub fn author_target_dir() -> PathBuf {
 
 /// Returns a separate target folder inside cargo's.
 fn target_dir(name: &str) -> PathBuf {
-    let workspace = workspace();
-    std::env::var_os("CARGO_TARGET_DIR")
-        .map_or_else(|| workspace.join("target"), |dir| workspace.join(dir))
-        .join(name)
+    // `OUT_DIR` is TARGET/PROFILE/build/PACKAGE/out. Only it tells where `cargo install` builds.
+    let of_build = |out| Some(PathBuf::from(out).ancestors().nth(4)?.to_owned());
+    let of_user = || std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
+    let folder = std::env::var_os("OUT_DIR").and_then(of_build).or_else(of_user);
+    workspace().join(folder.unwrap_or_else(|| "target".into())).join(name)
 }
 
 /// Returns the SHA-256 of a file, in hexadecimal.

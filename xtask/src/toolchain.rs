@@ -5,7 +5,8 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 
-use crate::TARGET;
+/// The target for which modules are compiled.
+pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
 /// The folder in which `xtask/setup.sh` installs the target's standard library if rustup cannot
 /// provide it.
@@ -50,8 +51,8 @@ impl Toolchain {
             return Ok(Self::Debian);
         }
         bail!(
-            "no Rust compiler with the target {TARGET} is installed: run `xtask/setup.sh guest`, \
-             or `rustup target add {TARGET}`"
+            "the Rust target {TARGET} is missing: run `rustup target add {TARGET}`, or `make setup` \
+             in a clone"
         )
     }
 

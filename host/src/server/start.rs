@@ -43,8 +43,6 @@ use crate::storage::{
 use crate::types::{Frontend as Registered, FrontendKind, NodeId, Ports};
 use crate::{grpc, http, mysql, rest};
 
-/// The catalog module, with which a new cluster starts.
-static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
 /// Time for running statements to end when the frontend stops gracefully.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time for running statements to end when the frontend must stop quickly.
@@ -60,7 +58,9 @@ pub struct StartOptions {
     pub helpers: Vec<String>,
     /// The token with which the first start joins. Needed once `root` has a password.
     pub join_token: Option<String>,
-    /// The first module of a new cluster, instead of the catalog.
+    /// The module with which a new cluster starts by default.
+    pub default_module: Bytes,
+    /// The file of another first module.
     pub module: Option<PathBuf>,
     /// A password for `root`, which this start sets.
     pub root_password: Option<RootPassword>,
@@ -446,7 +446,7 @@ fn registered(config: &Config) -> Registered {
 
 async fn first_module(options: &StartOptions) -> Result<Bytes, StartError> {
     match &options.module {
-        None => Ok(Bytes::from_static(CATALOG)),
+        None => Ok(options.default_module.clone()),
         Some(path) => tokio::fs::read(path)
             .await
             .map(Bytes::from)

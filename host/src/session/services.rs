@@ -42,7 +42,7 @@
 //!    With a default port, only the first of several frontends on one machine could start.
 //!    `rest_port` is the example. Add a variant to [`Port`] in `config/tls.rs`, so that operators
 //!    can choose the use of TLS. To try the port with `make run`, also set it for each frontend in
-//!    `cli/dev.rs`.
+//!    `host/cli/src/dev.rs`.
 //! 6. Start the server in `server/start.rs`. Start it beside `mysql` if it runs statements: a
 //!    frontend that stops waits for these servers before it stops Raft. Start it beside `http` if
 //!    it must answer until the end, for example to probes.

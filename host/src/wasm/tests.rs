@@ -3,7 +3,6 @@
 mod accounts;
 mod apply;
 mod attempts;
-mod catalog;
 mod component;
 mod load;
 mod mutation;

@@ -1,7 +1,7 @@
 //! Measures systems in alternating rounds, so that other load on the machine affects all of them.
 
 use anyhow::{Context, Result};
-use quorate::load::Plan;
+use quorate_cli::load::Plan;
 
 use super::report::{self, Figures};
 use super::{Operation, System};

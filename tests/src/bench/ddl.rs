@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use futures_util::FutureExt;
-use quorate::load::{Client, Plan};
+use quorate_cli::load::{Client, Plan};
 
 use super::load::{Counters, measure};
 use super::quorate::counters;

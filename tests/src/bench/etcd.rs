@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::FutureExt;
-use quorate::load::{Client, Plan};
+use quorate_cli::load::{Client, Plan};
 use tonic::transport::Channel;
 
 use super::load::{FILLERS, fill, measure};

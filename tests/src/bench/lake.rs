@@ -6,8 +6,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use futures_util::FutureExt;
-use quorate::cli::Appends;
-use quorate::load::{self, Plan};
+use quorate_cli::Appends;
+use quorate_cli::load::{self, Plan};
 use tokio::sync::Mutex;
 
 use super::compare::Rounds;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use quorate::load::{self, Client, Plan, Report};
+use quorate_cli::load::{self, Client, Plan, Report};
 
 use super::usage::Usage;
 use super::{KEYS, System};

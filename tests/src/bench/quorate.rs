@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
 use futures_util::FutureExt;
-use quorate::cli::Conversation;
-use quorate::load::{Client, Plan};
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
+use quorate_cli::Conversation;
+use quorate_cli::load::{Client, Plan};
 use serde::Serialize;
 use tonic::transport::Channel;
 

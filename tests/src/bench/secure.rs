@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use futures_util::FutureExt;
-use quorate::load::{Client, Plan};
 use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{ExecuteRequest, execute_request};
+use quorate_cli::load::{Client, Plan};
 use tokio::sync::Mutex;
 use tonic::Request;
 use tonic::metadata::{Ascii, MetadataValue};

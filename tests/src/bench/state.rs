@@ -11,8 +11,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
-use quorate::load::{self, Plan};
 use quorate::proto::client::Consistency;
+use quorate_cli::load::{self, Plan};
 use tokio::runtime::Runtime;
 
 use super::compare::Rounds;

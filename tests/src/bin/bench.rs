@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use quorate::load::Plan;
+use quorate_cli::load::Plan;
 use quorate_tests::bench::compare::Rounds;
 use quorate_tests::bench::peers::{self, Peer};
 use quorate_tests::bench::{lake, secure, state, tables};

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use quorate::cli::{Inventory, State, Table, clean_up};
 use quorate::documents::Location;
+use quorate_cli::{Inventory, State, Table, clean_up};
 use tokio::runtime::Builder;
 
 use super::faults::JUMP_MS_MAX;

@@ -1,0 +1,59 @@
+//! Builds the catalog module that the program contains, and collects the files that `quorate module
+//! new` writes.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::{Context, Result};
+
+/// Folders of the workspace that `quorate module new` copies, and their paths in the new crate.
+const TEMPLATE: [(&str, &str); 4] = [
+    ("guest-sdk/template", ""),
+    ("guest-sdk/src", "sdk/guest-sdk/src/"),
+    ("guest-sdk/wire/src", "sdk/guest-sdk/wire/src/"),
+    ("wit", "sdk/wit/"),
+];
+
+fn main() -> Result<()> {
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+    for source in xtask::SOURCES {
+        println!("cargo:rerun-if-changed={}", xtask::workspace().join(source).display());
+    }
+    template(&out)?;
+    let catalog = xtask::build_module(&xtask::CATALOG, &out)?;
+    println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
+    Ok(())
+}
+
+/// Writes a Rust array with path and content of each template file.
+fn template(out: &Path) -> Result<()> {
+    let mut table = String::from("&[\n");
+    for (folder, place) in TEMPLATE {
+        let folder = xtask::workspace().join(folder);
+        let mut files = Vec::new();
+        list(&folder, &mut files)?;
+        files.sort();
+        for file in files {
+            let name = file.strip_prefix(&folder).expect("the file is in this folder");
+            let path = format!("{place}{}", name.to_str().context("a file name is not UTF-8")?);
+            writeln!(table, "    ({path:?}, include_str!({file:?})),")?;
+        }
+    }
+    table.push_str("]\n");
+    Ok(fs::write(out.join("module_template.rs"), table)?)
+}
+
+/// Adds the files of a folder and its subfolders, except cargo's output in `target`.
+fn list(folder: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
+    let entries = fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))?;
+    for entry in entries {
+        let path = entry?.path();
+        if !path.is_dir() {
+            files.push(path);
+        } else if path.file_name().is_some_and(|name| name != "target") {
+            list(&path, files)?;
+        }
+    }
+    Ok(())
+}

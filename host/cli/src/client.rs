@@ -1,0 +1,272 @@
+//! The connection to a frontend's gRPC port.
+
+pub mod conversation;
+pub mod tls;
+
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, bail};
+use clap::Args;
+use quorate::mysql::client as mysql;
+use quorate::proto::client::client_client::ClientClient;
+use quorate::proto::client::{
+    Consistency, ExecuteRequest, ExecuteResponse, Rows, execute_request, execute_response,
+};
+use rustls::ClientConfig;
+use tokio::net::lookup_host;
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::{Channel, Endpoint};
+
+use super::login::{Access, Authorization, Credentials, LoginArguments};
+use super::{Exit, exit, table};
+
+/// Time limit for a connection to one endpoint.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum size of a response message in bytes.
+const MESSAGE_BYTES_MAX: usize = 256 << 20;
+/// The beginning of an address that is called with TLS.
+const HTTPS: &str = "https://";
+
+/// A client of one frontend's gRPC port.
+pub type Client = ClientClient<InterceptedService<Channel, Authorization>>;
+
+/// The frontends that a command may connect to.
+#[derive(Args, Clone)]
+pub struct Endpoints {
+    /// gRPC addresses (host:rpc_port) of frontends, separated by commas and tried in order; those
+    /// that begin with https:// are called with TLS
+    #[arg(
+        long,
+        value_delimiter = ',',
+        default_value = "127.0.0.1:9020",
+        env = "QUORATE_ENDPOINTS"
+    )]
+    pub endpoints: Vec<String>,
+    #[command(flatten)]
+    pub login: LoginArguments,
+}
+
+impl Endpoints {
+    /// Connects to the first endpoint that answers.
+    pub async fn connect(&self) -> Result<Client, Exit> {
+        let connector = self.login.connector().await?;
+        self.reach(&connector).await.map(|(client, _)| client)
+    }
+
+    /// Connects to the first endpoint that answers, and returns its address, too.
+    pub async fn reach(&self, connector: &Connector) -> Result<(Client, &str), Exit> {
+        let mut reasons = Vec::new();
+        for address in &self.endpoints {
+            match connector.connect(address).await {
+                Ok(client) => return Ok((client, address)),
+                Err(exit) if exit.code == exit::USAGE => return Err(exit),
+                Err(exit) => reasons.push(format!("{:#}", exit.error)),
+            }
+        }
+        let error = anyhow!("no frontend is reachable: {}", reasons.join("; "));
+        Err(Exit::new(exit::UNREACHABLE, error))
+    }
+}
+
+/// Connects to frontends, always with the same login.
+#[derive(Clone)]
+pub struct Connector {
+    credentials: Credentials,
+    authorization: Authorization,
+    ca_file: Option<PathBuf>,
+    cert_file: Option<PathBuf>,
+}
+
+impl LoginArguments {
+    /// Reads the login. Asks for the password if it must.
+    pub async fn connector(&self) -> Result<Connector, Exit> {
+        let credentials = self.read().await?;
+        let authorization = credentials.header().map_err(Exit::usage)?;
+        let (ca_file, cert_file) = (self.ca_file.clone(), self.cert_file.clone());
+        Ok(Connector { credentials, authorization, ca_file, cert_file })
+    }
+}
+
+impl Connector {
+    /// Connects to the frontend at `address`, given as `host:rpc_port` or `https://host:rpc_port`.
+    /// Fails with the exit code for wrong usage if a password or token would be sent to another
+    /// machine in clear text.
+    pub async fn connect(&self, address: &str) -> Result<Client, Exit> {
+        let (host, is_tls) = self.target(address);
+        let channel = if is_tls {
+            let tls = self.tls().map_err(Exit::usage)?;
+            let channel = tls::connect(&endpoint(host)?, tls).await;
+            channel.with_context(|| format!("cannot connect to {address}"))
+        } else if self.credentials == Credentials::None {
+            let channel = endpoint(host)?.connect().await;
+            channel.map_err(|_| anyhow!("{address} does not answer"))
+        } else {
+            let here = here(host).await?;
+            let channel = endpoint(&here.to_string())?.connect().await;
+            channel.map_err(|_| anyhow!("{address} does not answer"))
+        };
+        let channel = channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
+        let client = ClientClient::with_interceptor(channel, self.authorization.clone());
+        Ok(client.max_decoding_message_size(MESSAGE_BYTES_MAX))
+    }
+
+    /// Returns `address` without its scheme, and whether to use TLS.
+    fn target<'a>(&self, address: &'a str) -> (&'a str, bool) {
+        match address.strip_prefix(HTTPS) {
+            Some(host) => (host, true),
+            None => {
+                let is_tls = self.ca_file.is_some() || self.cert_file.is_some();
+                (address.strip_prefix("http://").unwrap_or(address), is_tls)
+            }
+        }
+    }
+
+    fn tls(&self) -> anyhow::Result<ClientConfig> {
+        tls::config(self.ca_file.as_deref(), self.cert_file.as_deref())
+    }
+
+    /// Returns the URL of another port of the frontend at `address`, and the access there.
+    pub fn http(&self, address: &str, port: u16) -> anyhow::Result<(String, Access)> {
+        let (host, is_tls) = self.target(address);
+        let scheme = if is_tls { HTTPS } else { "http://" };
+        let tls = if is_tls { Some(self.tls()?) } else { None };
+        let url = format!("{scheme}{}:{port}", without_port(host));
+        Ok((url, Access { tls, ..self.credentials.access() }))
+    }
+
+    /// Returns the host of the frontend at `address`, and the login for its MySQL port. `client` is
+    /// connected to the same frontend.
+    pub async fn mysql(
+        &self,
+        address: &str,
+        client: &mut Client,
+    ) -> Result<(String, mysql::Login), Exit> {
+        let (host, is_tls) = self.target(address);
+        let (user, password) = match &self.credentials {
+            Credentials::Password { user, password } => (user.clone(), password.clone()),
+            Credentials::Token(_) => {
+                let error = anyhow!("the MySQL port accepts no tokens: log in with --user");
+                return Err(Exit::usage(error));
+            }
+            // The certificate can name another user than `root`.
+            Credentials::None => (user(client).await?, String::new()),
+        };
+        let tls = if is_tls { Some(Arc::new(self.tls()?)) } else { None };
+        let host = without_port(host).trim_matches(['[', ']']).to_owned();
+        Ok((host, mysql::Login { user, password, tls }))
+    }
+}
+
+fn without_port(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+/// Returns the name of the user as whom `client` has logged in.
+async fn user(client: &mut Client) -> anyhow::Result<String> {
+    let found = rows(client, "SELECT CURRENT_USER() AS Name", CONNECT_TIMEOUT).await?;
+    let account = found.rows.first().and_then(|row| table::cell(&found, row, "Name"));
+    let account = account.context("the frontend sent no user")?;
+    let name = account.rsplit_once('@').map_or(account.as_str(), |(name, _)| name);
+    Ok(name.trim_matches('\'').to_owned())
+}
+
+/// Returns the settings for connections to `host:port`.
+fn endpoint(address: &str) -> Result<Endpoint, Exit> {
+    let endpoint = Endpoint::from_shared(format!("http://{address}"));
+    let endpoint = endpoint.with_context(|| format!("'{address}' is not of the form host:port"));
+    let endpoint = endpoint.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
+    Ok(endpoint.connect_timeout(CONNECT_TIMEOUT).tcp_nodelay(true))
+}
+
+/// Returns the address to which `host:port` leads, if it belongs to this machine. Passwords and
+/// tokens must not cross the network in clear text.
+async fn here(address: &str) -> Result<SocketAddr, Exit> {
+    let found = lookup_host(address).await.with_context(|| format!("{address} is unknown"));
+    let mut found = found.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
+    let own = if_addrs::get_if_addrs().unwrap_or_default();
+    let is_here = |ip: IpAddr| ip.is_loopback() || own.iter().any(|one| one.ip() == ip);
+    found.find(|found| is_here(found.ip())).ok_or_else(|| {
+        Exit::usage(anyhow!(
+            "{address} is another machine, and without TLS the password or token could be read on \
+             the way: write {HTTPS}{address}, with --ca-file if the frontends have a CA of their \
+             own, or run the command on that machine"
+        ))
+    })
+}
+
+/// Runs a statement and returns the response.
+pub async fn execute(
+    client: &mut Client,
+    statement: &str,
+    timeout: Duration,
+) -> anyhow::Result<ExecuteResponse> {
+    execute_with(client, statement, Consistency::Session, timeout).await
+}
+
+async fn execute_with(
+    client: &mut Client,
+    statement: &str,
+    consistency: Consistency,
+    timeout: Duration,
+) -> anyhow::Result<ExecuteResponse> {
+    let request = ExecuteRequest {
+        request: Some(execute_request::Request::Statement(statement.to_owned())),
+        consistency: consistency.into(),
+        timeout_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
+        ..ExecuteRequest::default()
+    };
+    let response = client.execute(request).await.map_err(|status| anyhow!(message(&status)))?;
+    Ok(response.into_inner())
+}
+
+/// Runs a statement and returns its result set.
+pub async fn rows(client: &mut Client, statement: &str, timeout: Duration) -> anyhow::Result<Rows> {
+    result_set(execute(client, statement, timeout).await?, statement)
+}
+
+/// Runs a statement that sees everything that was acknowledged before, and returns its result set.
+pub async fn latest_rows(
+    client: &mut Client,
+    statement: &str,
+    timeout: Duration,
+) -> anyhow::Result<Rows> {
+    let response = execute_with(client, statement, Consistency::Linearizable, timeout).await?;
+    result_set(response, statement)
+}
+
+fn result_set(response: ExecuteResponse, statement: &str) -> anyhow::Result<Rows> {
+    match response.body {
+        Some(execute_response::Body::Rows(rows)) => Ok(rows),
+        _ => bail!("'{statement}' did not return a result set"),
+    }
+}
+
+/// Returns another port of this frontend, such as `rest_port`, or `None` if it is off.
+pub async fn port(
+    client: &mut Client,
+    key: &str,
+    timeout: Duration,
+) -> anyhow::Result<Option<u16>> {
+    let query = format!("ADMIN SHOW FRONTEND CONFIG LIKE '{key}'");
+    let found = rows(client, &query, timeout).await?;
+    let port = found.rows.first().and_then(|row| table::cell(&found, row, "Value"));
+    let port = port.filter(|port| !port.is_empty());
+    port.map(|port| port.parse().context("the frontend sent no port")).transpose()
+}
+
+/// Formats an error of a call. If the frontend sent a MySQL error code, the text has the form that
+/// MySQL's command-line client prints.
+pub fn message(status: &tonic::Status) -> String {
+    let field = |name| status.metadata().get(name).and_then(|value| value.to_str().ok());
+    match (field("mysql-errno"), field("sqlstate")) {
+        (Some("1045"), Some(state)) => format!(
+            "ERROR 1045 ({state}): {}; log in with --user, or with a token: --token-file",
+            status.message()
+        ),
+        (Some(code), Some(state)) => format!("ERROR {code} ({state}): {}", status.message()),
+        _ => status.message().to_owned(),
+    }
+}

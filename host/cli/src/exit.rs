@@ -1,0 +1,65 @@
+//! The exit codes of the program.
+//!
+//! | code | means | a supervisor should |
+//! |---|---|---|
+//! | 0 | done, or stopped when asked to | leave it |
+//! | 1 | failed | start it again |
+//! | 2 | wrong usage, configuration, port or data directory | leave it: it needs an operator |
+//! | 3 | no frontend reachable | try again |
+//! | 65 | data on disk is damaged or incomplete, or the state is quarantined | leave it: it needs an operator |
+//! | 66 | the frontend was dropped, or belongs to an old generation of the cluster | leave it |
+//! | 74 | a write, a read or an fsync failed | start it again once the disk works |
+//! | 75 | the disk is full | start it again, with pauses |
+//!
+//! Codes from 65 on follow `sysexits.h`: `EX_DATAERR`, `EX_NOINPUT`, `EX_IOERR` and `EX_TEMPFAIL`.
+
+use std::io::Write;
+
+use quorate::server::RequiredAction;
+
+pub const DONE: u8 = 0;
+pub const FAILED: u8 = 1;
+pub const USAGE: u8 = 2;
+pub const UNREACHABLE: u8 = 3;
+pub const DAMAGE: u8 = 65;
+pub const EXPELLED: u8 = 66;
+pub const DISK: u8 = 74;
+pub const FULL: u8 = 75;
+
+/// Returns the exit code of a frontend that ended because of an error.
+pub fn code(ending: RequiredAction) -> u8 {
+    match ending {
+        RequiredAction::Usage => USAGE,
+        RequiredAction::Damage => DAMAGE,
+        RequiredAction::Expelled => EXPELLED,
+        RequiredAction::Disk => DISK,
+        RequiredAction::Full => FULL,
+        RequiredAction::Failed => FAILED,
+    }
+}
+
+/// Ends the process without exit handlers and destructors of static data. A thread may still hang
+/// inside RocksDB, for example because a disk does not answer, and RocksDB aborts the process if
+/// its destructors have run by then.
+pub fn end(code: u8) -> ! {
+    let _ = std::io::stdout().flush();
+    signal_hook::low_level::exit(code.into())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    #[test]
+    fn systemd_leaves_alone_whatever_the_table_says_to_leave_alone() {
+        let rows = include_str!("exit.rs").lines().filter_map(|line| line.strip_prefix("//! | "));
+        let left = rows.filter(|row| row.contains("| leave it"));
+        let left = left.map(|row| row.split(' ').next().unwrap());
+        // systemd restarts the frontend only after a failure, so code 0 need not be listed.
+        let left: Vec<_> = left.filter(|code| *code != super::DONE.to_string()).collect();
+        let unit = include_str!("../../../conf/quorate.service");
+        let listed = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
+        assert_eq!(listed.unwrap().split(' ').collect::<Vec<_>>(), left);
+        assert!(unit.contains("\nRestart=on-failure\n"));
+    }
+}

@@ -1,0 +1,79 @@
+#![allow(clippy::unwrap_used)]
+use super::*;
+use crate::lake::testing::{avro, long, manifest_of, text};
+
+fn paths(file: &[u8]) -> anyhow::Result<Vec<[Option<Datum>; 2]>> {
+    let mut found = Vec::new();
+    read(file, [0, 100], |fields| {
+        found.push(fields);
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+#[test]
+fn fields_are_found_by_their_ids_and_not_by_their_names() {
+    let entries = [(1, "s3://b/ä".to_owned()), (2, String::new())];
+    let wanted =
+        entries.clone().map(|(state, path)| [Datum::Int(state), Datum::Text(path)].map(Some));
+    assert_eq!(paths(&manifest_of(&entries)).unwrap(), wanted);
+    assert!(paths(&manifest_of(&[])).unwrap().is_empty());
+}
+
+#[test]
+fn all_usual_compressions_are_read() {
+    let schema = r#"{"type": "record", "name": "r", "fields": [
+        {"name": "a", "type": "string", "field-id": 100}]}"#;
+    let long = "a long path ".repeat(500);
+    for codec in ["null", "deflate", "snappy", "zstandard"] {
+        let file = avro(schema, codec, &[text(&long), text("")]);
+        let found = paths(&file).unwrap_or_else(|error| panic!("{codec}: {error:#}"));
+        let wanted = [long.clone(), String::new()].map(|path| [None, Some(Datum::Text(path))]);
+        assert_eq!(found, wanted, "{codec}");
+    }
+    assert!(paths(&avro(schema, "xz", &[text("a")])).is_err());
+}
+
+#[test]
+fn a_named_type_may_be_used_again() {
+    let schema = r#"{"type": "record", "name": "a.r", "fields": [
+        {"name": "x", "type": {"type": "enum", "name": "e", "symbols": ["A"]}},
+        {"name": "y", "type": ["null", "e"]},
+        {"name": "z", "type": {"type": "map", "values": "a.e"}},
+        {"name": "p", "type": "string", "field-id": 100}]}"#;
+    let record = [long(0), long(1), long(0), long(1), text("k"), long(0), long(0), text("p")];
+    let found = paths(&avro(schema, "null", &[record.concat()])).unwrap();
+    assert_eq!(found, [[None, Some(Datum::Text("p".to_owned()))]]);
+}
+
+#[test]
+fn a_torn_or_changed_file_is_an_error_or_has_other_values() {
+    let file = manifest_of(&[(1, "s3://b/x".to_owned()), (1, "s3://b/y".to_owned())]);
+    let wanted = paths(&file).unwrap();
+    for end in 0..file.len() {
+        // The file may end between two blocks.
+        let found = paths(&file[..end]).unwrap_or_default();
+        assert!(found.len() < wanted.len() && wanted.starts_with(&found), "{end}");
+    }
+    for at in 0..file.len() {
+        for change in [1, 0x80, 0xff] {
+            let mut file = file.clone();
+            file[at] ^= change;
+            let _ = paths(&file);
+        }
+    }
+}
+
+#[test]
+fn a_small_file_cannot_have_endlessly_many_values() {
+    let empty = r#"{"type": "record", "name": "r", "fields": []}"#;
+    let nulls = r#"{"type": "array", "items": "null"}"#;
+    let record = [long(i64::MAX), long(0)].concat();
+    assert!(paths(&avro(nulls, "null", &[record])).is_err());
+    let nested = r#"{"type": "record", "name": "r", "fields": [{"name": "r", "type": "r"}]}"#;
+    assert!(paths(&avro(nested, "null", &[Vec::new()])).is_err());
+    let mut many = avro(empty, "null", &[]);
+    let sync = many[many.len() - SYNC_BYTES..].to_vec();
+    many.extend([long(i64::MAX), long(0), sync].concat());
+    assert!(paths(&many).is_err());
+}

@@ -1,0 +1,36 @@
+//! `quorate lake register`: adds a table whose metadata file exists.
+
+use clap::Args;
+
+use super::catalog::Source;
+use super::rest::{Kind, Object};
+use crate::{Exit, table};
+
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    source: Source,
+    /// Namespace of the table; nested ones are separated by dots
+    namespace: String,
+    /// Name of the table
+    name: String,
+    /// URL of the metadata file, which must be in the folder of the catalog
+    file: String,
+    /// Register a view
+    #[arg(long)]
+    view: bool,
+    /// Replace the metadata of an existing table; this discards later commits
+    #[arg(long)]
+    replace: bool,
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    let Arguments { source, namespace, name, file, view, replace } = arguments;
+    let namespace = namespace.split('.').map(str::to_owned).collect();
+    let kind = if view { Kind::View } else { Kind::Table };
+    let object = Object { kind, namespace, name };
+    let rest = source.connect().await?.rest().await?;
+    rest.register(&object, &file, replace).await?;
+    table::print(&format!("registered {object}"))?;
+    Ok(())
+}

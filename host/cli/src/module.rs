@@ -1,0 +1,157 @@
+//! `quorate module`: creates, checks, installs and activates modules.
+
+mod activate;
+mod check;
+mod inspect;
+mod new;
+mod pack;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use clap::{Args, Subcommand};
+use quorate::proto::client::InstallModuleRequest;
+
+use super::client::{Endpoints, execute, message, rows};
+use super::{Exit, table};
+
+/// Number of bytes of a module's file in one message of an upload.
+const PART_BYTES: usize = 512 << 10;
+/// Time limit for one statement.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    endpoints: Endpoints,
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Subcommand)]
+enum Verb {
+    /// Create the Rust crate of a new module, with the SDK included
+    New(new::Arguments),
+    /// Convert a core WebAssembly module into a component
+    Pack(pack::Arguments),
+    /// Describe a component file and check it, without a cluster
+    Inspect(inspect::Arguments),
+    /// Install a component file on all frontends
+    Install {
+        /// Component file
+        file: PathBuf,
+        /// Minisign signature file (default: the component file's name followed by .minisig, if it
+        /// exists)
+        #[arg(long)]
+        signature: Option<PathBuf>,
+    },
+    /// List the installed modules
+    List,
+    /// Show details of an installed module
+    Show {
+        /// Module, as name@version
+        module: String,
+    },
+    /// Print the plan of an activation, then activate the module
+    Activate(activate::Arguments),
+    /// Activate the previously active module again
+    Rollback(activate::RollbackArguments),
+    /// Cancel the scheduled activation
+    Cancel,
+    /// Remove the file of a module that is neither active nor scheduled
+    Retire {
+        /// Module, as name@version
+        module: String,
+    },
+    /// Remove all rows of a module whose versions are all retired
+    Purge {
+        /// Name of the module, without a version
+        module: String,
+    },
+    /// List all attempts to activate a module
+    History,
+    /// Test an installed module on a copy of the state, with commands from the recent log
+    Check(check::Arguments),
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    let endpoints = &arguments.endpoints;
+    let quoted = quorate_sql::quote_string;
+    let statement = match &arguments.verb {
+        Verb::New(arguments) => return new::run(arguments),
+        Verb::Pack(arguments) => return pack::run(arguments),
+        Verb::Inspect(arguments) => return inspect::run(arguments),
+        Verb::Install { file, signature } => {
+            return install(endpoints, file, signature.as_deref()).await;
+        }
+        Verb::Check(arguments) => return check::run(endpoints, arguments).await,
+        Verb::Activate(arguments) => return activate::activate(endpoints, arguments).await,
+        Verb::Rollback(arguments) => return activate::rollback(endpoints, arguments).await,
+        Verb::Cancel => return change(endpoints, "CANCEL MODULE ACTIVATION", "cancelled").await,
+        Verb::Retire { module } => {
+            let statement = format!("RETIRE MODULE {}", quoted(module));
+            return change(endpoints, &statement, "retired").await;
+        }
+        Verb::Purge { module } => {
+            let statement = format!("PURGE MODULE {}", quoted(module));
+            return change(endpoints, &statement, "the removal of the rows has begun").await;
+        }
+        Verb::List => "SHOW MODULES".to_owned(),
+        Verb::Show { module } => format!("SHOW MODULE {}", quoted(module)),
+        Verb::History => "SHOW MODULE HISTORY".to_owned(),
+    };
+    let mut client = endpoints.connect().await?;
+    table::print_rows(&rows(&mut client, &statement, TIMEOUT).await?)?;
+    Ok(())
+}
+
+async fn change(endpoints: &Endpoints, statement: &str, done: &str) -> Result<(), Exit> {
+    let mut client = endpoints.connect().await?;
+    let response = execute(&mut client, statement, TIMEOUT).await?;
+    table::print(&format!("{done} at LSN {}", response.lsn))?;
+    Ok(())
+}
+
+async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -> Result<(), Exit> {
+    let component = read(file)?;
+    let beside = PathBuf::from(format!("{}.minisig", file.display()));
+    let signature = signature.or(Some(&*beside).filter(|path| path.exists()));
+    let signature = signature.map(read_signature).transpose()?;
+    let mut client = endpoints.connect().await?;
+    let mut parts: Vec<_> = component
+        .chunks(PART_BYTES)
+        .map(|part| InstallModuleRequest { part: part.to_vec().into(), signature: None })
+        .collect();
+    if let Some(first) = parts.first_mut() {
+        first.signature = signature;
+    }
+    let response = client
+        .install_module(tokio_stream::iter(parts))
+        .await
+        .map_err(|status| anyhow!(message(&status)))?
+        .into_inner();
+    let (name, version) = (&response.name, &response.version);
+    table::print(&format!("installed {name}@{version} at LSN {}", response.lsn))?;
+    table::print(&format!("sha256 {}", response.digest))?;
+    for one in &response.acknowledgements {
+        let word = if one.refusal.is_empty() {
+            "can run it".to_owned()
+        } else {
+            format!("cannot run it: {}", one.refusal)
+        };
+        table::print(&format!("{} {word}", one.frontend))?;
+    }
+    table::print_error(&format!("next: quorate module activate {name}@{version}"));
+    Ok(())
+}
+
+fn read_signature(file: &Path) -> Result<String, Exit> {
+    let text = String::from_utf8(read(file)?);
+    text.map_err(|_| Exit::usage(anyhow!("{} is not a minisign signature", file.display())))
+}
+
+fn read(file: &Path) -> Result<Vec<u8>, Exit> {
+    let read = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()));
+    read.map_err(Exit::usage)
+}

@@ -1,0 +1,163 @@
+//! `quorate module activate` and `rollback`: print the plan, activate, and follow the migration.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::Args;
+use quorate::proto::client::Rows;
+
+use super::TIMEOUT;
+use crate::client::{Client, Endpoints, execute, rows};
+use crate::interval::{HOURS, MINUTES, SECONDS};
+use crate::{Exit, interval, table};
+
+/// Pause between two readings of a migration's progress.
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The frontends that must be able to run the module. By default, all voters must.
+#[derive(Args)]
+#[group(multiple = false)]
+pub struct GateArguments {
+    /// Require only a majority of the voters to be able to run the module; the others stop applying
+    /// the log until they can
+    #[arg(long)]
+    quorum: bool,
+    /// Require only one frontend to be able to run the module; the others stop applying the log
+    /// until they can
+    #[arg(long)]
+    force: bool,
+}
+
+#[derive(Args)]
+pub struct Arguments {
+    /// Module, as name@version
+    module: String,
+    #[command(flatten)]
+    gate: GateArguments,
+    /// Schedule the activation for this LSN
+    #[arg(long, value_name = "LSN", conflicts_with = "after")]
+    at_lsn: Option<u64>,
+    /// Schedule the activation after a delay, such as 90s, 15m or 2h
+    #[arg(long, value_name = "TIME")]
+    after: Option<String>,
+    /// Confirm a breaking change with the token that the plan shows
+    #[arg(long, value_name = "TOKEN")]
+    breaking: Option<String>,
+    #[command(flatten)]
+    show: ShowArguments,
+}
+
+#[derive(Args)]
+pub struct RollbackArguments {
+    #[command(flatten)]
+    gate: GateArguments,
+    #[command(flatten)]
+    show: ShowArguments,
+}
+
+#[derive(Args)]
+pub struct ShowArguments {
+    /// Print the plan and change nothing
+    #[arg(long)]
+    plan: bool,
+}
+
+pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
+    let Arguments { module, gate, at_lsn, after, breaking, show } = arguments;
+    let statement = format!("ACTIVATE MODULE {}", quorate_sql::quote_string(module));
+    let mut how = gate.words().to_owned();
+    if let Some(lsn) = at_lsn {
+        let _ = write!(how, " AT LSN {lsn}");
+    }
+    if let Some(time) = after {
+        let time = interval::to_sql(time, &[SECONDS, MINUTES, HOURS])?;
+        let _ = write!(how, " AFTER {time}");
+    }
+    if let Some(token) = breaking {
+        let _ = write!(how, " BREAKING {}", quorate_sql::quote_string(token));
+    }
+    let later = at_lsn.is_some() || after.is_some();
+    run(endpoints, (&statement, &how), show, later).await
+}
+
+pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> Result<(), Exit> {
+    let statement = ("ROLLBACK MODULE", arguments.gate.words());
+    run(endpoints, statement, &arguments.show, false).await
+}
+
+/// Prints the plan of a statement, then runs the statement. `what` is its beginning, and `how` has
+/// the clauses after the module. Inserts a `FROM` clause with the module that is active in the
+/// plan. The cluster then refuses the statement if another module has become active meanwhile.
+async fn run(
+    endpoints: &Endpoints,
+    (what, how): (&str, &str),
+    show: &ShowArguments,
+    later: bool,
+) -> Result<(), Exit> {
+    let mut client = endpoints.connect().await?;
+    let plan = rows(&mut client, &format!("EXPLAIN {what}{how}"), TIMEOUT).await?;
+    table::print_rows(&plan)?;
+    if show.plan {
+        return Ok(());
+    }
+    let statement = format!("{what} FROM {}{how}", from(&plan));
+    let lsn = execute(&mut client, &statement, TIMEOUT).await?.lsn;
+    if later {
+        table::print(&format!(
+            "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel"
+        ))?;
+        return Ok(());
+    }
+    table::print(&format!("activated at LSN {lsn}"))?;
+    watch_migration(&mut client).await
+}
+
+/// Returns the active module of a plan as a SQL string, or `NONE`.
+fn from(plan: &Rows) -> String {
+    let row = plan.rows.iter().map(|row| &row.values[..]).find_map(|cells| match cells {
+        [property, value] if table::text(property) == "From" => Some(table::text(value)),
+        _ => None,
+    });
+    let module = row.as_deref().and_then(|told| told.rsplit_once(", schema "));
+    module.map_or_else(|| "NONE".to_owned(), |(module, _)| quorate_sql::quote_string(module))
+}
+
+/// Prints the progress of a stepped migration until it ends.
+async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
+    let mut shown = None;
+    loop {
+        let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;
+        match (migration(&modules), &shown) {
+            (None, None) => return Ok(()),
+            (None, Some(_)) => {
+                table::print("the migration is complete")?;
+                return Ok(());
+            }
+            (Some(progress), _) if progress.contains("stopped") => {
+                return Err(anyhow!("the migration {progress}").into());
+            }
+            (progress, _) if progress == shown => {}
+            (Some(progress), _) => {
+                table::print_error(&format!("migrating {progress}"));
+                shown = Some(progress);
+            }
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+}
+
+/// Returns the text of the `Migration` column if a migration is in progress.
+fn migration(modules: &Rows) -> Option<String> {
+    modules.rows.iter().find_map(|row| table::cell(modules, row, "Migration"))
+}
+
+impl GateArguments {
+    fn words(&self) -> &'static str {
+        match (self.force, self.quorum) {
+            (true, _) => " FORCE",
+            (_, true) => " QUORUM",
+            _ => "",
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! `quorate module check`: tests an installed module before its activation.
+
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::Args;
+
+use crate::client::{Endpoints, rows};
+use crate::{Exit, table};
+
+/// Severity of a finding because of which the module should not be activated.
+const ERROR: &str = "ERROR";
+
+#[derive(Args)]
+pub struct Arguments {
+    /// Module, as name@version
+    module: String,
+    /// Replay at most this many of the newest log entries
+    #[arg(long, value_name = "ENTRIES")]
+    limit: Option<u64>,
+    /// Time limit in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = 120)]
+    timeout: u64,
+}
+
+pub async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
+    let Arguments { module, limit, timeout } = arguments;
+    let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
+    let statement = format!("CHECK MODULE {}{limit}", quorate_sql::quote_string(module));
+    let mut client = endpoints.connect().await?;
+    let found = rows(&mut client, &statement, Duration::from_secs(*timeout)).await?;
+    let mut errors = 0;
+    for row in &found.rows {
+        let cells: Vec<String> = row.values.iter().map(table::text).collect();
+        let [severity, subject, finding] = cells.as_slice() else {
+            return Err(anyhow!("the frontend sent an unexpected result").into());
+        };
+        errors += usize::from(severity == ERROR);
+        table::print(&format!("{severity:<6} {subject}: {finding}"))?;
+    }
+    match errors {
+        0 => Ok(()),
+        1 => Err(anyhow!("1 finding speaks against activating {module}").into()),
+        _ => Err(anyhow!("{errors} findings speak against activating {module}").into()),
+    }
+}

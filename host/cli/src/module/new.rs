@@ -1,0 +1,160 @@
+//! `quorate module new`: creates the Rust crate of a new module.
+//!
+//! The SDK sources are embedded in this program and written into the crate. So the crate needs no
+//! Quorate checkout and no registry that has the SDK, and it matches the clusters of this release.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use clap::Args;
+
+use crate::{Exit, table};
+
+/// Path and content of each file. The contents have `my-module` and `my_module` where the name of
+/// the new module belongs.
+const TEMPLATE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/module_template.rs"));
+/// The folder of the SDK. Its files are written unchanged.
+const SDK: &str = "sdk/";
+const NAME_BYTES_MAX: usize = 64;
+
+/// Names that a module cannot have, because cargo, the compiler or the template uses them.
+#[rustfmt::skip]
+const RESERVED: &[&str] = &[
+    "abstract", "alloc", "as", "async", "await", "become", "box", "break", "build", "const",
+    "continue", "core", "crate", "deps", "do", "dyn", "else", "enum", "examples", "extern", "false",
+    "final", "fn", "for", "gen", "if", "impl", "in", "incremental", "let", "loop", "macro", "match",
+    "mod", "move", "mut", "override", "priv", "proc-macro", "pub", "quorate-guest", "quorate-wire",
+    "ref", "return", "self", "static", "std", "struct", "super", "test", "trait", "true", "try",
+    "type", "typeof", "unsafe", "unsized", "use", "virtual", "where", "while", "wit-bindgen",
+    "yield",
+];
+
+#[derive(Args)]
+pub(super) struct Arguments {
+    /// Name of the module and its crate: lower-case letters, digits, '-' and '_'
+    name: String,
+    /// Directory to create (default: the name of the module)
+    #[arg(long, value_name = "DIR")]
+    path: Option<PathBuf>,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
+    let name = &arguments.name;
+    let folder = arguments.path.clone().unwrap_or_else(|| PathBuf::from(name));
+    write(name, &folder).map_err(Exit::usage)?;
+    table::print(&format!("wrote module '{name}' to {}", folder.display()))?;
+    table::print_error(&format!("next: cd {} && cargo test", folder.display()));
+    Ok(())
+}
+
+/// Writes the crate. If a write fails, removes everything again.
+fn write(name: &str, folder: &Path) -> anyhow::Result<()> {
+    check_name(name)?;
+    let is_empty = fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none());
+    if folder.symlink_metadata().is_ok() && !is_empty {
+        bail!("{} exists already; nothing was written", folder.display());
+    }
+    let identifier = name.replace('-', "_");
+    let named = |text: &str| text.replace("my-module", name).replace("my_module", &identifier);
+    let written = TEMPLATE.iter().try_for_each(|(path, content)| {
+        let content = match *path {
+            path if path.starts_with(SDK) => (*content).to_owned(),
+            "Cargo.lock" => sorted(&named(content)),
+            _ => named(content),
+        };
+        let path = folder.join(path);
+        let parent = path.parent().expect("every file of a module is in a folder");
+        fs::create_dir_all(parent)
+            .and_then(|()| fs::write(&path, content))
+            .with_context(|| format!("cannot write {}", path.display()))
+    });
+    if written.is_err() {
+        // The folder was absent or empty before, so all its contents are from this call.
+        let _ = fs::remove_dir_all(folder);
+    }
+    written
+}
+
+fn check_name(name: &str) -> anyhow::Result<()> {
+    let may_have = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-' | '_');
+    let begins_well = name.starts_with(|first: char| first.is_ascii_lowercase());
+    if !begins_well || name.len() > NAME_BYTES_MAX || !name.chars().all(may_have) {
+        bail!(
+            "'{name}' cannot name a module: a name has 1 to {NAME_BYTES_MAX} lower-case letters, \
+             digits, '-' and '_', and begins with a letter"
+        );
+    }
+    if RESERVED.contains(&name.replace('_', "-").as_str()) {
+        bail!("'{name}' cannot name a module: the compiler or the SDK uses that name");
+    }
+    Ok(())
+}
+
+/// Sorts the packages of a `Cargo.lock` by name, as cargo does.
+fn sorted(lock: &str) -> String {
+    let mut parts = lock.split("[[package]]\n").map(str::trim_end);
+    let head = parts.next().unwrap_or_default();
+    let mut packages: Vec<_> = parts.collect();
+    packages.sort_unstable();
+    let packages = packages.iter().map(|package| format!("\n\n[[package]]\n{package}"));
+    format!("{head}{}\n", packages.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_name_that_cargo_or_a_cluster_would_refuse_is_refused() {
+        let long = "n".repeat(NAME_BYTES_MAX + 1);
+        for bad in
+            ["", "9lives", "Greeter", "a b", "../x", "-a", "_", "fn", "std", "quorate_guest", &long]
+        {
+            assert!(check_name(bad).is_err(), "{bad}");
+        }
+        for good in ["a", "greeter", "my-module_2"] {
+            check_name(good).unwrap();
+        }
+    }
+
+    #[test]
+    fn what_is_there_is_never_overwritten() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = dir.path().join("greeter");
+        write("greeter", &folder).unwrap();
+        fs::write(folder.join("src/lib.rs"), "mine").unwrap();
+        let error = write("greeter", &folder).unwrap_err();
+        assert!(error.to_string().contains("exists already"), "{error}");
+        assert_eq!(fs::read_to_string(folder.join("src/lib.rs")).unwrap(), "mine");
+        let file = dir.path().join("file");
+        fs::write(&file, "mine").unwrap();
+        assert!(write("greeter", &file).is_err());
+        assert!(write("greeter", &file.join("below")).is_err());
+        assert_eq!(fs::read_to_string(&file).unwrap(), "mine");
+    }
+
+    #[test]
+    fn the_name_is_everywhere_and_the_sdk_is_as_it_was() {
+        let dir = tempfile::tempdir().unwrap();
+        write("the-greeter", dir.path()).unwrap();
+        let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
+        assert!(read("Cargo.toml").contains("name = \"the-greeter\""));
+        assert!(read("src/lib.rs").contains("the_greeter.entries"));
+        for path in ["README.md", "Cargo.toml", "Cargo.lock", "src/lib.rs", "src/tests.rs"] {
+            let text = read(path);
+            assert!(!text.contains("my-module") && !text.contains("my_module"), "{path}");
+        }
+        let sdk = include_str!("../../../../guest-sdk/src/lib.rs");
+        assert_eq!(read("sdk/guest-sdk/src/lib.rs"), sdk);
+        assert_eq!(read("sdk/wit/world.wit"), include_str!("../../../../wit/world.wit"));
+    }
+
+    #[test]
+    fn packages_of_the_lock_file_are_in_order() {
+        let lock = "# head\n\n[[package]]\nname = \"b\"\n\n[[package]]\nname = \"a\"\nx = 1\n";
+        let expected = "# head\n\n[[package]]\nname = \"a\"\nx = 1\n\n[[package]]\nname = \"b\"\n";
+        assert_eq!(sorted(lock), expected);
+    }
+}

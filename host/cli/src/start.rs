@@ -1,0 +1,246 @@
+//! `quorate start`: runs a frontend.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use futures_util::FutureExt;
+use quorate::config::{Config, Setting};
+use quorate::server::{Frontend, RequiredAction, RootPassword, SetLogLevel, StartOptions};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::daemon::Starter;
+use super::settings::Source;
+use super::signals::StopSignals;
+use super::{Exit, allocator, exit, log, table};
+
+/// The catalog module, with which a new cluster starts.
+static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
+
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    pub source: Source,
+    /// Frontends (host:edit_log_port) through which to join the cluster; needed only at the first
+    /// start
+    #[arg(long, env = "QUORATE_HELPER", value_delimiter = ',', value_name = "HOST:PORT")]
+    helper: Vec<String>,
+    /// Token that ALTER SYSTEM ADD has returned; needed only at the first start, and only once root
+    /// has a password
+    #[arg(long, env = "QUORATE_JOIN_TOKEN", hide_env_values = true, value_name = "TOKEN")]
+    join_token: Option<String>,
+    /// Run in the background; the command returns when the frontend serves clients or has failed
+    #[arg(long)]
+    pub daemon: bool,
+    /// Register this frontend by IP address or by host name (configuration key host_type)
+    #[arg(long, visible_alias = "host_type", value_name = "IP|FQDN", ignore_case = true)]
+    #[arg(value_parser = ["IP", "FQDN"])]
+    host_type: Option<String>,
+    /// Component file of the first module of a new cluster (default: the catalog)
+    #[arg(long)]
+    module: Option<PathBuf>,
+    /// File whose first line becomes the password of root, if the old one was forgotten; needs a
+    /// leader, and must be given for one start only
+    #[arg(long, value_name = "FILE")]
+    reset_root_password_from: Option<PathBuf>,
+    /// Stop when standard input is closed
+    #[arg(long, hide = true)]
+    stop_with_stdin: bool,
+    /// Report the progress of the start on standard input, a socket to the parent process
+    #[arg(long, hide = true, conflicts_with_all = ["stop_with_stdin", "daemon"])]
+    pub started_as_daemon: bool,
+}
+
+/// Tokens that signals cancel. `stop` begins an orderly stop. `hurry` shortens the time that
+/// running statements have to finish.
+#[derive(Clone, Default)]
+struct Stops {
+    stop: CancellationToken,
+    hurry: CancellationToken,
+}
+
+impl Stops {
+    fn hurry(&self) {
+        self.stop.cancel();
+        self.hurry.cancel();
+    }
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    let mut starter = Starter::attach(arguments.started_as_daemon)?;
+    let ended = match configuration(&arguments) {
+        Ok((config, warnings)) => serve_with_log(arguments, config, warnings, &mut starter).await,
+        Err(exit) => Err(exit),
+    };
+    if let Err(exit) = &ended {
+        starter.failed(&format!("{:#}", exit.error));
+    }
+    ended
+}
+
+/// Starts the log and runs the frontend. The log is complete when this returns.
+async fn serve_with_log(
+    arguments: Arguments,
+    config: Config,
+    warnings: Vec<String>,
+    starter: &mut Starter,
+) -> Result<(), Exit> {
+    let (set_log_level, lines) = log::start(&config).map_err(Exit::usage)?;
+    let has_log_file = !config.sys_log_dir.as_os_str().is_empty();
+    let ended = serve(arguments, config, warnings, set_log_level, starter).await;
+    // The caller prints the reason to standard error, which is the log if there is no file.
+    if let Err(exit) = &ended
+        && has_log_file
+    {
+        tracing::error!("{:#}", exit.error);
+    }
+    lines.finish(log::FINISH_TIMEOUT);
+    ended
+}
+
+async fn serve(
+    arguments: Arguments,
+    config: Config,
+    warnings: Vec<String>,
+    set_log_level: SetLogLevel,
+    starter: &mut Starter,
+) -> Result<(), Exit> {
+    let audit = log::audit(&config).map_err(Exit::usage)?;
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    if let Err(error) = allocator::release_when_idle() {
+        tracing::warn!("this program keeps more memory than it needs: {error}");
+    }
+    let stops = Stops::default();
+    tokio::spawn(wait_for_stop(stops.clone(), arguments.stop_with_stdin));
+    let reset_from = arguments.reset_root_password_from.as_deref();
+    let root_password = root_password(&config, reset_from).map_err(Exit::usage)?;
+    let (progress, waits) = watch::channel(String::new());
+    let options = StartOptions {
+        config,
+        helpers: arguments.helper,
+        join_token: arguments.join_token,
+        default_module: CATALOG.into(),
+        module: arguments.module,
+        root_password,
+        set_log_level: Some(set_log_level),
+        audit,
+        progress,
+    };
+    let frontend = tokio::select! {
+        // A stop during the start makes `Frontend::start` fail. That is not an error, so check
+        // `stop` first.
+        biased;
+        () = stops.stop.cancelled() => return Ok(()),
+        started = Frontend::start(options, stops.stop.clone()).boxed_local() => {
+            started.map_err(|error| Exit::new(exit::code(error.ending()), error))?
+        }
+        () = starter.relay(waits) => return Ok(()),
+    };
+    let identity = frontend.identity();
+    let name = format!("frontend {} of cluster {}", identity.node, identity.cluster);
+    tracing::info!("{name} serves clients");
+    let report_to_starter = async {
+        starter.enters(&format!("{name} has joined and waits for the cluster's state"));
+        frontend.usable().await;
+        starter.serves(&name);
+        std::future::pending::<()>().await;
+    };
+    let failed = tokio::select! {
+        () = report_to_starter => None,
+        () = stops.stop.cancelled() => None,
+        reason = frontend.failed() => Some(reason),
+    };
+    match failed {
+        None => {
+            tracing::info!("stopping");
+            starter.stops();
+            frontend.stop(&stops.hurry).await;
+            tracing::info!("stopped");
+            Ok(())
+        }
+        // This frontend was dropped or misconfigured, but all its parts work. So running statements
+        // may finish.
+        Some((ending @ (RequiredAction::Expelled | RequiredAction::Usage), reason)) => {
+            starter.stops();
+            frontend.stop(&stops.hurry).await;
+            Err(Exit::new(exit::code(ending), anyhow!(reason)))
+        }
+        // Skip the orderly stop, because the part that failed could block it. All acknowledged
+        // writes are on disk.
+        Some((ending, reason)) => {
+            std::mem::forget(frontend);
+            Err(Exit::new(exit::code(ending), anyhow!("this frontend cannot continue: {reason}")))
+        }
+    }
+}
+
+/// Returns the password for `root` that this start sets: the new one, or else the first one.
+fn root_password(
+    config: &Config,
+    reset_from: Option<&Path>,
+) -> anyhow::Result<Option<RootPassword>> {
+    let Some(file) = reset_from else {
+        return Ok(config.root_password_file.as_deref().map(RootPassword::first));
+    };
+    let password = RootPassword::replacement(file);
+    password.map(Some).with_context(|| format!("cannot use the password in {}", file.display()))
+}
+
+/// Returns the configuration that results from the arguments, and warnings about it.
+pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
+    let (mut settings, warnings) = arguments.source.read().map_err(Exit::usage)?;
+    if let Some(host_type) = &arguments.host_type {
+        let (value, source_name) = (host_type.to_ascii_uppercase(), "--host_type".to_owned());
+        settings.insert("host_type".to_owned(), Setting { value, source_name });
+    }
+    let mut config = Config::from_settings(&settings).map_err(|error| {
+        Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
+    })?;
+    let in_background = arguments.daemon || arguments.started_as_daemon;
+    if in_background && config.sys_log_dir.as_os_str().is_empty() {
+        config.sys_log_dir = PathBuf::from(log::FOLDER);
+    }
+    Ok((config, warnings))
+}
+
+/// Stops the frontend on a signal. SIGUSR1 gives running statements time to finish. SIGTERM and
+/// SIGINT shorten that time, also after SIGUSR1. One more SIGTERM or SIGINT ends the process at
+/// once. If `with_stdin` is set, the end of standard input has the effect of the first SIGTERM.
+async fn wait_for_stop(stops: Stops, with_stdin: bool) {
+    let (Ok(mut signals), Ok(mut leave)) =
+        (StopSignals::new(), signal(SignalKind::user_defined1()))
+    else {
+        table::print_error("quorate: cannot install signal handlers");
+        return;
+    };
+    let stdin_closed = async {
+        if !with_stdin {
+            std::future::pending::<()>().await;
+        }
+        // Use a thread, because a read from standard input cannot be cancelled.
+        let (closed, wait) = tokio::sync::oneshot::channel();
+        std::thread::spawn(move || {
+            let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
+            let _ = closed.send(());
+        });
+        let _ = wait.await;
+    };
+    tokio::pin!(stdin_closed);
+    let mut open = true;
+    while !stops.hurry.is_cancelled() {
+        tokio::select! {
+            () = signals.next() => stops.hurry(),
+            _ = leave.recv() => stops.stop.cancel(),
+            () = &mut stdin_closed, if open => {
+                open = false;
+                stops.hurry();
+            }
+        }
+    }
+    signals.next().await;
+    exit::end(exit::FAILED);
+}

@@ -1,0 +1,20 @@
+//! Says in one line what to install if a tool is missing.
+
+#[path = "../src/toolchain.rs"]
+#[expect(dead_code, reason = "this script only looks for the compiler")]
+mod toolchain;
+
+use std::path::Path;
+
+fn main() {
+    println!("cargo::rerun-if-env-changed=LIBCLANG_PATH");
+    if let Err(missing) = toolchain::Toolchain::find(Path::new(".")) {
+        println!("cargo::error={missing}");
+    }
+    if clang_sys::load_manually().is_err() {
+        println!(
+            "cargo::error=libclang is missing: install it (on Debian: `apt-get install \
+             libclang-dev`), or set LIBCLANG_PATH to its folder"
+        );
+    }
+}
