@@ -4,12 +4,13 @@ target := $(or $(CARGO_TARGET_DIR),target)
 quorate := $(target)/debug/quorate
 # Prints a heading like those of the set-up.
 say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
+faults = --features quorate/fault-injection
 # Runs the benchmark. It has the profile of the server that it measures: slow clients would take
 # processor time from all systems, and hide differences between them.
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin bench --
 
-.PHONY: help setup build production package test-package run demo test test-component test-defects sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+.PHONY: help setup build test-build production package test-package run demo test test-component test-defects sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -18,16 +19,18 @@ setup:            ## install what the build needs and this machine lacks
 	@xtask/setup.sh host guest client
 
 build:            ## the program, with the catalog in it
-	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib
+	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib $(features)
 	$(call say,compiling Quorate (ten to fifteen minutes in a new clone))
-	@cargo build --locked -p quorate
+	@cargo build --locked -p quorate $(features)
+
+test-build:       ## the same with the crash points and defects that tests inject
+	@$(MAKE) --no-print-directory build features='$(faults)'
 
 # The clients of `make bench` link `catalog`, which is also a `cdylib`, so Cargo compiles its
 # libraries with other flags. Naming it here lets both builds share all libraries.
 production: setup ## the program with all optimisations: target/package/production/quorate
-	$(call say,compiling Quorate with all optimisations (a quarter of an hour the first time))
-	@cargo build --locked -p quorate -p catalog --no-default-features --profile production \
-		--target-dir $(target)/package
+	$(call say,compiling Quorate with all optimisations (half an hour the first time))
+	@cargo build --locked -p quorate -p catalog --profile production --target-dir $(target)/package
 
 package: production  ## the same as a Debian package and as a tarball, in target/package
 	$(call say,making the packages)
@@ -55,7 +58,7 @@ tests = not ($(component_tests) or $(defect_tests))
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
-test: build       ## all tests but those of test-component and test-defects
+test: test-build  ## all tests but those of test-component and test-defects
 	@xtask/setup.sh c package
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
@@ -63,11 +66,11 @@ test: build       ## all tests but those of test-component and test-defects
 	@cargo test --locked --quiet --doc --workspace
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 
-test-component: build  ## modules built by `cargo component` behave as the shipped ones
+test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component
-	@cargo nextest run --locked -p quorate-tests --no-fail-fast -E '$(component_tests)'
+	@cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
 
-test-defects: build  ## the simulation finds each defect that is injected on purpose
+test-defects: test-build  ## the simulation finds each defect that is injected on purpose
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
@@ -102,8 +105,9 @@ prove-security: build  ## attacks on every port, and what was answered; needs ro
 bindings: setup   ## the SDK's bindings, after a change of wit/
 	cargo run --locked -p xtask --features bindings -- bindings
 
-lint: setup       ## formatting, lints
+lint: setup       ## formatting and lints of Rust and Python
 	cargo fmt --check
+	ruff=$$(xtask/setup.sh ruff) && "$$ruff" check --no-cache && "$$ruff" format --no-cache --check
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
 deny:             ## dependency policy; needs cargo-deny

@@ -391,14 +391,13 @@ fn the_bindings_of_the_sdk_are_those_of_the_interface() {
 }
 
 #[test]
-fn before_the_set_up_cargo_says_what_to_run() {
+fn cargo_works_before_the_set_up() {
     let folder = tempfile::tempdir().expect("there is room for a folder");
     let config = xtask::workspace().join(".cargo/config.toml");
     fs::create_dir(folder.path().join(".cargo")).expect("the folder is empty");
     fs::copy(config, folder.path().join(".cargo/config.toml")).expect("the file can be read");
     fs::write(folder.path().join("Cargo.toml"), "[workspace]").expect("there is room for a file");
-    let cargo = Command::new(env!("CARGO")).arg("build").current_dir(&folder).output();
+    let cargo = Command::new(env!("CARGO")).arg("metadata").current_dir(&folder).output();
     let cargo = cargo.expect("cargo starts");
-    let error = String::from_utf8_lossy(&cargo.stderr);
-    assert!(!cargo.status.success() && error.contains("run-make-build-first"), "{error}");
+    assert!(cargo.status.success(), "{cargo:?}");
 }

@@ -45,6 +45,9 @@ files="
 644 conf/dashboard.json   usr/share/quorate/dashboard.json        conf/dashboard.json
 644 conf/alerts.yml       usr/share/quorate/alerts.yml            conf/alerts.yml
 644 conf/debian/copyright usr/share/doc/quorate/copyright         -
+644 LICENSE               -                                       LICENSE
+644 CHANGELOG.md          usr/share/doc/quorate/CHANGELOG.md      CHANGELOG.md
+644 CONTRIBUTING.md       usr/share/doc/quorate/CONTRIBUTING.md   CONTRIBUTING.md
 644 README.md             usr/share/doc/quorate/README.md         README.md
 644 SECURITY.md           usr/share/doc/quorate/SECURITY.md       SECURITY.md
 644 ARCHITECTURE.md       usr/share/doc/quorate/ARCHITECTURE.md   ARCHITECTURE.md
@@ -87,7 +90,7 @@ sed -i -e 's|^LOG_DIR = .*|sys_log_dir = /var/log/quorate|' \
 licences() {
     local libraries folders folder file sum
     local -A seen
-    libraries=$(cargo tree --locked -p quorate --no-default-features -e normal --prefix none \
+    libraries=$(cargo tree --locked -p quorate -e normal --prefix none \
         --format '{p}: {l}' | sed -E 's/ \(\*\)$//; s/ \((proc-macro|\/[^)]*)\)//g' | sort -u)
     printf 'Libraries in the program quorate, with their licences:\n\n%s\n' "$libraries"
     folders=$(cargo metadata --locked --format-version 1 |
@@ -109,7 +112,6 @@ licences() {
 if [ -z "$draft" ]; then
     licences >"$tarball/libraries.txt"
     gzip -9nc "$tarball/libraries.txt" >"$deb/usr/share/doc/quorate/libraries.txt.gz"
-    cp /usr/share/common-licenses/Apache-2.0 "$tarball/LICENSE"
 fi
 
 printf 'Source: quorate\n\nPackage: quorate\nArchitecture: any\n' >"$work/debian/control"

@@ -7,6 +7,7 @@
 #   package    tools that make Debian packages
 #   c          the linker lld, which builds of modules in C need besides clang
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
+#   ruff       the linter for Python. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
@@ -21,8 +22,7 @@
 #
 # RocksDB is compiled once for all clones of a user, into QUORATE_CACHE (default ~/.cache/quorate).
 # This script writes the file that `.cargo/config.toml` includes, which makes Cargo link that
-# library. Otherwise Cargo would compile RocksDB itself, file by file, which takes three times as
-# long. Without the file, all Cargo commands fail and name it.
+# library. Otherwise Cargo compiles RocksDB itself, file by file, which takes much longer.
 #
 # Usage: xtask/setup.sh [PART]... [-- COMMAND...]
 # Without a part, it sets up host and guest. COMMAND runs only if RocksDB must be compiled, and at
@@ -86,11 +86,8 @@ source_of() {
 # x86-64, the target processor is `westmere`, the first with instructions for CRC32C. RocksDB
 # checksums every block with CRC32C, and would compute it in software otherwise.
 setup_rocksdb() {
-    local sys lz4 library portable=1 config="$root/.cargo/run-make-build-first.toml" wanted
-    # `cargo metadata` needs the file, too.
-    [ -s "$config" ] || : >"$config"
+    local sys lz4 library portable=1 config="$root/.cargo/rocksdb.toml" wanted
     sys=$(source_of librocksdb-sys) && lz4=$(source_of lz4-sys)
-    [ -s "$config" ] || rm -f "$config"
     [ -n "$sys" ] && [ -n "$lz4" ] || die "cannot find the sources of RocksDB with cargo metadata"
     [ "$(uname -m)" = x86_64 ] && portable=westmere
     library=${QUORATE_CACHE:-$HOME/.cache/quorate}/rocksdb-${sys##*+}-$portable
@@ -100,7 +97,7 @@ setup_rocksdb() {
     [ "$(cat "$config" 2>/dev/null)" = "$wanted" ] || printf '%s\n' "$wanted" >"$config"
     [ -f "$library/librocksdb.a" ] && return 0
 
-    # If this script fails or is interrupted, Cargo must ask for it again.
+    # If this script fails or is interrupted, Cargo must not look for the library.
     trap "rm -f ${config@Q}; jobs -p | xargs -r kill" EXIT
     install_packages cmake ninja-build
     local build="$library.build" log="$library.log" ninja
@@ -177,8 +174,7 @@ setup_guest() {
 setup_component() {
     local version=0.21.1
     setup_guest
-    # Inside a new clone, Cargo fails until the part `host` has completed its configuration.
-    (cd / && cargo component --version 2>/dev/null) | grep -qF "$version" && return 0
+    cargo component --version 2>/dev/null | grep -qF "$version" && return 0
     say "installing cargo-component $version from source (about four minutes on two cores)"
     cargo install --quiet --locked --debug "cargo-component@$version" ||
         die "could not install cargo-component $version"
@@ -201,6 +197,27 @@ find_python() {
     return 1
 }
 
+# Works like find_python, and installs Python if there is none.
+setup_python() {
+    find_python && return 0
+    install_packages python3 python3-venv
+    find_python || die "Python 3.10 or later, with venv, is missing"
+}
+
+# Installs ruff into a virtual environment that all clones share.
+setup_ruff() {
+    local version=0.17.8 folder python
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/ruff-$version
+    if [ ! -x "$folder/bin/ruff" ]; then
+        python=$(setup_python)
+        say "installing ruff $version"
+        "$python" -m venv --clear "$folder"
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input \
+            --only-binary :all: "ruff==$version" >&2 || die "pip could not install ruff $version"
+    fi
+    printf '%s\n' "$folder/bin/ruff"
+}
+
 # Installs the packages of xtask/lake.txt into a virtual environment that all clones share. Other
 # versions get another folder. `home` in it is the home folder for the clients: DuckDB finds its
 # extensions there, so that `INSTALL iceberg` works offline.
@@ -212,10 +229,7 @@ setup_lake() {
     flock 9
     # The folder is useless after an upgrade of Python, whose version is in the paths below.
     if [ ! -f "$folder/complete" ] || ! "$folder/bin/python" -c 'import pyiceberg' 2>/dev/null; then
-        python=$(find_python) || {
-            install_packages python3 python3-venv
-            python=$(find_python) || die "the Iceberg clients need Python 3.10 or later, with venv"
-        }
+        python=$(setup_python)
         say "installing PyIceberg, DuckDB and an S3 server (150 MB to download, under a minute)"
         rm -rf "$folder"
         "$python" -m venv "$folder"
@@ -285,11 +299,12 @@ for part in "${parts[@]}"; do
     component) setup_component ;;
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
     package) install_packages binutils dpkg-dev ;;
+    ruff) setup_ruff ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     lake) setup_lake ;;
     azurite) setup_azurite ;;
     rustberg) setup_rustberg ;;
-    *) die "unknown part '$part'; the parts are: host guest c component client package etcd zookeeper lake azurite rustberg" ;;
+    *) die "unknown part '$part'; the parts are: host guest c component client package ruff etcd zookeeper lake azurite rustberg" ;;
     esac
 done
