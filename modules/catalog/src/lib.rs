@@ -66,8 +66,14 @@ mod tests;
 
 pub use command::{Command, Ref, Target};
 
-/// The version of the module. The cargo feature `v2` builds version 2.0.0.
-const VERSION: &str = if cfg!(feature = "v2") { "2.0.0" } else { "1.0.0" };
+/// The version of the module. `Cargo.toml` has the number, and explains the features.
+const VERSION: &str = if cfg!(feature = "v2") {
+    "2.0.0"
+} else if cfg!(feature = "shipped") {
+    env!("CARGO_PKG_VERSION")
+} else {
+    concat!(env!("CARGO_PKG_VERSION"), "+local")
+};
 /// The schema version of the stored state. It is the same in both versions of the module.
 const SCHEMA: u32 = 1;
 

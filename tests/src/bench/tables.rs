@@ -39,7 +39,7 @@ const COLUMNS: &str = "(id BIGINT NOT NULL, day DATE NOT NULL, total DECIMAL(10,
                        DUPLICATE KEY(id) DISTRIBUTED BY HASH(id) BUCKETS 4";
 
 /// The measured statements: name in the report, text, and number of repetitions. `#` stands for the
-/// number of the repetition.
+/// number of the repetition, and `VERSION` for the version of the catalog.
 const STATEMENTS: [(&str, &str, usize); 9] = [
     ("CREATE TABLE", "CREATE TABLE d0.new# (id BIGINT, day DATE)", 200),
     ("DROP TABLE", "DROP TABLE d0.new#", 200),
@@ -49,7 +49,7 @@ const STATEMENTS: [(&str, &str, usize); 9] = [
     ("information_schema, one table", ONE_TABLE, 20),
     ("information_schema, one database", ONE_DATABASE, 3),
     ("information_schema, all tables", "SELECT COUNT(*) FROM information_schema.tables", 3),
-    ("CHECK MODULE", "CHECK MODULE 'catalog@1.0.0' LIMIT 100", 1),
+    ("CHECK MODULE", "CHECK MODULE 'catalog@VERSION' LIMIT 100", 1),
 ];
 const ONE_TABLE: &str = "SELECT * FROM information_schema.columns WHERE table_schema = 'd0' AND \
                          table_name = 't10'";
@@ -159,6 +159,7 @@ async fn measure(client: &Client) -> Result<Vec<Duration>> {
     execute(client, "ALTER SYSTEM CREATE IMAGE".to_owned()).await?;
     let mut medians = Vec::new();
     for (name, statement, repetitions) in STATEMENTS {
+        let statement = statement.replace("VERSION", &xtask::CATALOG.version());
         let mut times = Vec::new();
         for number in 0..repetitions {
             let statement = statement.replace('#', &number.to_string());
