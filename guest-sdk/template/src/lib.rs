@@ -2,10 +2,13 @@
 //!
 //! | statement | answer |
 //! |---|---|
-//! | `SET name text` | 1 row affected |
+//! | `PUT name text` | 1 row affected |
 //! | `GET name` | `text`, `changed_lsn`; no row if the name is unknown |
 //!
 //! SELECT can read the relation `my_module.entries`.
+//!
+//! The host answers some statements itself, such as all that begin with `SET` or `SELECT`.
+//! `quorate module inspect` warns if `describe` lists one of these.
 
 use quorate_guest::*;
 
@@ -29,9 +32,9 @@ versioned!(struct Entry { 1 = { text, changed_lsn } });
 /// A logged command. Never reuse a tag for another variant.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Command {
-    Set { name: String, text: String },
+    Put { name: String, text: String },
 }
-codec!(enum Command { 0 = Set { name, text } });
+codec!(enum Command { 0 = Put { name, text } });
 
 pub struct Module;
 
@@ -41,7 +44,7 @@ impl Machine for Module {
     fn describe() -> Description {
         let mut description = Description::new("my-module", env!("CARGO_PKG_VERSION"), 1);
         description.statements =
-            vec![StatementKind::writes("SET name text"), StatementKind::reads("GET name")];
+            vec![StatementKind::writes("PUT name text"), StatementKind::reads("GET name")];
         description.relations = vec![Relation {
             name: RelationName::new("my_module", "entries"),
             columns: vec![
@@ -67,9 +70,9 @@ impl Machine for Module {
         };
         let mut words = text.trim_end_matches(';').trim().splitn(3, ' ');
         match (words.next(), words.next(), words.next()) {
-            (Some("SET"), Some(name), Some(text)) => {
+            (Some("PUT"), Some(name), Some(text)) => {
                 let (name, text) = (name.to_owned(), text.to_owned());
-                Ok(Evaluation::Command(Command::Set { name, text }))
+                Ok(Evaluation::Command(Command::Put { name, text }))
             }
             (Some("GET"), Some(name), None) => {
                 let mut result = ResultSet::new().text("text").uint("changed_lsn");
@@ -78,7 +81,7 @@ impl Machine for Module {
                 }
                 Ok(Evaluation::Reply(result.reply()))
             }
-            _ => Err(Failure::of(errors::SYNTAX, "expected SET name text, or GET name")),
+            _ => Err(Failure::of(errors::SYNTAX, "expected PUT name text, or GET name")),
         }
     }
 
@@ -89,7 +92,7 @@ impl Machine for Module {
         command: Command,
     ) -> Result<Reply, Failure> {
         match command {
-            Command::Set { name, text } => {
+            Command::Put { name, text } => {
                 if name.len() > NAME_BYTES_MAX {
                     return Err(Failure::of(
                         errors::TOO_LONG,

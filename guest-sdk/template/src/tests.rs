@@ -12,7 +12,7 @@ fn rows(reply: Reply) -> Vec<Vec<Value>> {
 #[test]
 fn what_is_no_statement_is_refused() {
     let mut module = Harness::<Module>::new();
-    for text in ["", "SET", "SET a", "GET", "GET a b", "DELETE a"] {
+    for text in ["", "PUT", "PUT a", "GET", "GET a b", "DELETE a"] {
         let failure = module.text(text).unwrap_err();
         assert!(errors::SYNTAX.is(&failure), "{text}: {failure}");
     }
@@ -22,16 +22,16 @@ fn what_is_no_statement_is_refused() {
 #[test]
 fn a_name_that_is_too_long_is_refused_and_changes_nothing() {
     let mut module = Harness::<Module>::new();
-    let failure = module.text(&format!("SET {} x", "n".repeat(65))).unwrap_err();
+    let failure = module.text(&format!("PUT {} x", "n".repeat(65))).unwrap_err();
     assert!(errors::TOO_LONG.is(&failure), "{failure}");
     assert_eq!(module.rows("my_module.entries", &[]).unwrap().len(), 0);
 }
 
 #[test]
-fn what_is_set_is_got_and_selected() {
+fn what_is_put_is_got_and_selected() {
     let mut module = Harness::<Module>::new();
-    module.text("SET greeting hello, world").unwrap();
-    module.text("SET other x").unwrap();
+    module.text("PUT greeting hello, world").unwrap();
+    module.text("PUT other x").unwrap();
     assert_eq!(rows(module.text("GET greeting").unwrap()), [row!["hello, world", 1u64]]);
     assert_eq!(rows(module.text("GET nothing").unwrap()).len(), 0);
     let all = module.rows("my_module.entries", &[]).unwrap();
@@ -41,7 +41,7 @@ fn what_is_set_is_got_and_selected() {
 
 #[test]
 fn stored_and_logged_bytes_never_change() {
-    let set = Command::Set { name: "n".into(), text: "t".into() };
-    assert_golden(&set, b"\x00\x01n\x01t");
+    let put = Command::Put { name: "n".into(), text: "t".into() };
+    assert_golden(&put, b"\x00\x01n\x01t");
     assert_golden(&Entry { text: "t".into(), changed_lsn: 300 }, b"\x01\x01t\xac\x02");
 }

@@ -45,10 +45,26 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
     } else {
         report.print()?;
     }
+    let statements = report.description.iter().flat_map(|description| &description.statements);
+    for statement in statements.filter(|statement| is_taken_by_host(&statement.syntax)) {
+        table::print_error(&format!(
+            "warning: the host answers '{}' itself, so the module never gets it; begin the \
+             statement with another word",
+            statement.syntax
+        ));
+    }
     if report.problems.is_empty() {
         return Ok(());
     }
     Err(anyhow!("{} would be refused: {}", file.display(), report.problems.join("; ")).into())
+}
+
+/// Returns whether the host takes all statements that begin like `syntax`.
+fn is_taken_by_host(syntax: &str) -> bool {
+    // For `GRANT` and `REVOKE`, the object decides, and a syntax need not name one.
+    let is_about_privileges = ["GRANT ", "REVOKE "].iter().any(|verb| syntax.starts_with(verb));
+    let is_host_statement = !matches!(quorate_sql::host_statement(syntax), Ok(None));
+    quorate_sql::is_query(syntax) || is_host_statement && !is_about_privileges
 }
 
 impl Report {
@@ -185,4 +201,19 @@ fn type_name(column: &RelationColumn) -> String {
 /// Prints a table, unless it has no rows.
 fn print(header: [&str; 2], rows: Vec<[String; 2]>) -> std::io::Result<()> {
     if rows.is_empty() { Ok(()) } else { table::print_table(header, rows) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn statements_that_never_reach_a_module_are_told_from_those_that_do() {
+        for taken in ["SET name text", "commit id", "SELECT key", "SHOW STATUS", "DROP USER .."] {
+            assert!(is_taken_by_host(taken), "{taken}");
+        }
+        for free in ["PUT name text", "SHOW ..", "SET CATALOG name", "GRANT .. ON .. TO .."] {
+            assert!(!is_taken_by_host(free), "{free}");
+        }
+    }
 }
