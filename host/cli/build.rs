@@ -8,9 +8,10 @@ use std::{env, fs};
 use anyhow::{Context, Result};
 
 /// Folders of the workspace that `quorate module new` copies, and their paths in the new crate.
-const TEMPLATE: [(&str, &str); 4] = [
+const TEMPLATE: [(&str, &str); 5] = [
     ("guest-sdk/template", ""),
     ("guest-sdk/src", "sdk/guest-sdk/src/"),
+    ("guest-sdk/wasi", "sdk/guest-sdk/wasi/"),
     ("guest-sdk/wire/src", "sdk/guest-sdk/wire/src/"),
     ("wit", "sdk/wit/"),
 ];
@@ -37,7 +38,7 @@ fn template(out: &Path) -> Result<()> {
         for file in files {
             let name = file.strip_prefix(&folder).expect("the file is in this folder");
             let path = format!("{place}{}", name.to_str().context("a file name is not UTF-8")?);
-            writeln!(table, "    ({path:?}, include_str!({file:?})),")?;
+            writeln!(table, "    ({path:?}, include_bytes!({file:?})),")?;
         }
     }
     table.push_str("]\n");

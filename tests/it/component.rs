@@ -1,6 +1,6 @@
 //! Components that `cargo component build` creates behave like the embedded modules.
 
-use quorate_tests::{Cluster, modules};
+use quorate_tests::{Cluster, author, modules};
 
 const STATEMENTS: [&str; 8] = [
     "CREATE DATABASE d",
@@ -24,17 +24,25 @@ fn answers(component: &str, statements: &[&str]) -> Vec<Result<String, String>> 
     statements.iter().map(|sql| client.run(sql).map(|output| output.text)).collect()
 }
 
+/// Runs a plain `cargo component build` in the folder of a module, and returns the file.
+fn build(name: &str) -> String {
+    let folder = xtask::workspace().join("modules").join(name);
+    let built = xtask::build_with_cargo_component(&folder, name, &author::target("modules"));
+    built.expect("the module can be built").display().to_string()
+}
+
 #[test]
-fn cargo_component_builds_modules_that_behave_as_the_embedded_ones() {
-    let built =
-        xtask::build_with_cargo_component(&["catalog", "kv"]).expect("the modules can be built");
-    let [catalog, kv] = &built[..] else { panic!("two components") };
-    for (component, embedded, statements) in
-        [(catalog, modules::CATALOG_1, &STATEMENTS[..]), (kv, modules::KV, &REQUESTS[..])]
+fn cargo_component_builds_modules_that_install_and_behave_as_the_shipped_ones() {
+    let cluster = Cluster::start(1);
+    for (name, shipped, statements) in
+        [("catalog", modules::CATALOG_1, &STATEMENTS[..]), ("kv", modules::KV, &REQUESTS[..])]
     {
-        let component = component.to_str().expect("the path is text");
-        let answers = [answers(component, statements), answers(embedded, statements)];
+        let component = build(name);
+        cluster.frontends[0].module(&["install", &component]).expect(0, &[]);
+        let answers = [answers(&component, statements), answers(shipped, statements)];
         assert_eq!(answers[0], answers[1]);
         assert!(answers[0].iter().any(Result::is_ok) && answers[0].iter().any(Result::is_err));
     }
+    let installed = cluster.frontends[0].mariadb().ok("SHOW MODULES");
+    assert_eq!(installed.column("Name"), ["catalog", "catalog", "kv"]);
 }

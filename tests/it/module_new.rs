@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use quorate_tests::files::files;
-use quorate_tests::{Ended, author, binary, modules};
+use quorate_tests::{Cluster, Ended, author, binary, modules};
 
 fn module(arguments: &[&str], folder: &Path) -> Ended {
     Ended::of(Command::new(binary()).arg("module").args(arguments).current_dir(folder))
@@ -55,19 +55,21 @@ fn the_lock_file_of_a_new_module_has_the_versions_of_this_workspace() {
 }
 
 #[test]
-fn a_new_module_builds_as_its_lock_file_says_and_with_cargo_component() {
+fn a_new_module_builds_with_cargo_component_and_stores_a_value_on_a_cluster() {
     let folder = author::folder("new").join("here");
     let path = folder.to_str().expect("the path is text");
     module(&["new", "zebra-7", "--path", path], Path::new("/")).expect(0, &[]);
-    let mut bash = xtask::author_shell(&folder).expect("a compiler for guests is here");
-    bash.env("CARGO_TARGET_DIR", author::target("new")).env("CARGO_NET_OFFLINE", "true");
-    let build = "cargo component build --locked --release --target wasm32-unknown-unknown";
-    Ended::of(bash.args(["-c", build])).expect(0, &[]);
-    let built = author::target("new").join("wasm32-unknown-unknown/release/zebra_7.wasm");
-    let (code, report) = json(built.to_str().expect("the path is text"));
+    let built = xtask::build_with_cargo_component(&folder, "zebra_7", &author::target("new"));
+    let built = built.expect("the module builds as its lock file says").display().to_string();
+    let (code, report) = json(&built);
     assert_eq!(code, Some(0), "{report}");
     assert_eq!(report["name"], "zebra-7");
-    assert_eq!(report["relations"][0]["name"], "zebra_7.entries");
+
+    let cluster = Cluster::start_with(1, Some(&built));
+    let client = cluster.frontends[0].mariadb();
+    client.ok("PUT greeting hello, world");
+    assert_eq!(client.ok("GET greeting").column("text"), ["hello, world"]);
+    assert_eq!(client.ok("SELECT name FROM zebra_7.entries").rows(), [["greeting"]]);
 }
 
 #[test]

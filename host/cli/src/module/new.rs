@@ -13,7 +13,7 @@ use crate::{Exit, table};
 
 /// Path and content of each file. The contents have `my-module` and `my_module` where the name of
 /// the new module belongs.
-const TEMPLATE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/module_template.rs"));
+const TEMPLATE: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/module_template.rs"));
 /// The folder of the SDK. Its files are written unchanged.
 const SDK: &str = "sdk/";
 const NAME_BYTES_MAX: usize = 64;
@@ -56,12 +56,14 @@ fn write(name: &str, folder: &Path) -> anyhow::Result<()> {
         bail!("{} exists already; nothing was written", folder.display());
     }
     let identifier = name.replace('-', "_");
-    let named = |text: &str| text.replace("my-module", name).replace("my_module", &identifier);
+    let named = |text: &[u8]| {
+        String::from_utf8_lossy(text).replace("my-module", name).replace("my_module", &identifier)
+    };
     let written = TEMPLATE.iter().try_for_each(|(path, content)| {
         let content = match *path {
-            path if path.starts_with(SDK) => (*content).to_owned(),
-            "Cargo.lock" => sorted(&named(content)),
-            _ => named(content),
+            path if path.starts_with(SDK) => content.to_vec(),
+            "Cargo.lock" => sorted(&named(content)).into_bytes(),
+            _ => named(content).into_bytes(),
         };
         let path = folder.join(path);
         let parent = path.parent().expect("every file of a module is in a folder");
