@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use quorate::config::{KEYS, Key};
 use quorate_sql::{ErrorKind, ParseError};
 use quorate_tests::files::sources;
 use quorate_wire::errors::{Entry, TABLE};
@@ -66,7 +67,9 @@ const ORDERED: [&str; 4] = ["host/src/state_machine", "host/src/wasm", "modules/
 
 /// The heading in `docs/errors.md` above the generated table.
 const ERRORS_HEADING: &str = "\n## All errors\n";
-/// Environment variable that lets the test write the table instead of comparing it.
+/// The heading in `docs/configuration.md` above the generated table.
+const KEYS_HEADING: &str = "\n## All keys\n";
+/// Environment variable that lets the tests write generated files instead of comparing them.
 const WRITE_DOCS: &str = "QUORATE_WRITE_DOCS";
 
 /// Returns path (relative to the workspace) and text of every source file.
@@ -97,6 +100,19 @@ fn check_lines(find: impl Fn(&str, &str) -> Option<String>) {
 
 fn report(findings: &[String]) {
     assert!(findings.is_empty(), "{} findings:\n{}", findings.len(), findings.join("\n"));
+}
+
+/// Compares a generated file with the content that it must have, or writes it.
+fn assert_generated(path: &Path, wanted: &[u8]) {
+    if std::env::var_os(WRITE_DOCS).is_some() {
+        return fs::write(path, wanted).expect("the file can be written");
+    }
+    assert!(
+        fs::read(path).is_ok_and(|found| found == wanted),
+        "{} differs from its source. Write it anew with \
+         `{WRITE_DOCS}=1 cargo test -p quorate-tests --test tidy`",
+        path.display()
+    );
 }
 
 fn layer_of(name: &str) -> Option<&str> {
@@ -315,14 +331,25 @@ fn the_document_of_errors_has_the_table_of_errors() {
         let (number, state) = (code.number, code.sqlstate);
         wanted += &format!("| {number} | {state} | `{name}` | {when} | {advice} |\n");
     }
-    if std::env::var_os(WRITE_DOCS).is_some() {
-        return fs::write(&path, wanted).expect("the document can be written");
-    }
-    assert!(
-        text == wanted,
-        "docs/errors.md differs from guest-sdk/wire/src/errors.rs. Write it anew with \
-         `{WRITE_DOCS}=1 cargo test -p quorate-tests --test tidy errors`"
+    assert_generated(&path, wanted.as_bytes());
+}
+
+#[test]
+fn the_document_of_the_configuration_has_the_table_of_keys() {
+    let path = xtask::workspace().join("docs/configuration.md");
+    let text = fs::read_to_string(&path).expect("the document can be read");
+    let (introduction, _) = text.split_once(KEYS_HEADING).expect("the document has the heading");
+    let mut wanted = format!(
+        "{introduction}{KEYS_HEADING}\n| key | type | default | scope | meaning |\n\
+         |---|---|---|---|---|\n"
     );
+    for Key { name, default, help, kind, scope, aliases } in KEYS {
+        let names = [&[*name], *aliases].concat().join("`, `");
+        let default = if default.is_empty() { String::new() } else { format!("`{default}`") };
+        let (kind, scope) = (kind.name(), format!("{scope:?}").to_lowercase());
+        wanted += &format!("| `{names}` | {kind} | {default} | {scope} | {help} |\n");
+    }
+    assert_generated(&path, wanted.as_bytes());
 }
 
 #[test]
@@ -388,6 +415,13 @@ fn the_bindings_of_the_sdk_are_those_of_the_interface() {
     let bindings = fs::read_to_string(xtask::bindings::path()).expect("the file can be read");
     let head = xtask::bindings::head().expect("the interface can be read");
     assert!(bindings.starts_with(&head), "wit/ has changed: run `make bindings`");
+}
+
+#[test]
+fn the_stubs_for_wasi_are_those_of_their_source() {
+    let source = xtask::workspace().join("guest-sdk/wasi/stubs.wat");
+    let wanted = wat::parse_file(&source).expect("the source is a valid module");
+    assert_generated(&source.with_extension("wasm"), &wanted);
 }
 
 #[test]
