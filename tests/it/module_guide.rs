@@ -1,5 +1,5 @@
 //! Runs the commands of `docs/module-authoring.md`, compiles its code, and compares the output with
-//! the guide.
+//! the guide. The guide applies the patches in `tests/guide` and shows excerpts of the result.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,6 +10,10 @@ use quorate_tests::{Ended, author, binary, free_dev_ports};
 const GUIDE: &str = include_str!("../../docs/module-authoring.md");
 /// First line of a command that runs until the end of the guide.
 const SECOND_TERMINAL: &str = "# in a second terminal";
+/// Start of a block of code that is a whole file. All other blocks of code are excerpts.
+const WHOLE_FILE: &str = "// src/";
+/// A line that stands for omitted code in an excerpt.
+const OMISSION: &str = "// …\n";
 
 /// The port for HTTP requests of the first frontend that `quorate dev` starts for a reader.
 const REST_PORT: &str = ":8181";
@@ -44,6 +48,7 @@ impl Reader {
         // A new module needs no crates beyond those that this build has used.
         bash.env("PATH", all).env("CARGO_NET_OFFLINE", "true");
         bash.env("QUORATE_ENDPOINTS", format!("127.0.0.1:{}", self.base_port + 1));
+        bash.env("SOURCES", xtask::workspace());
         bash.args(["-c", script]);
         bash
     }
@@ -55,6 +60,8 @@ impl Reader {
         let traced = format!("{script}\npwd > '{}'", place.display());
         let ended = Ended::of(&mut self.shell(&traced));
         assert_eq!(ended.code, Some(0), "{script}{}{}", ended.out, ended.err);
+        let is_inexact = ended.out.contains("fuzz") || ended.out.contains("offset");
+        assert!(!(script.starts_with("patch ") && is_inexact), "{script}: {}", ended.out);
         let place = std::fs::read_to_string(place).expect("the shell has written its directory");
         self.folder = PathBuf::from(place.trim());
         self.share_target();
@@ -76,13 +83,15 @@ impl Reader {
         let script = format!("exec {} --base-port {}", script.trim(), self.base_port);
         self.cluster = Some(SecondTerminal::start(&mut self.shell(&script)).0);
     }
+}
 
-    fn patch(&self, diff: &str) {
-        let file = self.dir.join("patch.diff");
-        std::fs::write(&file, diff).expect("a test may write files");
-        let patch = format!("patch -p1 < '{}'", file.display());
-        let printed = Ended::of(&mut self.shell(&patch)).expect(0, &[]);
-        assert!(!printed.contains("fuzz") && !printed.contains("offset"), "{printed}");
+/// Checks that each part of an excerpt is in the crate in `folder`. Indentation is ignored.
+fn assert_excerpt(folder: &Path, excerpt: &str) {
+    let unindent = |text: &str| text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+    let read = |name: &str| std::fs::read_to_string(folder.join(name)).expect("the file exists");
+    let source = unindent(&["src/lib.rs", "src/tests.rs"].map(read).concat());
+    for part in excerpt.split(OMISSION) {
+        assert!(source.contains(&unindent(part)), "the patched source does not contain\n{part}");
     }
 }
 
@@ -116,10 +125,12 @@ fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
                 commands += 1;
             }
             "text" => assert_shown(&text, &shown),
-            "rust" => write(&reader.folder, &text),
-            "diff" => reader.patch(&text),
+            "rust" if text.starts_with(WHOLE_FILE) => write(&reader.folder, &text),
+            "rust" => assert_excerpt(&reader.folder, &text),
             other => panic!("a block of kind {other}"),
         }
     }
     assert!(commands > 6 && reader.cluster.is_some(), "the guide has more than these: {commands}");
+    let refused = Ended::of(&mut reader.shell("quorate sql 'DONE 9'"));
+    assert_ne!(refused.code, Some(0), "a task that does not exist was done: {}", refused.out);
 }
