@@ -16,8 +16,6 @@ const GUIDE: &str = include_str!("../../docs/deploy-ha.md");
 /// The network of the machines in the guide.
 const NETWORK: &str = "10.1.3.";
 const MACHINES: [&str; 4] = ["10.1.3.11", "10.1.3.12", "10.1.3.13", "10.1.3.14"];
-/// Title of the section with which the second part of the guide begins.
-const SECOND_PART: &str = "Add observers";
 
 /// The data directories of a machine: that of the Debian package, and that of the tarball.
 const META_DIRS: [&str; 2] = ["var/lib/quorate/meta", "opt/quorate/meta"];
@@ -121,6 +119,27 @@ impl Site {
         }
     }
 
+    /// Runs `blocks` up to the first one that contains `text`, and returns the remaining ones.
+    fn run_through<'a>(&self, blocks: &'a [Block], text: &str) -> &'a [Block] {
+        let at = blocks.iter().position(|block| block.text.contains(text));
+        let at = at.unwrap_or_else(|| panic!("no further block of the guide contains '{text}'"));
+        let outputs = blocks[at + 1..].iter().take_while(|block| block.kind == "text").count();
+        let (now, later) = blocks.split_at(at + 1 + outputs);
+        self.run(now);
+        later
+    }
+
+    /// Waits until a query on a machine shows a line.
+    fn shows(&self, machine: &str, query: &str, line: &str) {
+        self.statements(&format!("-- on {machine}\n{query}\n"), Some(line));
+    }
+
+    /// Waits until a linearizable read on a machine finds a database.
+    fn finds(&self, machine: &str, database: &str) {
+        let query = "SET read_consistency = 'linearizable'; SHOW DATABASES;";
+        self.shows(machine, query, database);
+    }
+
     /// Runs SQL statements. A statement that only reads is repeated until its output matches the
     /// guide, because a new frontend needs some time to be shown as alive.
     fn statements(&self, text: &str, expected: Option<&str>) {
@@ -180,76 +199,57 @@ fn machines(text: &str) -> Vec<&'static str> {
     }
 }
 
-/// Compares output with the guide. `…` stands for any text in a line, and a line of dots for any
-/// lines. Rows are compared by address, in any order.
+/// Checks that each expected line is shown, in any order. `…` stands for any text in a line. Bars
+/// and spaces between columns are ignored.
 fn compare(expected: &str, shown: &str) -> Result<(), String> {
-    let rows = |text: &str| -> Vec<Vec<String>> {
-        let mut rows = vec![Vec::new()];
-        for line in text.lines().map(str::trim) {
-            if line.starts_with("***") && line.ends_with("row ***************************") {
-                rows.push(Vec::new());
-            } else if !line.is_empty() && line != "......" {
-                rows.last_mut().expect("there is one").push(line.to_owned());
-            }
-        }
-        rows.retain(|row| !row.is_empty());
-        rows
+    let cells = |line: &str| {
+        let line = line.replace('|', " ");
+        line.split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    let mut shown_rows = rows(shown);
-    for row in rows(expected) {
-        let address = row.iter().find(|line| line.starts_with("IP: "));
-        let is_it = |shown: &Vec<String>| match address {
-            Some(address) => shown.contains(address),
-            None => fits(&row, shown),
-        };
-        let Some(at) = shown_rows.iter().position(is_it) else {
-            return Err(format!("no row {row:?} in\n{shown}"));
-        };
-        let found = shown_rows.swap_remove(at);
-        if !fits(&row, &found) {
-            return Err(format!("not all of {row:?} is in {found:?}"));
+    for wanted in expected.lines().map(cells) {
+        if !shown.lines().any(|line| like(&wanted, &cells(line))) {
+            return Err(format!("'{wanted}' is not in\n{shown}"));
         }
     }
     Ok(())
 }
 
-/// Returns whether each wanted line matches one of the shown lines.
-fn fits(wanted: &[String], shown: &[String]) -> bool {
-    wanted.iter().all(|wanted| shown.iter().any(|shown| like(wanted, shown)))
-}
-
-/// Returns the blocks of the first part and those of the second part.
-fn parts() -> (Vec<Block>, Vec<Block>) {
-    let mut first = blocks(GUIDE);
-    let at = first.iter().position(|block| block.section == SECOND_PART);
-    let second = first.split_off(at.expect("the guide has a second part"));
-    (first, second)
-}
-
+/// Between the steps of the guide, the test checks that each had the effect that the guide names.
 #[test]
 fn frontends_are_deployed_checked_restarted_added_and_dropped_as_the_guide_says() {
-    let site = Site::new();
-    let (first, second) = parts();
-    assert!(first.len() > 15, "the guide has more blocks than these: {first:?}");
-    site.run(&first);
-    let at = second
-        .iter()
-        .position(|block| block.text.contains("DROP"))
-        .expect("the guide drops frontends");
-    site.run(&second[..at]);
-    let meta_dir = |machine| site.folder(machine).join(META_DIRS[0]);
-    let dropped = ["10.1.3.13", "10.1.3.14"].map(meta_dir);
+    let (site, guide) = (Site::new(), blocks(GUIDE));
+    let [first, second, third, fourth] = MACHINES;
+
+    let rest = site.run_through(&guide, "/readyz");
+    site.mariadb(second).ok("CREATE DATABASE written_on_a_follower");
+    site.finds(third, "written_on_a_follower");
+
+    let rest = site.run_through(rest, "systemctl stop");
+    site.mariadb(second).ok("CREATE DATABASE written_meanwhile");
+    let rest = site.run_through(rest, "systemctl start");
+    site.finds(first, "written_meanwhile");
+
+    let rest = site.run_through(rest, "systemctl restart");
+    site.shows(third, "SELECT COUNT(*) FROM quorate.frontends WHERE Alive = 'true';", "3");
+
+    let rest = site.run_through(rest, "systemctl enable");
+    let frontends = "SELECT IP, Role, Alive FROM quorate.frontends;";
+    site.shows(fourth, frontends, &format!("{fourth} OBSERVER true"));
+    site.finds(fourth, "written_meanwhile");
+
+    let dropped = [third, fourth].map(|machine| site.folder(machine).join(META_DIRS[0]));
     assert!(dropped.iter().all(|meta| process_of(meta).is_some()), "the frontends run");
-    // The processes of the dropped frontends are checked before the guide reuses their machines.
-    let again = second
-        .iter()
-        .position(|block| block.text.contains("rm -r /var"))
-        .expect("the guide does so");
-    site.run(&second[at..again]);
+    let rest = site.run_through(rest, "DROP FOLLOWER");
+    site.shows(second, "SELECT COUNT(*) FROM quorate.frontends;", "2");
     eventually("dropped frontends end", || {
         dropped.iter().all(|meta| process_of(meta).is_none()).then_some(())
     });
-    site.run(&second[again..]);
+
+    let rest = site.run_through(rest, "rm -r /var");
+    let again = format!("ALTER SYSTEM ADD FOLLOWER \"{}:9010\"", site.address(third));
+    site.mariadb(first).ok(&again);
+    site.shell("systemctl start quorate", third);
+    site.run(rest);
 }
 
 #[test]
