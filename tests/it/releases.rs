@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_tests::{Ended, Frontend, binary, files};
+use quorate_tests::{Ended, Frontend, binary, files, modules};
 use serde_json::Value;
 
 /// The folder that the stored locations of tables name.
@@ -150,7 +150,7 @@ impl Release {
         answer["access_token"].as_str().unwrap_or_else(|| panic!("no token: {body}")).to_owned()
     }
 
-    /// Activates a module as soon as the frontend can run it, and accepts what that breaks.
+    /// Activates a module, and accepts what that breaks.
     fn activate(&self, module: &str) -> Vec<String> {
         let plan = self.sql("root", &format!("EXPLAIN ACTIVATE MODULE '{module}'"));
         let token = plan.iter().find_map(|line| line.strip_prefix("Token\t"));
@@ -197,4 +197,16 @@ fn the_backup_of_a_release_is_restored_and_gives_its_answers() {
     release.quorate(&[&["snapshot", "restore", "backup.qbk"], &place[..]].concat()).expect(0, &[]);
     release.frontend.start_and_wait();
     release.assert_answers(&["read", "backup", "write"]);
+}
+
+/// A cluster keeps its catalog when the program changes, so the other tests run the stored one. The
+/// last requests here go back to it, and it reads what the present one has written.
+#[test]
+fn the_present_catalog_gives_the_same_answers_on_the_rows_of_a_release() {
+    let mut release = Release::with_data_directory();
+    release.frontend.start_and_wait();
+    release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
+    let present = format!("catalog@{}", xtask::CATALOG.version());
+    release.frontend.mariadb().ok(&format!("ACTIVATE MODULE '{present}'"));
+    release.assert_answers(&["read", "data", "write"]);
 }
