@@ -260,7 +260,7 @@ fn every_error_in_the_guides_table_is_one_that_the_program_can_give() {
         let lines: Vec<_> = text.lines().map(str::trim).collect();
         lines.join("\n").replace("\\\n", "").replace("\\\"", "\"")
     };
-    let host = sources(&xtask::workspace().join("host/src"));
+    let host = sources(&xtask::workspace().join("host"));
     let program: String = host.into_iter().map(source).collect();
     let (_, table) = GUIDE.split_once("| it says | then |").expect("there is a table");
     let rows = table.lines().skip(2).take_while(|line| line.starts_with('|'));
