@@ -99,8 +99,10 @@ prove-modules: build  ## activations and migrations under write load, accounted
 prove-lake: build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
 	cargo run --locked -p quorate-tests --bin prove-lake -- $(args)
 
-prove-security: build  ## attacks on every port, and what was answered; needs root
-	cargo run --locked -p quorate-tests --bin prove-security -- $(args)
+security_tests = access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls
+prove-security: build  ## the tests that attack every port; those from another machine need root
+	@cargo nextest run --locked --workspace --no-fail-fast \
+		-E 'binary_id(quorate-tests::it) & test(/^($(security_tests))::/)' $(args)
 
 bindings: setup   ## the SDK's bindings, after a change of wit/
 	cargo run --locked -p xtask --features bindings -- bindings

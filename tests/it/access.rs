@@ -61,6 +61,9 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     assert!(frontend.get("/livez").starts_with("HTTP/1.1 200"));
     let (status, body) = frontend.ask("GET", "/v1/config", "");
     assert!(status == 401 && body.contains("NotAuthorizedException"), "{status} {body}");
+    // This is `root:wrong` in Base64.
+    let wrong = "Authorization: Basic cm9vdDp3cm9uZw==\r\n";
+    assert_eq!(frontend.ask_with("GET", "/v1/config", wrong, "").0, 401);
 
     sql(frontend, ETL, "SHOW FRONTENDS").expect(1, &["OPERATE"]);
     let (status, body) = get(frontend, ETL, "/api/v1/frontends");
@@ -69,6 +72,8 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     let file = backup.path().join("backup").display().to_string();
     let save = ["snapshot", "save", &file, "--server", &frontend.rpc(), "--user", "etl"];
     program(ETL, &save).expect(1, &["REPOSITORY"]);
+    let subscribe = ["subscribe", "--endpoints", &frontend.rpc(), "--user", "etl"];
+    program(ETL, &subscribe).expect(1, &["Access denied", "REPOSITORY"]);
     // A backup contains the hashes of all passwords.
     sql(frontend, ROOT, "GRANT REPOSITORY ON SYSTEM TO USER etl").expect(0, &[]);
     program(ETL, &save).expect(1, &["the GRANT privilege"]);
@@ -78,6 +83,24 @@ fn each_port_asks_programs_for_a_login_and_lists_need_a_privilege() {
     assert_eq!(get(frontend, ETL, "/metrics").0, "200");
     assert_eq!(get(frontend, ROOT, "/api/v1/frontends").0, "200");
     program(ROOT, &["snapshot", "save", &file, "--server", &frontend.rpc()]).expect(0, &[]);
+}
+
+#[test]
+fn a_token_opens_the_http_port_until_it_is_revoked() {
+    let cluster = Cluster::start(1);
+    close(&cluster);
+    let (frontend, rpc) = (&cluster.frontends[0], cluster.frontends[0].rpc());
+    let token = program(ROOT, &["token", "--endpoints", &rpc, "create"]).expect(0, &[]);
+    let status = || {
+        let url = format!("http://127.0.0.1:{}/api/v1/frontends", frontend.http_port());
+        let mut curl = Command::new("curl");
+        curl.args(["-s", "-o", "/dev/null", "-w", "%{http_code}", "--oauth2-bearer", token.trim()]);
+        Ended::of(curl.arg(url).env("no_proxy", "*")).expect(0, &[])
+    };
+    assert_eq!(status(), "200");
+    let listed = frontend.mariadb().login(ROOT.0, ROOT.1).ok("SHOW TOKENS");
+    program(ROOT, &["token", "--endpoints", &rpc, "revoke", listed.rows()[0][0]]).expect(0, &[]);
+    assert_eq!(status(), "401");
 }
 
 /// `quorate subscribe` as the user `etl`. Killed when dropped.

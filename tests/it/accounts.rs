@@ -129,6 +129,33 @@ fn each_statement_of_the_host_needs_its_privilege() {
 }
 
 #[test]
+fn a_user_without_privileges_gets_neither_the_data_nor_the_rights_of_others() {
+    let mut cluster = Cluster::start(1);
+    cluster.frontends[0].mariadb().ok(&format!(
+        "CREATE DATABASE secret; CREATE TABLE secret.plans (id INT); \
+         CREATE USER guest IDENTIFIED BY '{OTHER}'"
+    ));
+    cluster.close(ROOT);
+    let root = cluster.frontends[0].mariadb();
+    for (user, password) in [("root", OTHER), ("nobody", ROOT)] {
+        root.login(user, password).error("SELECT 1", "ERROR 1045");
+    }
+    let guest = root.login("guest", OTHER);
+    assert_eq!(guest.databases("secret"), [""; 0]);
+    for statement in [
+        "DESC secret.plans",
+        "CREATE DATABASE mine",
+        "DROP DATABASE secret",
+        &format!("ALTER SYSTEM ADD FOLLOWER '{}'", cluster.frontends[0].address()),
+        "GRANT root TO USER guest",
+        "SET PASSWORD FOR root = PASSWORD('')",
+    ] {
+        guest.error(statement, "Access denied; you need");
+    }
+    assert_eq!(root.databases("secret"), ["secret"]);
+}
+
+#[test]
 fn users_end_their_own_connections_and_no_others() {
     let cluster = Cluster::start(2);
     let [here, elsewhere] = [0, 1].map(|at| cluster.frontends[at].mariadb());

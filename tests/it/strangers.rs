@@ -1,15 +1,20 @@
 //! Callers from outside the cluster get no information from the ports for frontends and for HTTP.
 
+use futures_util::stream;
 use quorate::proto::cluster::cluster_client::ClusterClient;
 use quorate::proto::cluster::join_response::Answer;
 use quorate::proto::cluster::{
-    AnnounceRequest, JoinRequest, StatusRequest, StatusResponse, TransferLeaderRequest,
+    AnnounceRequest, JoinRequest, KillRequest, ReadMarkerRequest, StatusRequest, StatusResponse,
+    TransferLeaderRequest,
 };
-use quorate::proto::peer::ReadIndexRequest;
 use quorate::proto::peer::peer_client::PeerClient;
-use quorate_tests::{Cluster, Frontend};
+use quorate::proto::peer::{
+    AppendRequest, FeedHello, FeedRequest, ForwardRequest, ReadIndexRequest, SnapshotPart, Vote,
+    VoteRequest, feed_request,
+};
+use quorate_tests::{Cluster, Frontend, free_ports};
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 
 /// Starts the only frontend of a cluster. No other frontend on this machine may call it, so it
 /// refuses calls from loopback.
@@ -89,6 +94,65 @@ async fn a_stranger_is_told_how_to_join_and_learns_nothing_of_the_cluster() {
 }
 
 #[tokio::test]
+async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
+    /// The id that the stranger claims to have.
+    const SENDER: u64 = 2;
+    let dir = crate::folder();
+    let frontend = alone(dir.path());
+    let (cluster, generation) = (cluster_id(&frontend).parse().expect("a number"), 1);
+    let mut operations = ClusterClient::new(channel(&frontend));
+    let status = StatusRequest { cluster, generation, ..StatusRequest::default() };
+    let target = operations.status(status).await.expect("every caller may ask").into_inner().node;
+    let route = format!("{cluster}.{generation}.{SENDER}.{target}");
+    let mut peer = PeerClient::with_interceptor(channel(&frontend), |mut request: Request<()>| {
+        request.metadata_mut().insert("quorate-route", route.parse().expect("it is ASCII"));
+        Ok(request)
+    });
+
+    // No frontend could ever outvote this term.
+    let vote = || Some(Vote { term: u64::MAX, node: SENDER, committed: true });
+    let heartbeat = AppendRequest { vote: vote(), ..AppendRequest::default() };
+    let append = AppendRequest { entries: vec![vec![0_u8; 64].into()], ..heartbeat.clone() };
+    let candidate = VoteRequest { vote: vote(), ..VoteRequest::default() };
+    let commands = vec![vec![0_u8; 64].into()];
+    let forward = ForwardRequest { group: 1, commands, first_attempt: true };
+    let hello = FeedHello { credit: 1 << 20, ..FeedHello::default() };
+    let feed = FeedRequest { request: Some(feed_request::Request::Hello(hello)) };
+    let snapshot = stream::iter([SnapshotPart::default()]);
+    let transfer = TransferLeaderRequest { cluster, generation, target, to: SENDER, force: true };
+    let kill = KillRequest { cluster, generation, target, connection: 1, ..KillRequest::default() };
+    let folder = format!("file://{}", dir.path().display());
+    let read = ReadMarkerRequest { cluster, generation, target, folder, ..Default::default() };
+    for (call, refusal) in [
+        ("Heartbeat", peer.heartbeat(heartbeat).await.err()),
+        ("Vote", peer.vote(candidate).await.err()),
+        ("Append", peer.append(stream::iter([append])).await.err()),
+        ("Forward", peer.forward(stream::iter([forward])).await.err()),
+        ("Feed", peer.feed(stream::iter([feed])).await.err()),
+        ("InstallSnapshot", peer.install_snapshot(snapshot).await.err()),
+        ("ReadIndex", peer.read_index(ReadIndexRequest::default()).await.err()),
+        ("TransferLeader", operations.transfer_leader(transfer).await.err()),
+        ("Kill", operations.kill(kill).await.err()),
+        ("ReadMarker", operations.read_marker(read).await.err()),
+    ] {
+        assert_eq!(refusal.map(|status| status.code()), Some(Code::Unauthenticated), "{call}");
+    }
+    let [port] = free_ports();
+    let (host, edit_log_port) = ("127.0.0.1".to_owned(), port.into());
+    let elsewhere = AnnounceRequest {
+        cluster,
+        generation,
+        node: target,
+        host,
+        edit_log_port,
+        is_registered: false,
+    };
+    let refusal = operations.announce(elsewhere).await.expect_err("the frontend has not moved");
+    assert_eq!(refusal.code(), Code::InvalidArgument, "{refusal}");
+    frontend.mariadb().ok("CREATE DATABASE still_written");
+}
+
+#[tokio::test]
 async fn the_place_of_a_new_frontend_is_kept_for_its_address() {
     let dir = crate::folder();
     let frontend = alone(dir.path());
@@ -146,4 +210,7 @@ fn a_web_page_that_takes_the_address_of_a_frontend_for_its_own_reads_nothing() {
         }
     }
     assert!(get("/livez", "evil.example").starts_with("HTTP/1.1 200"));
+    let page = "Origin: https://evil.example\r\n";
+    let created = frontend.ask_with("POST", "/v1/lake/namespaces", page, r#"{"namespace":["a"]}"#);
+    assert_eq!(created.0, 403, "{created:?}");
 }

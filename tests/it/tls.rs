@@ -2,6 +2,7 @@
 //! between frontends.
 
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 
 use futures_util::stream;
@@ -21,7 +22,7 @@ use quorate::raft::{Dial, GrpcChannel, SecureTcp, Tcp};
 use quorate::security::Tls;
 use quorate::types::NodeId;
 use quorate_tests::writes::write_during;
-use quorate_tests::{Ca, Cluster, Frontend, eventually, run_program};
+use quorate_tests::{Ca, Cluster, Ended, Frontend, eventually, run_program};
 use rustix::process::Signal;
 use tonic::{Code, Status};
 
@@ -188,6 +189,33 @@ async fn assert_all_fail(wire: GrpcChannel) {
             "{call} reached its handler: {refusal}"
         );
     }
+}
+
+#[test]
+fn the_port_between_frontends_refuses_tls_without_a_certificate_or_with_that_of_a_user() {
+    let dir = crate::folder();
+    let ca = Ca::new(dir.path());
+    ca.run("create-client", &["jack"]);
+    let mut frontend = secure(&dir.path().join("fe1"), &ca);
+    frontend.start_and_wait();
+    // Returns the status of the HTTP answer, which is 000 if there is none.
+    let status = |own: Option<&Path>| {
+        let mut curl = Command::new("curl");
+        curl.args(["-s", "--max-time", "10", "--noproxy", "*", "--http2", "--cacert", &ca.file()]);
+        if let Some(own) = own {
+            curl.arg("--cert").arg(own.with_extension("crt"));
+            curl.arg("--key").arg(own.with_extension("key"));
+        }
+        curl.args(["-o", "/dev/null", "-w", "%{http_code}", "-X", "POST"]);
+        curl.args(["-H", "Content-Type: application/grpc", "-H", "TE: trailers"]);
+        let url = format!("https://{}/quorate.peer.v1.Peer/ReadIndex", frontend.address());
+        Ended::of(curl.arg(url)).out
+    };
+    assert_eq!(status(Some(&ca.node("127.0.0.1").join("node"))), "200");
+    assert_eq!(status(None), "000");
+    let jack = dir.path().join("certs/jack");
+    assert!(jack.with_extension("crt").exists() && jack.with_extension("key").exists());
+    assert_eq!(status(Some(&jack)), "000");
 }
 
 #[tokio::test]

@@ -31,7 +31,7 @@ impl Network {
     /// If neither kind is available.
     pub fn new(size: usize, proxies: bool) -> Result<Self> {
         if !proxies {
-            match Namespaces::new(size) {
+            match Namespaces::new(size, std::env::current_exe()?) {
                 Ok(namespaces) => return Ok(Self::Namespaces(namespaces)),
                 Err(error) => eprintln!("network namespaces cannot be used: {error:#}"),
             }

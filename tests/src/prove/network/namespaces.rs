@@ -9,7 +9,7 @@
 use std::net::{TcpListener, TcpStream};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::{fs, io, thread};
 
@@ -30,6 +30,8 @@ const HTTP_PORT: u16 = 8030;
 /// The namespaces. Removed when dropped.
 pub struct Namespaces {
     own: String,
+    /// A program with the subcommands of [`Internal`].
+    program: PathBuf,
     relays: Mutex<Vec<Relay>>,
 }
 
@@ -47,15 +49,22 @@ impl Drop for Relay {
 }
 
 impl Namespaces {
-    /// Creates namespaces with addresses for `size` frontends.
+    /// Returns whether this process may create namespaces and has the command `ip`.
+    pub fn are_allowed() -> bool {
+        let tried = Command::new("unshare").args(["--net", "ip", "link"]).output();
+        tried.is_ok_and(|output| output.status.success())
+    }
+
+    /// Creates namespaces with addresses for `size` frontends. `program` runs the relays, so it
+    /// must have the subcommands of [`Internal`].
     ///
     /// # Errors
     /// If this process may not create namespaces, or the command `ip` is missing.
-    pub fn new(size: usize) -> Result<Self> {
+    pub fn new(size: usize, program: PathBuf) -> Result<Self> {
         // Processes that were killed have left their namespaces behind.
         remove(|creator| !Path::new(&format!("/proc/{creator}")).exists())?;
         let own = format!("{PREFIX}{}", std::process::id());
-        let namespaces = Self { own, relays: Mutex::default() };
+        let namespaces = Self { own, program, relays: Mutex::default() };
         let bridge = namespaces.bridge();
         ip(&format!("netns add {bridge}"))?;
         ip(&format!("-n {bridge} link add bridge type bridge"))?;
@@ -113,7 +122,7 @@ impl Namespaces {
         let (alive, theirs) = UnixStream::pair()?;
         let process = Command::new("ip")
             .args(["netns", "exec", name])
-            .arg(std::env::current_exe()?)
+            .arg(&self.program)
             .args(["relay", &to.to_string()])
             .stdin(Stdio::from(OwnedFd::from(outside)))
             .stdout(Stdio::from(OwnedFd::from(theirs)))

@@ -1,0 +1,58 @@
+//! Clients that may use a frontend cannot end it, or keep it from serving others.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_tests::Cluster;
+
+/// Time within which a statement must be refused. Without a guard, some would run for hours.
+const LIMIT: Duration = Duration::from_secs(15);
+/// Number of listings that are requested at the same time.
+const LISTINGS: usize = 40;
+
+#[test]
+fn statements_that_would_exhaust_a_frontend_are_refused_and_it_goes_on_serving() {
+    let cluster = Cluster::start(1);
+    let client = cluster.frontends[0].mariadb();
+    for (statement, error) in [
+        // The stack.
+        ("SELECT 'a' REGEXP CONCAT('a', REPEAT('{1}', 1000000))", "ERROR"),
+        // Memory.
+        ("SELECT REPLACE(REPEAT('x', 1000000), 'x', REPEAT('y', 1000000))", "ERROR"),
+        ("SET @a = REPEAT('x', 268435456)", "ERROR"),
+        ("INSTALL MODULE FROM '/dev/zero'", "not a regular file"),
+        // Processor time.
+        ("SET query_timeout = 2; SELECT 1 / REPEAT('1', 16777216)", "ERROR"),
+        (
+            "SET query_timeout = 2; \
+             WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT COUNT(*) FROM c",
+            "ERROR",
+        ),
+    ] {
+        let began = Instant::now();
+        println!("{:.200}", format!("{:?} {:?} {error}", client.run(statement), began.elapsed()));
+        assert!(began.elapsed() < LIMIT, "{statement} took {:?}", began.elapsed());
+        client.ok("SELECT 1");
+    }
+}
+
+#[test]
+fn a_driver_cannot_be_made_to_quote_wrongly() {
+    let cluster = Cluster::start(1);
+    cluster.frontends[0].mariadb().error("SET sql_mode = 'NO_BACKSLASH_ESCAPES'", "ERROR 1235");
+}
+
+#[test]
+fn many_listings_at_once_do_not_keep_a_client_from_writing() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    thread::scope(|scope| {
+        for _ in 0..LISTINGS {
+            scope.spawn(|| {
+                let answer = frontend.get("/api/show_proc?path=/dbs");
+                assert!(matches!(answer.split(' ').nth(1), Some("200" | "429")), "{answer}");
+            });
+        }
+        frontend.mariadb().ok("CREATE DATABASE written_meanwhile");
+    });
+}
