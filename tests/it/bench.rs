@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use quorate_cli::load::Plan;
 use quorate_tests::bench::{compare::Rounds, state};
+use quorate_tests::endurance::history::Verdict;
+use quorate_tests::prove::Finding::{Statements, Violations, Writes};
 use quorate_tests::{
     Cluster, Ended, Frontend, binary, eventually, lake, modules, run_program, send_signal,
 };
@@ -72,10 +74,11 @@ fn snapshots_and_restarts_of_a_filled_cluster_lose_no_write() {
     let plan = Plan { warm_up: Duration::ZERO, duration: Duration::from_millis(50), rate: None };
     let rows = state::measure(dir.path(), 0.001, Rounds { count: 1, plan });
     let rows = rows.expect("the measurement succeeds");
-    for row in &rows {
-        println!("{row:?}");
-        // Times and memory are checked on quiet machines only.
-        assert!(row.ok || row.aim.starts_with("<="), "{row:?}");
-    }
-    assert_eq!(rows.len(), 13, "three idle frontends, snapshots, two restarts, writes, agreement");
+    // The writes during snapshots, all writes, and the digests.
+    let checks = crate::prove::checks(&rows);
+    let expected = matches!(
+        checks[..],
+        [Statements { ok: 1.., failed: 0 }, Writes(Verdict { lost: 0, .. }), Violations(0)]
+    );
+    assert!(expected, "{checks:?}");
 }

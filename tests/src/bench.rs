@@ -4,7 +4,6 @@
 //!
 //! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
-pub mod aims;
 pub mod compare;
 pub mod ddl;
 pub mod etcd;
@@ -13,13 +12,11 @@ pub mod lake;
 pub mod load;
 pub mod machine;
 pub mod peers;
-pub mod plots;
 pub mod quorate;
 pub mod report;
 pub mod rustberg;
 pub mod secure;
 pub mod state;
-mod svg;
 pub mod tables;
 pub mod threads;
 pub mod usage;
@@ -103,11 +100,6 @@ async fn channels(
     }
     channels.truncate(count);
     Ok(channels)
-}
-
-/// Returns a number of clients as text, such as `1 client`.
-fn clients_text(count: usize) -> String {
-    format!("{count} client{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns the settings for connections to a gRPC port.

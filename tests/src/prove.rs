@@ -2,13 +2,12 @@
 //! `make prove-ha`, `make prove-modules`.
 //!
 //! Each part starts a new cluster with clients that write at a moderate rate, causes an event, and
-//! returns rows of a report with the aim and the measured value. A gap is the longest time between
-//! two acknowledged writes, over all clients that are not connected to the frontend with the event.
+//! returns rows of a report. A gap is the longest time between two acknowledged writes, over all
+//! clients that are not connected to the frontend with the event.
 //! All writes are checked against the answers that their clients got; see
 //! [`history`](crate::endurance::history).
 
 pub mod answers;
-pub mod disk;
 pub mod failover;
 pub mod idle;
 pub mod kills;
@@ -32,7 +31,7 @@ use quorate::faults::COMPILED_MODULES;
 
 use crate::{Cluster, Frontend, modules};
 pub use proof::Selection;
-pub use report::Row;
+pub use report::{Finding, Row};
 
 /// Timing of elections, the setting `election_profile`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

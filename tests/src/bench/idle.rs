@@ -9,11 +9,6 @@ use tokio::time::{Instant, sleep};
 use super::usage::{Usage, resident_bytes};
 use crate::prove::Row;
 
-/// Maximum memory of an idle frontend, in MiB.
-const MEMORY_MAX_MIB: f64 = 120.0;
-/// Maximum processor time of an idle frontend, in per cent of one core.
-const CORE_MAX_PERCENT: f64 = 0.5;
-
 /// The resources of the server that uses most.
 #[derive(Debug, Clone, Serialize)]
 pub struct Idle {
@@ -61,27 +56,10 @@ pub async fn measure(
 }
 
 impl Idle {
-    /// Returns the rows for a report. Only Quorate has aims.
-    pub fn rows(&self) -> [Row; 2] {
+    /// Returns the row for a report.
+    pub fn row(&self) -> Row {
         let Self { system, memory_mib, core_percent } = self;
-        let is_ours = system.starts_with("quorate");
-        let row = |what: &str, aim: String, measured: String, ok: bool| {
-            let aim = if is_ours { aim } else { String::new() };
-            Row::new(format!("idle server of {system}: {what}"), aim, measured, ok || !is_ours)
-        };
-        [
-            row(
-                "memory",
-                format!("<= {MEMORY_MAX_MIB} MiB"),
-                format!("{memory_mib:.0} MiB"),
-                *memory_mib <= MEMORY_MAX_MIB,
-            ),
-            row(
-                "share of a core",
-                format!("<= {CORE_MAX_PERCENT} %"),
-                format!("{core_percent:.2} %"),
-                *core_percent <= CORE_MAX_PERCENT,
-            ),
-        ]
+        let measured = format!("{memory_mib:.0} MiB, {core_percent:.2} % of a core");
+        Row::figure(format!("idle server of {system}"), measured)
     }
 }

@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::aims::{self, Ratio};
 use super::compare::Rounds;
 use super::ddl::Catalog;
 use super::etcd::{ETCD, Etcd};
@@ -19,20 +17,17 @@ use super::quorate::{Quorate, Stage, Way, stages};
 use super::report::{self, Figures};
 use super::threads::{self, Work};
 use super::zookeeper::{ZOOKEEPER, Zookeeper};
-use super::{CLIENTS_PER_CONNECTION, KEYS, Operation, System, VALUE_BYTES, plots};
-use crate::prove::report::table;
+use super::{CLIENTS_PER_CONNECTION, KEYS, Operation, System, VALUE_BYTES};
+use crate::prove;
 
 /// Number of clients that create tables.
-pub const CREATORS: usize = 64;
+const CREATORS: usize = 64;
 /// The name of the load in which Quorate creates tables and the others put keys.
-pub const CREATE: &str = "create";
+const CREATE: &str = "create";
 /// The time without clients before and while idle servers are measured, relative to the duration of
 /// one run.
 const SETTLE: u32 = 2;
 const IDLE: u32 = 4;
-/// A shorter run is a trial, whose results are not kept.
-const ROUNDS_MIN: usize = 3;
-const DURATION_MIN: Duration = Duration::from_secs(5);
 
 /// A system to compare with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -52,15 +47,14 @@ pub struct Options {
     pub peers: Vec<Peer>,
     /// The rounds for each load.
     pub rounds: Rounds,
-    /// The folder for results and charts. Without it, they are in `docs/benchmarks`, unless the run
-    /// is shorter than three rounds of five seconds.
+    /// The folder for the file `results.json`, if one is wanted.
     pub out: Option<PathBuf>,
 }
 
 /// The results of a system for one load.
 #[derive(Debug, Clone, Serialize)]
 pub struct Measurement {
-    /// The operation, or [`CREATE`].
+    /// The operation, or `create`.
     pub operation: &'static str,
     /// The number of clients.
     pub clients: usize,
@@ -93,11 +87,10 @@ struct Results {
     versions: BTreeMap<&'static str, String>,
     load: Load,
     measurements: Vec<Measurement>,
-    ratios: Vec<Ratio>,
     idle: Vec<Idle>,
 }
 
-/// Measures all systems, prints the results and keeps them.
+/// Measures all systems and prints the results.
 ///
 /// # Errors
 /// If a system does not start, or none of its requests succeeds.
@@ -115,8 +108,8 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
         grpc_clients_per_connection: CLIENTS_PER_CONNECTION,
     };
     let (machine, versions) = (Machine::of(dir)?, BTreeMap::new());
-    let (measurements, ratios, idle) = (Vec::new(), Vec::new(), Vec::new());
-    let mut results = Results { machine, versions, load, measurements, ratios, idle };
+    let (measurements, idle) = (Vec::new(), Vec::new());
+    let mut results = Results { machine, versions, load, measurements, idle };
     eprintln!("starting three servers of each system");
     results.versions.insert(Way::Unary.name(), Quorate::version());
     let mut peers: Vec<Box<dyn System>> = Vec::new();
@@ -137,16 +130,10 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
     println!("{}", report::header());
     results.measure_keys(dir, options, &peers).await?;
     results.measure_tables(dir, options, &peers).await?;
-    let ratios = results.ratios.iter().map(Ratio::row);
-    let rows: Vec<_> = ratios.chain(results.idle.iter().flat_map(Idle::rows)).collect();
-    println!("\n{}", table(&rows));
-    println!("{}", results.facts());
-    let is_trial = count < ROUNDS_MIN || plan.duration < DURATION_MIN;
-    let docs = || (!is_trial).then(|| xtask::workspace().join("docs/benchmarks"));
-    match options.out.clone().or_else(docs) {
-        Some(out) => results.keep(&out),
-        None => Ok(()),
-    }
+    println!();
+    prove::report::print(&results.idle.iter().map(Idle::row).collect::<Vec<_>>())?;
+    println!("\n{}", results.facts());
+    options.out.as_deref().map_or(Ok(()), |out| results.keep(out))
 }
 
 impl Results {
@@ -162,7 +149,7 @@ impl Results {
             [Way::Unary, Way::Stream, Way::WithoutFeed].map(|way| quorate.by(way));
         for operation in [Operation::Put, Operation::Get, Operation::StaleGet] {
             let all: [&dyn System; 3] = [&unary, &stream, &no_feed];
-            // Only writes depend on the change feed, and only for them is there an aim for streams.
+            // Only writes depend on the change feed, and only they are measured over streams.
             let ours = if operation == Operation::Put { &all[..] } else { &all[..1] };
             for clients in &options.clients {
                 let load = (operation, *clients);
@@ -196,9 +183,7 @@ impl Results {
     ) -> Result<()> {
         let all = rounds.compare(name, (operation, clients), ours, peers).await?;
         let names = ours.iter().chain(peers).map(|system| system.name());
-        let systems: Vec<_> = names.zip(&all).collect();
-        self.ratios.extend(aims::ratios(name, clients, &systems));
-        for (system, figures) in systems {
+        for (system, figures) in names.zip(&all) {
             if operation == Operation::Put {
                 for line in report::details(figures) {
                     println!("{line}   {system}");
@@ -239,21 +224,12 @@ impl Results {
         )
     }
 
-    /// Writes the results and their charts into a folder.
+    /// Writes the results into a folder.
     fn keep(&self, out: &Path) -> Result<()> {
         fs::create_dir_all(out)?;
-        let all = &self.measurements;
-        for (name, text) in [
-            ("results.json", serde_json::to_string_pretty(self)? + "\n"),
-            ("throughput.svg", plots::throughput(all)),
-            ("latency-put.svg", plots::latency(all, Operation::Put.name())),
-            ("latency-get.svg", plots::latency(all, Operation::Get.name())),
-            ("ratios.svg", plots::ratios(&self.ratios)),
-        ] {
-            let path = out.join(name);
-            fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
-        }
-        eprintln!("the results are in {}", out.display());
+        let (path, text) = (out.join("results.json"), serde_json::to_string_pretty(self)? + "\n");
+        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
+        eprintln!("the results are in {}", path.display());
         Ok(())
     }
 }

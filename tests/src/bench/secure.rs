@@ -20,8 +20,7 @@ use super::compare::Rounds;
 use super::load::measure;
 use super::{Operation, Running, System, channels, report};
 use crate::mysql::{Connection, Login};
-use crate::prove::report::table;
-use crate::prove::{Row, logins};
+use crate::prove::{self, Row, logins};
 use crate::{Ca, Cluster, Frontend};
 
 const FRONTENDS: usize = 3;
@@ -32,8 +31,6 @@ const ROOT: &str = "Kran-8-Birke";
 /// The user of the clients in the closed cluster, and its password.
 const USER: &str = "shop";
 const PASSWORD: &str = "Sieb-2-Otter";
-/// Minimum number of statements per second in the closed cluster, relative to the open one.
-const RATIO_MIN: f64 = 0.9;
 /// The load on one cluster before it is the turn of the other. The clusters differ by a tenth, and
 /// the speed of a shared machine changes by more than that within seconds.
 const TURN: Plan =
@@ -73,7 +70,8 @@ enum Connections {
 /// the time of all `rounds` into short turns.
 ///
 /// # Errors
-/// If a cluster does not answer, all statements of a run fail, or a login fails.
+/// If a cluster does not answer, all statements of a run fail, a login fails, or a write
+/// is lost.
 ///
 /// # Panics
 /// If a cluster does not form.
@@ -104,24 +102,21 @@ pub async fn run(dir: &Path, clients: &[usize], rounds: Rounds) -> Result<()> {
             rows.push(ratio(&name, &ratios));
         }
     }
-    print!("{}", table(&rows));
+    prove::report::print(&rows)?;
     drop((closed, open));
     eprintln!("measuring logins, which takes a minute");
     let folder = dir.join("logins");
     let rows = tokio::task::spawn_blocking(move || logins::run(&folder)).await??;
-    print!("{}", table(&rows));
-    Ok(())
+    prove::report::print(&rows)
 }
 
 /// Returns the row for a kind of statements. `ratios` has the numbers of clients and, for each, the
 /// rate in the closed cluster relative to the open one.
 fn ratio(name: &str, ratios: &[(usize, f64)]) -> Row {
     let measured = ratios.iter().map(|(clients, ratio)| format!("{ratio:.2} ({clients} clients)"));
-    Row::new(
-        format!("{name}: statements per second with TLS, login and grants"),
-        format!(">= {RATIO_MIN} x without"),
+    Row::figure(
+        format!("{name}: rate with TLS, login and grants, relative to that without"),
         measured.collect::<Vec<_>>().join(", "),
-        ratios.iter().all(|(_, ratio)| *ratio >= RATIO_MIN),
     )
 }
 

@@ -24,7 +24,7 @@ use crate::mysql::{Connection, Login};
 use crate::prove::Row;
 use crate::prove::answers::{Seen, ms};
 use crate::prove::load::Load;
-use crate::prove::report::{Times, table};
+use crate::prove::report::{self, Times};
 use crate::{Cluster, eventually, eventually_async, modules};
 
 /// The positions of all frontends.
@@ -47,10 +47,6 @@ const IDLE: u32 = 12;
 const WRITERS: usize = 2;
 /// Acknowledged writes per client before a measurement, and while a frontend is down.
 const WRITES: usize = 10;
-/// Maximum time by which a snapshot may delay a write, as an aim.
-const DELAY_MAX: Duration = Duration::from_millis(50);
-/// Maximum time from the start of a frontend to its first answer, as an aim.
-const RESTART_MAX: Duration = Duration::from_secs(1);
 /// A frontend that does not answer within this time after its start has failed.
 const RESTART_LIMIT: Duration = Duration::from_secs(300);
 /// The settings that decide when frontends take snapshots by themselves, and a value that no run
@@ -62,12 +58,11 @@ const NEVER: u64 = 1 << 40;
 /// Measures a state of `gib` GiB and prints the results.
 ///
 /// # Errors
-/// If the state cannot be written, or a measurement fails.
+/// If the state cannot be written, or a measurement or a check fails.
 pub async fn run(dir: &Path, gib: f64, rounds: Rounds) -> Result<()> {
     let dir = dir.to_owned();
     let rows = tokio::task::spawn_blocking(move || measure(&dir, gib, rounds)).await??;
-    print!("{}", table(&rows));
-    Ok(())
+    report::print(&rows)
 }
 
 /// Works like [`run`], but returns the results. Must not be called from an async thread.
@@ -89,7 +84,7 @@ pub fn measure(dir: &Path, gib: f64, Rounds { count, plan }: Rounds) -> Result<V
     let never = TRIGGERS.map(|key| format!("\"{key}\" = \"{NEVER}\"")).join(", ");
     site.cluster.frontends[0].mariadb().ok(&format!("ADMIN SET FRONTEND CONFIG ({never})"));
     let load = Load::start(&site.cluster, &ALL, WRITERS)?;
-    rows.push(site.snapshots(&load, count, plan.duration)?);
+    rows.extend(site.snapshots(&load, count, plan.duration)?);
     for is_leader in [false, true] {
         rows.extend(site.restarts(&load, count, is_leader)?);
     }
@@ -123,12 +118,12 @@ impl Site {
         eprintln!("measuring idle frontends for {} s", (unit * (SETTLE + IDLE)).as_secs());
         let measuring = idle::measure(servers, unit * SETTLE, unit * IDLE);
         let measured = self.runtime.block_on(measuring)?;
-        Ok(measured.iter().flat_map(Idle::rows).collect())
+        Ok(measured.iter().map(Idle::row).collect())
     }
 
     /// Measures writes while each frontend takes a snapshot, in each of `count` rounds, and as long
     /// without a snapshot before each. `length` is the minimum time of both.
-    fn snapshots(&self, load: &Load, count: usize, length: Duration) -> Result<Row> {
+    fn snapshots(&self, load: &Load, count: usize, length: Duration) -> Result<[Row; 2]> {
         let (mut quiet, mut busy, mut times) = (Vec::new(), Vec::new(), Times::default());
         for _ in 0..count {
             self.write(self.values / REWRITTEN)?;
@@ -151,17 +146,15 @@ impl Site {
         }
         let slowest = |all: &[Seen]| all.iter().map(|seen| seen.slowest).max().unwrap_or_default();
         let (with, without) = (slowest(&busy), slowest(&quiet));
-        let failures: usize = busy.iter().map(|seen| seen.failures).sum();
-        Ok(Row::new(
-            format!("snapshot of {}: slowest write meanwhile", self.size()),
-            format!("<= without + {} ms, none fails", DELAY_MAX.as_millis()),
-            format!(
-                "{:.1} ms, without {:.1} ms, {failures} failed; snapshots {times}",
-                ms(with),
-                ms(without)
+        let ok = busy.iter().map(|seen| seen.ok).sum();
+        let failures = busy.iter().map(|seen| seen.failures).sum();
+        Ok([
+            Row::figure(
+                format!("snapshot of {}: slowest write meanwhile", self.size()),
+                format!("{:.1} ms, without {:.1} ms; snapshots {times}", ms(with), ms(without)),
             ),
-            with <= without + DELAY_MAX && failures == 0,
-        ))
+            Row::statements("snapshots: statements", ok, failures),
+        ])
     }
 
     /// Kills the leader or a follower `count` times. Measures the time from its start to its first
@@ -190,16 +183,9 @@ impl Site {
             load.wait(&[at], began, 1);
         }
         let what = format!("kill -9 of {role} with {}: from its start", self.size());
-        let aim = format!("<= {} ms", RESTART_MAX.as_millis());
-        let ok = first.longest() <= RESTART_MAX;
         Ok([
-            Row::new(format!("{what} to its first answer"), aim, first.to_string(), ok),
-            Row::new(
-                "the same, until it has all acknowledged writes",
-                "",
-                current.to_string(),
-                true,
-            ),
+            Row::figure(format!("{what} to its first answer"), first.to_string()),
+            Row::figure("the same, until it has all acknowledged writes", current.to_string()),
         ])
     }
 

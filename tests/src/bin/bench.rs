@@ -38,8 +38,7 @@ struct Arguments {
     /// Folder for the data of all systems, on the disk to be measured
     #[arg(long, default_value = ".")]
     dir: PathBuf,
-    /// Folder for results and charts. By default, docs/benchmarks for a comparison of at least 3
-    /// rounds of 5 seconds, and none for a shorter one
+    /// Folder for the file results.json, with all figures of the comparison
     #[arg(long)]
     out: Option<PathBuf>,
     /// Measures statements of the catalog with 1000 tables and then with this number, instead of

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::disk::Stall;
 use crate::endurance::history::Ended;
 use crate::eventually_within;
 
@@ -48,26 +47,21 @@ pub struct Seen {
     pub ok: usize,
     /// Number of writes that failed or whose outcome is unknown.
     pub failures: usize,
+    /// The time from the beginning to the end of the event.
+    pub length: Duration,
+}
+
+impl Seen {
+    /// Returns the number of acknowledged writes per second.
+    pub fn rate(&self) -> f64 {
+        self.ok as f64 / self.length.as_secs_f64()
+    }
 }
 
 impl fmt::Display for Seen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (slowest, p99, all) = (ms(self.slowest), ms(self.p99), self.ok + self.failures);
-        write!(f, "{slowest:.1} ms, p99 {p99:.1} ms, {} of {all} failed", self.failures)
+        write!(f, "{:.1} ms, p99 {:.1} ms", ms(self.slowest), ms(self.p99))
     }
-}
-
-/// The effects of an event on clients while the disk was watched.
-#[derive(Debug, Clone)]
-pub struct Watched {
-    /// All effects.
-    pub all: Seen,
-    /// The same, but the time of stalls of the disk does not count.
-    pub beside_stalls: Seen,
-    /// The stalls during the event, or `None` if they are unknown.
-    pub stalls: Option<Vec<Stall>>,
-    /// The time from the beginning to the end of the event.
-    pub length: Duration,
 }
 
 /// Returns a duration in milliseconds.
@@ -108,48 +102,28 @@ impl Answers {
     }
 
     /// Waits until the clients of these frontends write, and then until each of them has had `each`
-    /// more writes acknowledged. Returns the beginning and the end of this normal operation.
+    /// more writes acknowledged. Returns the effects of this normal operation.
     ///
     /// # Panics
     /// If writes do not continue.
-    pub fn steady(&self, frontends: &[usize], each: usize) -> (Instant, Instant) {
+    pub fn steady(&self, frontends: &[usize], each: usize) -> Seen {
         let began = self.wait(frontends, Instant::now(), each / 10);
-        (began, self.wait(frontends, began, each))
+        self.seen(frontends, began, self.wait(frontends, began, each))
+    }
+
+    /// Works like [`seen`](Self::seen), but also counts the failures of writes that were under way
+    /// at `to`. Waits for their answers.
+    ///
+    /// # Panics
+    /// If writes do not continue.
+    pub fn settled(&self, frontends: &[usize], from: Instant, to: Instant) -> Seen {
+        let failures = self.seen(frontends, from, self.wait(frontends, to, 1)).failures;
+        Seen { failures, ..self.seen(frontends, from, to) }
     }
 
     /// Returns the effects on the clients of these frontends between two times. A gap that began
     /// before `from` counts from its beginning.
     pub fn seen(&self, frontends: &[usize], from: Instant, to: Instant) -> Seen {
-        self.seen_beside(&[], frontends, from, to)
-    }
-
-    /// Returns the same as [`seen`](Self::seen), also without the time of the stalls that
-    /// [`DiskWatch`](super::disk::DiskWatch) has found.
-    pub fn watched(
-        &self,
-        frontends: &[usize],
-        (from, to): (Instant, Instant),
-        stalls: Option<&[Stall]>,
-    ) -> Watched {
-        let within = |all: &[Stall]| {
-            all.iter().filter(|stall| !stall.within(from, to).is_zero()).copied().collect()
-        };
-        Watched {
-            all: self.seen(frontends, from, to),
-            beside_stalls: self.seen_beside(stalls.unwrap_or_default(), frontends, from, to),
-            stalls: stalls.map(within),
-            length: to - from,
-        }
-    }
-
-    /// Subtracts the time of the stalls from all gaps and latencies that they overlap.
-    fn seen_beside(
-        &self,
-        stalls: &[Stall],
-        frontends: &[usize],
-        from: Instant,
-        to: Instant,
-    ) -> Seen {
         let recorded = self.0.lock();
         let answers = &recorded.answers;
         let first = answers.partition_point(|answer| answer.at <= from);
@@ -160,20 +134,19 @@ impl Answers {
         // The first gap begins at the last acknowledgement before `from`.
         let before = || answers[..first].iter().rev().filter(mine).filter(acknowledged);
         let began = before().next().map_or(from, |answer| answer.at);
-        let gap = longest(began, ok().map(|answer| answer.at), to, stalls);
+        let gap = longest(began, ok().map(|answer| answer.at), to);
         let gap_of = |client: usize| {
             let began = before().find(|answer| answer.client == client);
             let times = ok().filter(|answer| answer.client == client).map(|answer| answer.at);
-            longest(began.map_or(from, |answer| answer.at), times, to, stalls)
+            longest(began.map_or(from, |answer| answer.at), times, to)
         };
         let client_gap = recorded.of(frontends).map(gap_of).max().unwrap_or(to - from);
         let failures = within().count() - ok().count();
-        let took = |answer: &Answer| time_beside(stalls, answer.at - answer.took, answer.at);
-        let mut took: Vec<_> = ok().map(took).collect();
+        let mut took: Vec<_> = ok().map(|answer| answer.took).collect();
         took.sort_unstable();
         let (ok, slowest) = (took.len(), took.last().copied().unwrap_or_default());
         let p99 = took.get(ok.saturating_sub(ok / 100 + 1)).copied().unwrap_or_default();
-        Seen { gap, client_gap, p99, slowest, ok, failures }
+        Seen { gap, client_gap, p99, slowest, ok, failures, length: to - from }
     }
 }
 
@@ -185,29 +158,15 @@ impl Recorded {
     }
 }
 
-/// Returns the longest interval between consecutive times from `began` to `ended`, without the time
-/// of the stalls. `times` must be in order.
-fn longest(
-    began: Instant,
-    times: impl Iterator<Item = Instant>,
-    ended: Instant,
-    stalls: &[Stall],
-) -> Duration {
+/// Returns the longest interval between consecutive times from `began` to `ended`. `times` must be
+/// in order.
+fn longest(began: Instant, times: impl Iterator<Item = Instant>, ended: Instant) -> Duration {
     let (mut last, mut longest) = (began, Duration::ZERO);
     for at in times.chain([ended]) {
-        // Most intervals are shorter than the longest one, with the stalls too.
-        if at.saturating_duration_since(last) > longest {
-            longest = longest.max(time_beside(stalls, last, at));
-        }
+        longest = longest.max(at.saturating_duration_since(last));
         last = at;
     }
     longest
-}
-
-/// Returns the time from `began` to `ended` without the stalls, which do not overlap each other.
-fn time_beside(stalls: &[Stall], began: Instant, ended: Instant) -> Duration {
-    let stalled: Duration = stalls.iter().map(|stall| stall.within(began, ended)).sum();
-    ended.saturating_duration_since(began).saturating_sub(stalled)
 }
 
 #[cfg(test)]
@@ -250,27 +209,12 @@ mod tests {
     }
 
     #[test]
-    fn the_time_of_a_stall_of_the_disk_does_not_count_but_failures_do() {
-        let zero = Instant::now();
-        let at = |ms| zero + Duration::from_millis(ms);
-        // The writes take 10, 40, 85 and 90 ms.
-        let all = [
-            (100, 0, Ended::Ok),
-            (400, 1, Ended::Ok),
-            (850, 0, Ended::Failed),
-            (900, 0, Ended::Ok),
-        ];
-        let answers = answers(zero, &all);
-        let watched = |began, ended| {
-            let stall = Stall { began: at(began), ended: at(ended) };
-            let watched = answers.watched(&[0, 1], (zero, at(999)), Some(&[stall]));
-            let Seen { gap, slowest, failures, .. } = watched.beside_stalls;
-            assert_eq!((watched.all.gap.as_millis(), watched.all.slowest.as_millis()), (500, 90));
-            (gap.as_millis(), slowest.as_millis(), failures)
-        };
-        assert_eq!(watched(820, 840), (480, 70, 1));
-        // The stall ends before the slowest write begins.
-        assert_eq!(watched(500, 810), (300, 90, 1));
+    fn a_write_that_fails_after_the_end_of_an_event_counts_for_it() {
+        let zero = Instant::now() - Duration::from_secs(1);
+        let answers =
+            answers(zero, &[(10, 0, Ended::Ok), (30, 0, Ended::Failed), (40, 0, Ended::Ok)]);
+        let seen = answers.settled(&[0], zero, zero + Duration::from_millis(20));
+        assert_eq!((seen.ok, seen.failures), (1, 1));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Measures how long writes stop when the leader is killed, stopped, or cut off from the others.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result};
 use rustix::process::Signal;
@@ -40,18 +40,6 @@ impl Fault {
             Self::Kill => "kill -9 of the leader",
             Self::Stop => "SIGSTOP of the leader",
             Self::Cut => "cut of the leader",
-        }
-    }
-
-    /// Returns the aims for the median and the maximum of the gaps. With `lan`, writes must not
-    /// stop for longer after a stop or a cut of the leader than they stop in StarRocks after its
-    /// leader was killed.
-    fn aims(self, profile: Profile) -> (Option<Duration>, Option<Duration>) {
-        let ms = |ms| Some(Duration::from_millis(ms));
-        match (self, profile) {
-            (Self::Kill, Profile::Fast) => (ms(300), ms(500)),
-            (Self::Kill, Profile::Lan) | (Self::Stop | Self::Cut, Profile::Fast) => (ms(500), None),
-            (Self::Stop | Self::Cut, Profile::Lan) => (ms(1170), None),
         }
     }
 
@@ -106,7 +94,7 @@ pub fn run(dir: &Path, fault: Fault, options: &Options) -> Result<Vec<Row>> {
         let measured = measure(&dir, fault, *profile, options, network.as_ref())?;
         let method = network.map_or(String::new(), |network| format!(" ({})", network.name()));
         let what = format!("{}{method}, {}", fault.name(), profile.name());
-        rows.extend(report(&what, fault.aims(*profile), &measured));
+        rows.extend(report(&what, &measured));
     }
     Ok(rows)
 }
@@ -160,24 +148,11 @@ fn measure(
     Ok(measured)
 }
 
-fn report(
-    what: &str,
-    (median, longest): (Option<Duration>, Option<Duration>),
-    measured: &Measured,
-) -> [Row; 3] {
-    let aims = [("p50", median), ("max", longest)]
-        .map(|(name, aim)| aim.map(|aim| format!("{name} <= {} ms", aim.as_millis())));
-    let aims: Vec<_> = aims.into_iter().flatten().collect();
-    let within = |time: Duration, aim: Option<Duration>| aim.is_none_or(|aim| time <= aim);
-    let ok = within(measured.gaps.median(), median) && within(measured.gaps.longest(), longest);
+fn report(what: &str, measured: &Measured) -> [Row; 3] {
     let gaps = format!("{}; one client: {}", measured.gaps, measured.client_gaps);
-    let returns = measured.returns.to_string();
     [
-        Row {
-            beat: "StarRocks p50 1170 ms, etcd p50 370-400 ms, max 970 ms (kill)",
-            ..Row::new(format!("{what}: no writes"), aims.join(", "), gaps, ok)
-        },
-        Row::new(format!("{what}: when it is back"), "", returns, true),
+        Row::figure(format!("{what}: no writes"), gaps),
+        Row::figure(format!("{what}: when it is back"), measured.returns.to_string()),
         Row::account(&format!("{what}: writes"), &measured.verdict),
     ]
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::report::Row;
+use super::report::{Finding, Row};
 use super::{Profile, cluster, join};
 use crate::eventually;
 
@@ -32,6 +32,6 @@ pub fn run(dir: &Path) -> Vec<Row> {
     std::thread::park_timeout(QUIET);
     let (after, _) = cluster.assert_agreement(0).position();
     let what = format!("idle for {} s: {VOTERS} followers, {OBSERVERS} observers", QUIET.as_secs());
-    let lsns = format!("{before} -> {after}");
-    vec![Row::new(what, "LSN unchanged", lsns, before == after)]
+    let lsns = format!("LSN {before} -> {after}");
+    vec![Row::new(what, lsns, Finding::Violations(usize::from(before != after)))]
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::report::Row;
+use super::report::{Finding, Row};
 use super::{Profile, cluster};
 use crate::endurance::fill::fill;
 use crate::{Cluster, crash_points, eventually, modules};
@@ -60,10 +60,9 @@ pub fn run(dir: &Path) -> Result<Vec<Row>> {
     let (kills, new) = (ends.len(), ends.iter().filter(|is_new| **is_new).count());
     Ok(vec![Row::new(
         "kill -9 at each step of install, activate and migrate",
-        "fully old or fully new, on all frontends alike",
         format!("{kills} kills: {} ended old, {new} ended new", kills - new),
         // With any other result, the run would have ended with an error before.
-        true,
+        Finding::Violations(0),
     )])
 }
 

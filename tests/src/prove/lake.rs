@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, interval_at};
 
 use super::answers::Answers;
-use super::report::{Row, Times};
+use super::report::{Finding, Row, Times};
 use super::{Profile, settle};
 use crate::endurance::history::Ended;
 use crate::lake::appender::{self, Appender, Events};
@@ -28,8 +28,6 @@ const WRITERS: usize = 2;
 const NAMESPACE: &str = "proof";
 const KILL_INTERVAL: Duration = Duration::from_secs(5);
 const SWAP_INTERVAL: Duration = Duration::from_secs(2);
-/// Maximum time without a commit after a kill, as an aim.
-const GAP_MAX: Duration = Duration::from_millis(500);
 
 /// Options of the measurement.
 #[derive(Debug, Clone, clap::Args)]
@@ -99,14 +97,12 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
         "{unknown} commits without an outcome, of which {found} had taken effect; {conflicts} \
          conflicts"
     );
-    let aim = format!("max <= {} ms", GAP_MAX.as_millis());
+    let snapshots = format!("{} for {appends} appends", finished.snapshots);
     Ok(vec![
-        Row::new(what, "as many, each once", counted.text, counted.is_right),
-        Row::new("snapshots", "one for each append", finished.snapshots.to_string(), {
-            finished.snapshots == appends
-        }),
-        Row::new("no commits after a kill", aim, gaps.to_string(), gaps.longest() <= GAP_MAX),
-        Row::new("lost answers", "", answers, true),
+        Row::new(what, counted.text, Finding::Violations(counted.wrong_tables)),
+        Row::new("snapshots", snapshots, Finding::Violations(finished.snapshots.abs_diff(appends))),
+        Row::figure("no commits after a kill", gaps.to_string()),
+        Row::figure("lost answers", answers),
         Row::agreement(&shown),
     ])
 }
@@ -234,14 +230,15 @@ async fn write(
 /// The rows that the engines have counted.
 struct Counted {
     text: String,
-    is_right: bool,
+    /// Number of tables that do not have exactly one row for each acknowledged append.
+    wrong_tables: usize,
 }
 
 /// Lets PyIceberg and DuckDB count the rows of each table, and compares the numbers with the
 /// acknowledged appends.
 fn count(python: &Python, rows: &[usize]) -> Result<Counted> {
     let printed = python.run("count.py", &[NAMESPACE]);
-    let (mut sums, mut is_right) = ([0; 4], true);
+    let (mut sums, mut wrong_tables) = ([0; 4], 0);
     ensure!(printed.lines().count() == rows.len(), "not all tables are listed: {printed}");
     for (line, wanted) in printed.lines().zip(rows) {
         let numbers = line.split(' ').skip(1).map(str::parse::<usize>);
@@ -249,11 +246,11 @@ fn count(python: &Python, rows: &[usize]) -> Result<Counted> {
         ensure!(numbers.len() == sums.len(), "no counts: {line}");
         if numbers.iter().any(|number| number != wanted) {
             eprintln!("{line}, but {wanted} appends were acknowledged");
-            is_right = false;
+            wrong_tables += 1;
         }
         sums.iter_mut().zip(numbers).for_each(|(sum, number)| *sum += number);
     }
     let [rows, ids, duck_rows, duck_ids] = sums;
     let text = format!("PyIceberg {rows} ({ids} ids), DuckDB {duck_rows} ({duck_ids} ids)");
-    Ok(Counted { text, is_right })
+    Ok(Counted { text, wrong_tables })
 }

@@ -29,11 +29,6 @@ const WRITES_BEFORE: usize = 10;
 const PHASE: Duration = Duration::from_secs(10);
 /// Number of logins at each frontend during a measurement.
 const LOGINS: u32 = 2100;
-/// Minimum number of logins per second at each frontend, as an aim.
-const RATE_MIN: f64 = 200.0;
-/// Maximum increase of the longest time without a write, as an aim. An election takes several times
-/// as long.
-const INCREASE_MAX: Duration = Duration::from_millis(50);
 /// The password of all users.
 const PASSWORD: &str = "secret";
 /// Number of statements in one call of the `mariadb` client.
@@ -143,23 +138,14 @@ async fn log_in(cluster: &Cluster, login: &dyn Fn(u32) -> Login) -> Result<Login
 
 fn report(method: &str, logins: &Logins, busy: &Phase, quiet: &Phase) -> [Row; 3] {
     [
-        Row::new(
+        Row::figure(
             format!("{method}: logins per second and frontend"),
-            format!(">= {RATE_MIN}"),
             format!("{:.0}, p99 {:.1} ms", logins.rate, ms(logins.p99)),
-            logins.rate >= RATE_MIN,
         ),
-        Row::new(
+        Row::figure(
             "longest time without an acknowledged write",
-            format!("<= without logins + {} ms", INCREASE_MAX.as_millis()),
             format!("{:.1} ms, without logins {:.1} ms", ms(busy.gap), ms(quiet.gap)),
-            busy.gap <= quiet.gap + INCREASE_MAX,
         ),
-        Row::new(
-            "elections",
-            "as without logins",
-            format!("{}, without logins {}", busy.elections, quiet.elections),
-            busy.elections <= quiet.elections,
-        ),
+        Row::figure("elections", format!("{}, without logins {}", busy.elections, quiet.elections)),
     ]
 }

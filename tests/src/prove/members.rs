@@ -66,11 +66,10 @@ pub fn run(dir: &Path) -> Result<Vec<Row>> {
     let verdict = load.judge()?;
     cluster.assert_agreement(0);
     let what = "1 -> 3 -> 5, one replaced, -> 3";
-    let failed = format!("{} of {}", seen.failures, seen.ok + seen.failures);
     let gap = format!("max {} ms", seen.gap.as_millis());
     Ok(vec![
-        Row::new(format!("{what}: failed statements"), "0", failed, seen.failures == 0),
-        Row::new("the same: no writes", "", gap, true),
+        Row::statements(format!("{what}: statements"), seen.ok, seen.failures),
+        Row::figure("the same: no writes", gap),
         Row::account("the same: writes", &verdict),
     ])
 }

@@ -9,7 +9,7 @@ use quorate::proto::client::Consistency;
 use tokio::runtime::Runtime;
 
 use super::load::Load;
-use super::report::{Row, Times};
+use super::report::{Finding, Row, Times};
 use super::{Options, Profile, cluster, join, others};
 use crate::bench::usage::Usage;
 use crate::endurance::client::Client;
@@ -26,14 +26,10 @@ const WRITE_INTERVAL: Duration = Duration::from_millis(100);
 const PHASE: Duration = Duration::from_secs(20);
 /// Number of measurements with observers.
 const ROUNDS: usize = 3;
-/// Maximum increase of the leader's processor time per write by observers, as a fraction.
-const COST_MAX: f64 = 0.05;
 /// Time within which observers must catch up.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(120);
 /// Maximum number of upstreams that are killed.
 const KILLS_MAX: usize = 6;
-/// Maximum time without applied writes on an observer after its upstream has died.
-const MOVE_MAX: Duration = Duration::from_secs(1);
 
 /// The leader's processor time per write in each measurement, in microseconds.
 #[derive(Default)]
@@ -119,23 +115,19 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
         without.mean(),
         without.noise() * 100.0
     );
-    let cost_aim = format!("within 5 % of without ({ROUNDS} rounds of {} s)", PHASE.as_secs());
     let fed = format!("{} of {OBSERVERS}", OBSERVERS - by_leader - unfed);
     Ok(vec![
+        Row::figure(format!("leader's processor time per write, {OBSERVERS} observers"), costs),
         Row::new(
-            format!("leader's processor time per write, {OBSERVERS} observers"),
-            cost_aim,
-            costs,
-            cost.abs() <= COST_MAX,
+            "observers fed by followers or observers",
+            fed,
+            Finding::Violations(by_leader + unfed),
         ),
-        Row::new("observers fed by followers or observers", "all", fed, by_leader + unfed == 0),
-        Row::new("started observers: until all have applied", "", caught_up.to_string(), true),
+        Row::figure("started observers: until all have applied", caught_up.to_string()),
         Row::agreement(&shown),
-        Row::new(
+        Row::figure(
             "kill -9 of an upstream: until each of its observers applies writes",
-            format!("max <= {} ms", MOVE_MAX.as_millis()),
             moved.to_string(),
-            moved.longest() <= MOVE_MAX,
         ),
         Row::account("writes beside observers", &verdict),
     ])

@@ -2,12 +2,11 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
 
-use super::report::{Row, table};
+use super::report::{self, Row};
 
 /// The arguments that select parts of a proof and the folder for their data.
 #[derive(Args)]
@@ -25,11 +24,11 @@ pub struct Selection<P: ValueEnum + Send + Sync + 'static> {
 
 impl<P: ValueEnum + Send + Sync + 'static> Selection<P> {
     /// Runs the selected parts, each in its own folder, and prints the report. A part that cannot
-    /// be measured becomes a failed row. Returns success if no row has failed.
+    /// be measured becomes a failed row.
     ///
     /// # Errors
-    /// If a folder cannot be created.
-    pub fn prove(&self, run: impl Fn(&P, &Path) -> Result<Vec<Row>>) -> Result<ExitCode> {
+    /// If a folder cannot be created, or a row has failed.
+    pub fn prove(&self, run: impl Fn(&P, &Path) -> Result<Vec<Row>>) -> Result<()> {
         let parts = if self.only.is_empty() { P::value_variants() } else { &self.only };
         let mut rows = Vec::new();
         for part in parts {
@@ -42,12 +41,10 @@ impl<P: ValueEnum + Send + Sync + 'static> Selection<P> {
             eprintln!("{name} in {}", dir.path().display());
             rows.extend(match catch_unwind(AssertUnwindSafe(|| run(part, dir.path()))) {
                 Ok(Ok(rows)) => rows,
-                Ok(Err(error)) => vec![Row::failed(&name, format!("{error:#}"))],
-                Err(_panic) => vec![Row::failed(&name, "panic, see above")],
+                Ok(Err(error)) => vec![Row::missing(&name, format!("{error:#}"))],
+                Err(_panic) => vec![Row::missing(&name, "panic, see above")],
             });
         }
-        print!("{}", table(&rows));
-        let is_kept = rows.iter().all(|row| row.ok);
-        Ok(if is_kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        report::print(&rows)
     }
 }

@@ -10,7 +10,7 @@ use tokio::runtime::Runtime;
 
 use super::load::Load;
 use super::observers::put;
-use super::report::Row;
+use super::report::{Finding, Row};
 use super::{Options, Profile, cluster, join};
 use crate::Cluster;
 use crate::endurance::client::Client;
@@ -49,7 +49,7 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     let by_token = runtime.block_on(read_back(&cluster, false))?;
     let by_set = read_by_statements(&cluster);
     let row = |what, stale: usize, of: usize| {
-        Row::new(what, "0 stale", format!("{stale} of {of}"), stale == 0)
+        Row::new(what, format!("{stale} of {of} stale"), Finding::Violations(stale))
     };
     Ok(vec![
         row("linearizable read on an observer, after a write anywhere", linearizable, READS),

@@ -15,7 +15,6 @@ use tokio::task::JoinSet;
 use tonic::transport::Channel;
 
 use super::answers::{Answers, ms};
-use super::disk::DiskWatch;
 use super::load::{WRITE_INTERVAL, pace};
 use super::report::Row;
 use super::{Profile, settle};
@@ -31,8 +30,6 @@ const PARTITIONS: u64 = 2922;
 const CLIENTS: usize = 2;
 /// Acknowledged statements per client before the drop, to measure the steady state.
 const STEADY_WRITES: usize = 1000;
-/// Maximum latency of the other clients' statements during the drop, as an aim.
-const SLOWEST_MAX: Duration = Duration::from_millis(50);
 /// Time within which the rows must be removed.
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -61,7 +58,6 @@ pub fn run(dir: &Path, partitions: u64) -> Result<Vec<Row>> {
         let writing = write(address, number, Arc::clone(&answers), Arc::clone(&stop));
         writers.spawn_on(writing, runtime.handle());
     }
-    let disk = DiskWatch::start(dir)?;
     let steady = answers.steady(&all, STEADY_WRITES);
     eprintln!("the steady state is measured");
 
@@ -75,18 +71,19 @@ pub fn run(dir: &Path, partitions: u64) -> Result<Vec<Row>> {
         matches!(jobs, Some(Body::Rows(left)) if left.rows.is_empty()).then_some(())
     });
     let ended = Instant::now();
-    let stalls = disk.stop();
-    let watched = |time| answers.watched(&all, time, stalls.as_deref());
-    let (meanwhile, steady) = (watched((began, ended)), watched(steady));
+    let meanwhile = answers.settled(&all, began, ended);
     stop.store(true, Ordering::Relaxed);
     runtime.block_on(join_all(writers))?;
     cluster.assert_agreement(0);
     let seconds = (ended - began).as_secs_f64();
     let took = format!("answered after {dropped:.1} ms, all rows removed after {seconds:.1} s");
+    let rate = format!("{:.0}; steady {:.0}", meanwhile.rate(), steady.rate());
+    let clients = format!("{} paced clients", FRONTENDS * CLIENTS);
     Ok(vec![
-        Row::new(format!("DROP DATABASE with {partitions} partitions"), "", took, true),
-        Row::slowest(SLOWEST_MAX, &meanwhile, &steady),
-        Row::disk(&meanwhile, &steady),
+        Row::figure(format!("DROP DATABASE with {partitions} partitions"), took),
+        Row::figure(format!("statements per second meanwhile, {clients}"), rate),
+        Row::slowest(&meanwhile, &steady),
+        Row::statements("drop: other statements", meanwhile.ok, meanwhile.failures),
     ])
 }
 

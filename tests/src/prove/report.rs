@@ -1,10 +1,11 @@
-//! The report of a proof: a table of aims and measured values.
+//! The report of a proof: a table of figures and of checks.
 
 use std::fmt;
 use std::time::Duration;
 
-use super::answers::{Watched, ms};
-use super::disk::STALL_MIN;
+use anyhow::{Result, ensure};
+
+use super::answers::Seen;
 use crate::Output;
 use crate::endurance::history::Verdict;
 
@@ -13,30 +14,47 @@ use crate::endurance::history::Verdict;
 pub struct Row {
     /// The event that was measured.
     pub what: String,
-    /// The aim. Empty if there is none.
-    pub aim: String,
-    /// The measured value.
+    /// The result as text for people.
     pub measured: String,
-    /// A value to compare with, and its source.
-    pub beat: &'static str,
-    /// True if the aim was reached or there is none. False if nothing could be measured.
-    pub ok: bool,
+    /// The result as values, which decide whether the proof fails.
+    pub finding: Finding,
+}
+
+/// The values of a row. All but [`Figure`](Self::Figure) are checks of correctness.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Finding {
+    /// A time or another figure that depends on the machine. It never fails a proof.
+    Figure,
+    /// The numbers of statements during an event. None may fail, and some must succeed.
+    Statements {
+        /// Acknowledged statements.
+        ok: usize,
+        /// Statements that failed or whose outcome is unknown.
+        failed: usize,
+    },
+    /// The check of all writes. None may be missing, applied twice, applied although it was
+    /// reported as failed, or in the wrong order. Some must be acknowledged.
+    Writes(Verdict),
+    /// The number of violations of another promise, which must be 0.
+    Violations(usize),
+    /// The part could not be measured.
+    Missing,
 }
 
 impl Row {
-    /// Creates a row without a value to compare with.
-    pub fn new(
-        what: impl Into<String>,
-        aim: impl Into<String>,
-        measured: impl Into<String>,
-        ok: bool,
-    ) -> Self {
-        Self { what: what.into(), aim: aim.into(), measured: measured.into(), beat: "", ok }
+    /// Creates a row.
+    pub fn new(what: impl Into<String>, measured: impl Into<String>, finding: Finding) -> Self {
+        Self { what: what.into(), measured: measured.into(), finding }
+    }
+
+    /// Creates a row with a figure that is not checked.
+    pub fn figure(what: impl Into<String>, measured: impl Into<String>) -> Self {
+        Self::new(what, measured, Finding::Figure)
     }
 
     /// Returns a failed row for a part that could not be measured.
-    pub fn failed(what: &str, reason: impl fmt::Display) -> Self {
-        Self::new(what, "", format!("not measured: {reason}").replace('\n', " "), false)
+    pub fn missing(what: &str, reason: impl fmt::Display) -> Self {
+        Self::new(what, format!("not measured: {reason}").replace('\n', " "), Finding::Missing)
     }
 
     /// Returns a row that shows that all frontends have the same state at the end. `shown` is the
@@ -44,50 +62,40 @@ impl Row {
     pub fn agreement(shown: &Output) -> Self {
         let (lsn, digest) = shown.position();
         let measured = format!("LSN {lsn}, digest {}", digest.get(..12).unwrap_or(&digest));
-        Self::new("frontends afterwards", "one LSN, one digest", measured, true)
+        Self::new("all frontends afterwards", measured, Finding::Violations(0))
     }
 
-    /// Returns a row with the slowest statement during an event and the steady state before it. The
-    /// aim is that no statement fails, and none takes longer than `slowest_max` beside stalls of the
-    /// disk.
-    pub fn slowest(slowest_max: Duration, meanwhile: &Watched, steady: &Watched) -> Self {
-        let aim = format!("<= {} ms, none fails", slowest_max.as_millis());
-        let slowest = meanwhile.beside_stalls.slowest;
-        let ok = slowest <= slowest_max && meanwhile.all.failures == 0 && meanwhile.all.ok > 0;
-        let show = |seen: &Watched| {
-            let slowest = ms(seen.beside_stalls.slowest);
-            format!("{slowest:.1} ms (with stalls of the disk: {})", seen.all)
-        };
-        let measured = format!("{}; steady {}", show(meanwhile), show(steady));
-        Self::new("slowest statement meanwhile", aim, measured, ok)
+    /// Returns a row with the slowest statement during an event and in the steady state before it.
+    pub fn slowest(meanwhile: &Seen, steady: &Seen) -> Self {
+        Self::figure("slowest statement meanwhile", format!("{meanwhile}; steady {steady}"))
     }
 
-    /// Returns a row with the stalls of the disk during an event and in the steady state before it.
-    pub fn disk(meanwhile: &Watched, steady: &Watched) -> Self {
-        let show = |seen: &Watched| {
-            let Some(stalls) = &seen.stalls else {
-                return "unknown".to_owned();
-            };
-            let longest = stalls.iter().map(|stall| stall.ended - stall.began).max();
-            let (count, longest) = (stalls.len(), ms(longest.unwrap_or_default()));
-            format!("{count} in {:.0} s, longest {longest:.0} ms", seen.length.as_secs_f64())
-        };
-        let what = format!("stalls of the disk itself over {} ms", STALL_MIN.as_millis());
-        Self::new(what, "", format!("{}; steady {}", show(meanwhile), show(steady)), true)
+    /// Returns a row that checks that no statement has failed during an event.
+    pub fn statements(what: impl Into<String>, ok: usize, failed: usize) -> Self {
+        let measured = format!("{failed} of {} failed", ok + failed);
+        Self::new(what, measured, Finding::Statements { ok, failed })
     }
 
-    /// Returns a row with the check of all writes: none may be missing, applied twice, applied
-    /// although it was reported as failed, or in the wrong order.
+    /// Returns a row with the check of all writes.
     pub fn account(what: &str, verdict: &Verdict) -> Self {
         let Verdict { operations, uncertain, failed, .. } = verdict;
         let Verdict { lost, duplicate, phantom, disorder, .. } = verdict;
-        let disorder = if *disorder == 0 { String::new() } else { format!("/{disorder} DISORDER") };
         let measured = format!(
-            "{lost}/{duplicate}/{phantom}{disorder} of {operations} writes, {uncertain} UNCERTAIN, \
-             {failed} FAIL"
+            "{lost} LOST, {duplicate} DUP, {phantom} PHANTOM, {disorder} DISORDER of {operations}; \
+             {uncertain} UNCERTAIN, {failed} FAIL"
         );
-        let ok = verdict.is_clean() && verdict.ok > 0;
-        Self::new(what, "LOST = DUP = PHANTOM = 0", measured, ok)
+        Self::new(what, measured, Finding::Writes(*verdict))
+    }
+
+    /// Returns whether the row makes its proof fail.
+    pub fn fails(&self) -> bool {
+        match self.finding {
+            Finding::Figure => false,
+            Finding::Statements { ok, failed } => failed > 0 || ok == 0,
+            Finding::Writes(verdict) => !verdict.is_clean() || verdict.ok == 0,
+            Finding::Violations(count) => count > 0,
+            Finding::Missing => true,
+        }
     }
 }
 
@@ -124,26 +132,31 @@ impl fmt::Display for Times {
     }
 }
 
-/// Returns the rows as a table with aligned columns. Without values to compare with, there is no
-/// column for them.
-pub fn table(rows: &[Row]) -> String {
-    let head = ["what", "aim", "measured", "to beat"];
-    let columns = if rows.iter().all(|row| row.beat.is_empty()) { 3 } else { 4 };
-    let cells = |row: &Row| [&row.what, &row.aim, &row.measured, row.beat].map(str::to_owned);
-    let lines: Vec<_> = rows.iter().map(cells).collect();
-    let width = |column: usize| {
-        let widths = lines.iter().map(|line| line[column].chars().count());
-        widths.chain([head[column].len()]).max().unwrap_or(0)
+/// Prints the rows as a table.
+///
+/// # Errors
+/// If a row fails.
+pub fn print(rows: &[Row]) -> Result<()> {
+    print!("{}", table(rows));
+    let failed: Vec<_> = rows.iter().filter(|row| row.fails()).map(|row| &*row.what).collect();
+    ensure!(failed.is_empty(), "these checks have failed: {}", failed.join("; "));
+    Ok(())
+}
+
+/// Returns the rows as a table with aligned columns. The first column is empty for figures.
+fn table(rows: &[Row]) -> String {
+    let width = rows.iter().map(|row| row.what.chars().count()).max().unwrap_or(0);
+    let line = |check: &str, what: &str, measured: &str| {
+        format!("{check:<6}  {what:<width$}  {measured}\n")
     };
-    let widths: [usize; 4] = std::array::from_fn(width);
-    let line = |cells: [&str; 4], end: &str| {
-        let cells = cells[..columns].iter().zip(widths);
-        let padded: Vec<_> = cells.map(|(cell, width)| format!("{cell:<width$}")).collect();
-        format!("{}  {end}\n", padded.join("  "))
-    };
-    let mut out = line(head, "ok");
-    for (row, cells) in rows.iter().zip(&lines) {
-        out += &line(cells.each_ref().map(String::as_str), if row.ok { "yes" } else { "NO" });
+    let mut out = line("check", "what", "measured");
+    for row in rows {
+        let check = match row.finding {
+            Finding::Figure => "",
+            _ if row.fails() => "FAILED",
+            _ => "ok",
+        };
+        out += &line(check, &row.what, &row.measured);
     }
     out
 }
@@ -163,14 +176,28 @@ mod tests {
     }
 
     #[test]
-    fn a_report_shows_which_rows_fall_short() {
-        let good = Row::account("writes", &Verdict { operations: 3, ok: 3, ..Verdict::default() });
-        let bad =
-            Row::account("w", &Verdict { operations: 3, ok: 3, lost: 1, ..Verdict::default() });
-        assert!(good.ok && !bad.ok && !Row::failed("x", "y").ok);
-        assert!(bad.measured.starts_with("1/0/0 of 3 writes"), "{bad:?}");
-        let table = table(&[good, bad]);
-        let ends: Vec<_> = table.lines().map(|line| line.rsplit("  ").next()).collect();
-        assert_eq!(ends, [Some("ok"), Some("yes"), Some("NO")]);
+    fn a_proof_fails_on_an_error_or_an_empty_check_and_never_on_a_figure() {
+        let clean = Verdict { operations: 3, ok: 3, ..Verdict::default() };
+        let good = vec![
+            Row::figure("gap", "an hour"),
+            Row::statements("statements", 10, 0),
+            Row::account("writes", &clean),
+            Row::new("reads", "", Finding::Violations(0)),
+        ];
+        assert!(print(&good).is_ok());
+        for bad in [
+            Row::statements("statements", 10, 1),
+            Row::statements("statements", 0, 0),
+            Row::account("writes", &Verdict { lost: 1, ..clean }),
+            Row::account("writes", &Verdict::default()),
+            Row::new("reads", "", Finding::Violations(1)),
+            Row::missing("part", "panic"),
+        ] {
+            let rows = [good.clone(), vec![bad]].concat();
+            assert!(print(&rows).is_err(), "{rows:?}");
+            let table = table(&rows);
+            let checks: Vec<_> = table.lines().map(|line| line[..6].trim()).collect();
+            assert_eq!(checks, ["check", "", "ok", "ok", "ok", "FAILED"]);
+        }
     }
 }

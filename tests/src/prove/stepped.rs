@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::answers::ms;
-use super::disk::DiskWatch;
 use super::load::Load;
 use super::report::Row;
 use super::{Profile, cluster};
@@ -20,8 +19,6 @@ const CLIENTS: usize = 2;
 const VALUE_BYTES: usize = 16;
 /// Acknowledged writes per client before the migration, to measure the steady state.
 const STEADY_WRITES: usize = 300;
-/// Maximum latency of a write during the migration, as an aim.
-const SLOWEST_MAX: Duration = Duration::from_millis(100);
 /// Time limit of the migration.
 const LIMIT: Duration = Duration::from_secs(1200);
 
@@ -41,7 +38,6 @@ pub fn run(dir: &Path, rows: u64) -> Result<Vec<Row>> {
     cluster.frontends[0].module(&["install", modules::KV_2]).expect(0, &[]);
     let all = [0, 1, 2];
     let load = Load::start(&cluster, &all, CLIENTS)?;
-    let disk = DiskWatch::start(dir)?;
     let steady = load.steady(&all, STEADY_WRITES);
 
     let (client, began) = (cluster.frontends[0].mariadb(), Instant::now());
@@ -54,17 +50,15 @@ pub fn run(dir: &Path, rows: u64) -> Result<Vec<Row>> {
         (progress == "NULL").then_some(())
     });
     let ended = Instant::now();
-    let stalls = disk.stop();
-    let watched = |time| load.watched(&all, time, stalls.as_deref());
-    let (meanwhile, steady) = (watched((began, ended)), watched(steady));
+    let meanwhile = load.settled(&all, began, ended);
     let verdict = load.judge()?;
     cluster.assert_agreement(0);
     let (seconds, activated) = ((ended - began).as_secs_f64(), ms(activated));
     let took = format!("{seconds:.1} s, the activation itself {activated:.0} ms");
     Ok(vec![
-        Row::new(format!("{rows} rows migrated under load"), "", took, true),
-        Row::slowest(SLOWEST_MAX, &meanwhile, &steady),
-        Row::disk(&meanwhile, &steady),
+        Row::figure(format!("{rows} rows migrated under load"), took),
+        Row::slowest(&meanwhile, &steady),
+        Row::statements("migration: statements", meanwhile.ok, meanwhile.failures),
         Row::account("migration: writes", &verdict),
     ])
 }

@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::answers::{Seen, Watched, ms};
-use super::disk::DiskWatch;
+use super::answers::ms;
 use super::load::Load;
 use super::report::Row;
 use super::{Profile, cluster};
@@ -25,10 +24,6 @@ const STEADY_WRITES: usize = 300;
 const BATCH: usize = 10;
 /// Time between two activations. A thousand take less than a minute.
 const INTERVAL: Duration = Duration::from_millis(50);
-/// Maximum gap, as an aim.
-const GAP_MAX: Duration = Duration::from_millis(50);
-/// Maximum p99 of the writes beside that of the steady state, as an aim.
-const P99_RATIO_MAX: f64 = 2.0;
 
 /// Measures activations and the gaps that they cause.
 ///
@@ -45,7 +40,6 @@ pub fn run(dir: &Path, activations: usize) -> Result<Vec<Row>> {
         load.add(at, frontend, count);
     }
     let all = [0, 1, 2];
-    let disk = DiskWatch::start(dir)?;
     let steady = load.steady(&all, STEADY_WRITES);
     eprintln!("the steady state is measured");
 
@@ -69,62 +63,16 @@ pub fn run(dir: &Path, activations: usize) -> Result<Vec<Row>> {
         done += count;
         eprintln!("{done} activations, {} ms", began.elapsed().as_millis());
     }
-    let ended = Instant::now();
-    let stalls = disk.stop();
-    let watched = |time| load.watched(&all, time, stalls.as_deref());
-    let (swaps, steady) = (watched((began, ended)), watched(steady));
+    let swaps = load.settled(&all, began, Instant::now());
     let verdict = load.judge()?;
     let shown = cluster.assert_agreement(0);
-    let failed = format!(
-        "{} of {} writes, {} of {activations} activations",
-        swaps.all.failures,
-        swaps.all.ok + swaps.all.failures,
-        activations - activated
-    );
+    let gap = format!("{:.1} ms; steady {:.1} ms", ms(swaps.gap), ms(steady.gap));
     Ok(vec![
-        Row::new(
-            format!("{activations} activations under load: failed statements"),
-            "0",
-            failed,
-            swaps.all.failures == 0 && activated == activations,
-        ),
-        p99(&swaps, &steady),
-        gap(&swaps, &steady),
-        Row::disk(&swaps, &steady),
+        Row::statements("activations under load", activated, activations - activated),
+        Row::statements("activations: other statements", swaps.ok, swaps.failures),
+        Row::slowest(&swaps, &steady),
+        Row::figure("longest time without an acknowledged write", gap),
         Row::agreement(&shown),
         Row::account("activations: writes", &verdict),
     ])
-}
-
-fn p99(swaps: &Watched, steady: &Watched) -> Row {
-    let ratio = |swaps: &Seen, steady: &Seen| ms(swaps.p99) / ms(steady.p99);
-    let measured = both(swaps, steady, |swaps, steady| {
-        let ratio = ratio(swaps, steady);
-        format!("{:.1} ms, steady {:.1} ms: {ratio:.2} x", ms(swaps.p99), ms(steady.p99))
-    });
-    let is_low = ratio(&swaps.beside_stalls, &steady.beside_stalls) <= P99_RATIO_MAX;
-    let aim = format!("<= {P99_RATIO_MAX} x steady state");
-    Row::new("p99 of writes meanwhile", aim, measured, is_low)
-}
-
-fn gap(swaps: &Watched, steady: &Watched) -> Row {
-    let measured = both(swaps, steady, |swaps, steady| {
-        format!(
-            "{:.1} ms, steady {:.1} ms; slowest write {:.1} ms, steady {:.1} ms",
-            ms(swaps.gap),
-            ms(steady.gap),
-            ms(swaps.slowest),
-            ms(steady.slowest)
-        )
-    });
-    let is_short = swaps.beside_stalls.gap <= GAP_MAX;
-    let what = "longest time without an acknowledged write";
-    let aim = format!("<= {} ms", GAP_MAX.as_millis());
-    Row { beat: "TigerBeetle: about 5 s for an upgrade", ..Row::new(what, aim, measured, is_short) }
-}
-
-/// Shows the effects without the time of stalls of the disk, and with it.
-fn both(swaps: &Watched, steady: &Watched, show: impl Fn(&Seen, &Seen) -> String) -> String {
-    let beside_stalls = show(&swaps.beside_stalls, &steady.beside_stalls);
-    format!("{beside_stalls} (with stalls of the disk: {})", show(&swaps.all, &steady.all))
 }

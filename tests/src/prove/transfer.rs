@@ -1,7 +1,7 @@
 //! Measures how long writes stop when the leader hands over: on request, or because it stops.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
@@ -16,8 +16,6 @@ const FRONTENDS: usize = 3;
 const CLIENTS: usize = 2;
 /// Acknowledged writes per client before and after a transfer.
 const WRITES_AROUND: usize = 10;
-/// Maximum gap, as an aim.
-const GAP_MAX: Duration = Duration::from_millis(100);
 
 /// The reason for a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +41,8 @@ pub fn run(dir: &Path, order: Order, options: &Options) -> Result<Vec<Row>> {
     let mut cluster = cluster(dir, FRONTENDS, Profile::Fast);
     let load = Load::start(&cluster, &[0, 1, 2], CLIENTS)?;
     let dice = Dice::new(options.seed);
-    let (mut gaps, mut client_gaps, mut failures) = (Times::default(), Times::default(), 0);
+    let (mut gaps, mut client_gaps) = (Times::default(), Times::default());
+    let (mut ok, mut failures) = (0, 0);
     for run in 1..=options.runs {
         let leader = cluster.leader(0);
         load.wait(&[0, 1, 2], Instant::now(), WRITES_AROUND);
@@ -66,6 +65,7 @@ pub fn run(dir: &Path, order: Order, options: &Options) -> Result<Vec<Row>> {
         let seen = load.seen(&staying, event, ended);
         gaps.push(seen.gap);
         client_gaps.push(seen.client_gap);
+        ok += seen.ok;
         failures += seen.failures;
         eprintln!(
             "{what}, run {run}: {} ms without a write, {} ms for one client, {} failed of {}",
@@ -81,15 +81,9 @@ pub fn run(dir: &Path, order: Order, options: &Options) -> Result<Vec<Row>> {
     }
     let verdict = load.judge()?;
     cluster.assert_agreement(0);
-    let (aim, ok) = (format!("max <= {} ms", GAP_MAX.as_millis()), gaps.longest() <= GAP_MAX);
-    let gaps = format!("{gaps}; one client: {client_gaps}");
-    let failed = format!("{what}: failed statements on running frontends");
     Ok(vec![
-        Row {
-            beat: "StarRocks p50 2060 ms, max 2900",
-            ..Row::new(format!("{what}: no writes"), aim, gaps, ok)
-        },
-        Row::new(failed, "0", failures.to_string(), failures == 0),
+        Row::figure(format!("{what}: no writes"), format!("{gaps}; one client: {client_gaps}")),
+        Row::statements(format!("{what}: statements on running frontends"), ok, failures),
         Row::account(&format!("{what}: writes"), &verdict),
     ])
 }

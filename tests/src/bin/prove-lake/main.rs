@@ -1,8 +1,6 @@
 //! Measures appends to Iceberg tables while the leader is killed every five seconds and the catalog
 //! is replaced every two seconds, and lets PyIceberg and DuckDB count the rows.
 
-use std::process::ExitCode;
-
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use quorate_tests::prove::{Selection, lake};
@@ -24,7 +22,7 @@ enum Part {
     Appends,
 }
 
-fn main() -> Result<ExitCode> {
+fn main() -> Result<()> {
     let Arguments { selection, options } = Arguments::parse();
     selection.prove(|Part::Appends, dir| lake::run(dir, &options))
 }

@@ -2,7 +2,6 @@
 //! promise.
 
 use std::path::Path;
-use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
@@ -46,7 +45,7 @@ impl Part {
     }
 }
 
-fn main() -> Result<ExitCode> {
+fn main() -> Result<()> {
     let arguments = Arguments::parse();
     arguments.selection.prove(|part, dir| part.run(dir, &arguments))
 }
