@@ -8,7 +8,7 @@ faults = --features quorate/fault-injection
 # Runs the benchmark. It has the profile of the server that it measures: slow clients would take
 # processor time from all systems, and hide differences between them.
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
-	--profile production --target-dir $(target)/package -p quorate-tests --bin bench --
+	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
 .PHONY: help setup build test-build production package test-package run demo test test-component test-defects sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
@@ -74,10 +74,10 @@ test-defects: test-build  ## the simulation finds each defect that is injected o
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
-	cargo run --locked --quiet -p quorate-tests --bin sim -- $(if $(SEED),--seed $(SEED),$(args))
+	cargo run --locked --quiet -p quorate-tests --bin proof -- sim $(if $(SEED),--seed $(SEED),$(args))
 
 sim-long:         ## the same for hours: MINUTES=n
-	cargo run --locked --quiet -p quorate-tests --bin sim -- --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
+	cargo run --locked --quiet -p quorate-tests --bin proof -- sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
 bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
 	@xtask/setup.sh etcd zookeeper
@@ -88,16 +88,16 @@ bench-lake: production  ## Iceberg commits and loads beside rustberg on PostgreS
 	$(measure) --lake $(args)
 
 endurance: build  ## random faults under write load for half an hour; then what was lost or done twice
-	cargo run --locked -p quorate-tests --bin endurance -- $(args)
+	cargo run --locked -p quorate-tests --bin proof -- endurance $(args)
 
 prove-ha: build   ## failover, transfer, observers, membership: measured under write load, accounted
-	cargo run --locked -p quorate-tests --bin prove-ha -- $(args)
+	cargo run --locked -p quorate-tests --bin proof -- ha $(args)
 
 prove-modules: build  ## activations and migrations under write load, accounted
-	cargo run --locked -p quorate-tests --bin prove-modules -- $(args)
+	cargo run --locked -p quorate-tests --bin proof -- modules $(args)
 
 prove-lake: build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
-	cargo run --locked -p quorate-tests --bin prove-lake -- $(args)
+	cargo run --locked -p quorate-tests --bin proof -- lake $(args)
 
 security_tests = access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls
 prove-security: build  ## the tests that attack every port; those from another machine need root

@@ -28,7 +28,7 @@ impl Site {
             eprintln!("skipped: network namespaces need root and the command `ip`");
             return None;
         }
-        let network = Namespaces::new(2, env!("CARGO_BIN_EXE_prove-ha").into());
+        let network = Namespaces::new(2, env!("CARGO_BIN_EXE_proof").into());
         let (network, dir) = (network.expect("root can create namespaces"), crate::folder());
         let mut frontend = Frontend::new(dir.path(), None, None);
         network.place(INSIDE, &mut frontend).expect("the frontend can be connected");

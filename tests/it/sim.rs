@@ -8,7 +8,7 @@ use quorate_tests::sim::Mutation;
 /// Runs the simulation, which must succeed, and returns what it has printed. It gets the lowest
 /// priority, because the tests that run meanwhile depend on real time.
 fn sim(arguments: &[&str]) -> String {
-    let program = ["-n", "19", env!("CARGO_BIN_EXE_sim")];
+    let program = ["-n", "19", env!("CARGO_BIN_EXE_proof"), "sim"];
     Ended::of(Command::new("nice").args(program).args(arguments)).expect(0, &[])
 }
 

@@ -11,8 +11,8 @@
 //! | time | tokio's timers | the clock of each host |
 //!
 //! [`World`] runs a seed. `oracle.rs` checks invariants at every step, and `history.rs` checks the
-//! answers that clients got. The entropy of the process must come from the seed too. The program
-//! `sim` provides for that, and runs each seed in a process of its own.
+//! answers that clients got. The entropy of the process must come from the seed too. The command
+//! `proof sim` provides for that, and runs each seed in a process of its own.
 
 mod changes;
 mod cleaning;

@@ -10,7 +10,7 @@ use std::net::{TcpListener, TcpStream};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::{fs, io, thread};
 
 use anyhow::{Context, Result, ensure};
@@ -147,7 +147,7 @@ impl Drop for Namespaces {
     }
 }
 
-/// A command of each program that creates namespaces. It runs inside one of them.
+/// A command that runs inside a namespace.
 #[derive(clap::Subcommand)]
 pub enum Internal {
     /// Forwards connections into a network namespace; for internal use
@@ -163,10 +163,9 @@ impl Internal {
     ///
     /// # Errors
     /// If another program has started it.
-    pub fn run(self) -> Result<ExitCode> {
+    pub fn run(self) -> Result<()> {
         let Self::Relay { port } = self;
-        relay(port)?;
-        Ok(ExitCode::SUCCESS)
+        relay(port)
     }
 }
 

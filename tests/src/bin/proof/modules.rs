@@ -1,16 +1,13 @@
-//! Measures the promises about swapping modules on real processes, and prints a line for each
-//! promise.
+//! Measures changes of modules on real processes.
 
 use std::path::Path;
 
 use anyhow::Result;
-use clap::{Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use quorate_tests::prove::{Row, Selection, kills, removal, stepped, swaps};
 
-/// Measures activations and migrations under write load, checks all writes, and fails if a promise
-/// is not kept.
-#[derive(Parser)]
-struct Arguments {
+#[derive(Args)]
+pub struct Arguments {
     #[command(flatten)]
     selection: Selection<Part>,
     /// Number of activations, alternating between two versions
@@ -45,7 +42,6 @@ impl Part {
     }
 }
 
-fn main() -> Result<()> {
-    let arguments = Arguments::parse();
-    arguments.selection.prove(|part, dir| part.run(dir, &arguments))
+pub fn run(arguments: &Arguments) -> Result<()> {
+    arguments.selection.prove(|part, dir| part.run(dir, arguments))
 }

@@ -1,25 +1,17 @@
-//! Measures the promises about high availability on real processes, and prints a line for each
-//! promise.
+//! Measures high availability on real processes.
 
 use std::path::Path;
-use std::process::ExitCode;
 
 use anyhow::Result;
-use clap::{Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use quorate_tests::prove::failover::Fault;
-use quorate_tests::prove::network::Internal;
 use quorate_tests::prove::transfer::Order;
 use quorate_tests::prove::{
     Options, Row, Selection, failover, idle, members, observers, reads, transfer,
 };
 
-/// Measures failover, transfers, observers and membership changes under write load, checks all
-/// writes, and fails if a promise is not kept.
-#[derive(Parser)]
-#[command(args_conflicts_with_subcommands = true)]
-struct Arguments {
-    #[command(subcommand)]
-    command: Option<Internal>,
+#[derive(Args)]
+pub struct Arguments {
     #[command(flatten)]
     selection: Selection<Part>,
     #[command(flatten)]
@@ -65,12 +57,8 @@ impl Part {
     }
 }
 
-fn main() -> Result<ExitCode> {
-    let Arguments { command, selection, options } = Arguments::parse();
-    if let Some(command) = command {
-        return command.run();
-    }
-    selection.prove(|part, dir| part.run(dir, &options))?;
+pub fn run(Arguments { selection, options }: &Arguments) -> Result<()> {
+    let proven = selection.prove(|part, dir| part.run(dir, options));
     println!("seed {}", options.seed);
-    Ok(ExitCode::SUCCESS)
+    proven
 }

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use clap::Parser;
+use clap::Args;
 use quorate_cli::load::Plan;
 use quorate_tests::bench::compare::Rounds;
 use quorate_tests::bench::peers::{self, Peer};
@@ -20,9 +20,8 @@ use quorate_tests::bench::{lake, secure, state, tables};
 /// The load before each measurement.
 const WARM_UP: Duration = Duration::from_secs(1);
 
-/// Measures puts, gets and the creation of tables, in comparison with other systems.
-#[derive(Parser)]
-struct Arguments {
+#[derive(Args)]
+pub struct Arguments {
     /// Numbers of clients to measure with
     #[arg(long, value_delimiter = ',', default_value = "1,64,256")]
     clients: Vec<usize>,
@@ -63,9 +62,9 @@ struct Arguments {
 }
 
 #[tokio::main]
-async fn main() -> Result<()> {
+pub async fn run(arguments: Arguments) -> Result<()> {
     let Arguments { clients, peers, seconds, rounds, dir, out, tables, lake, secure, state, gib } =
-        Arguments::parse();
+        arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
     let dir = tempfile::Builder::new().prefix("quorate-bench").tempdir_in(dir)?;

@@ -1,16 +1,17 @@
 //! Runs seeds of the simulation, each in its own process, and prints a report.
 
-mod entropy;
-
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use clap::{Parser, ValueEnum};
+use anyhow::{Result, ensure};
+use clap::{Args, ValueEnum};
 use futures_util::{StreamExt, stream};
 use quorate_tests::sim::{Mutation, World};
 use tokio::process::Command;
 use tracing_subscriber::EnvFilter;
+
+use crate::entropy;
 
 /// Time after which the process of a seed is killed. A seed takes a few seconds.
 const SEED_TIMEOUT: Duration = Duration::from_secs(600);
@@ -31,9 +32,8 @@ const RARE_EVENTS: [&str; 8] = [
     "modules: rolled back",
 ];
 
-/// Simulates whole clusters from seeds.
-#[derive(Debug, Parser)]
-struct Arguments {
+#[derive(Debug, Args)]
+pub struct Arguments {
     /// Runs one seed and prints its trace.
     #[arg(long)]
     seed: Option<u64>,
@@ -58,13 +58,14 @@ struct Arguments {
     observers: Option<usize>,
 }
 
-fn main() -> ExitCode {
-    let arguments = Arguments::parse();
-    match (arguments.observers, arguments.seed) {
+pub fn run(arguments: &Arguments) -> Result<()> {
+    let code = match (arguments.observers, arguments.seed) {
         (Some(observers), seed) => grow(seed.unwrap_or(1), observers),
         (None, Some(seed)) => run_here(seed, arguments.mutate),
-        (None, None) => run_many(&arguments),
-    }
+        (None, None) => run_many(arguments),
+    };
+    ensure!(code == ExitCode::SUCCESS, "the simulation has failed");
+    Ok(())
 }
 
 fn grow(seed: u64, observers: usize) -> ExitCode {
@@ -103,7 +104,7 @@ fn run_here(seed: u64, mutation: Option<Mutation>) -> ExitCode {
 /// found a violation. Another error if it takes longer than [`SEED_TIMEOUT`].
 async fn run_apart(seed: u64, mutation: Option<Mutation>) -> anyhow::Result<BTreeMap<String, u64>> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.args(["--seed", &seed.to_string()]).kill_on_drop(true);
+    command.args(["sim", "--seed", &seed.to_string()]).kill_on_drop(true);
     if let Some(mutation) = mutation.and_then(|mutation| mutation.to_possible_value()) {
         command.args(["--mutate", mutation.get_name()]);
     }

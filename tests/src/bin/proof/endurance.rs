@@ -1,16 +1,13 @@
 //! Causes faults under write load and counts errors.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 
-use anyhow::Result;
-use clap::Parser;
+use anyhow::{Result, ensure};
+use clap::Args;
 use quorate_tests::endurance::run;
 
-/// Causes random faults in a cluster of three frontends under write load, and checks the data
-/// afterwards. Keeps data and logs after a failure.
-#[derive(Parser)]
-struct Arguments {
+#[derive(Args)]
+pub struct Arguments {
     #[command(flatten)]
     run: run::Options,
     /// Folder for the data of the frontends
@@ -18,8 +15,7 @@ struct Arguments {
     dir: PathBuf,
 }
 
-fn main() -> Result<ExitCode> {
-    let Arguments { run: options, dir } = Arguments::parse();
+pub fn run(Arguments { run: options, dir }: Arguments) -> Result<()> {
     let mut folder = tempfile::Builder::new();
     let dir = folder.prefix("quorate-endurance").disable_cleanup(true).tempdir_in(dir)?;
     let report = run::run(dir.path(), &options)?;
@@ -31,10 +27,6 @@ fn main() -> Result<ExitCode> {
     print!("{}", report.verdict);
     let (lsn, digest) = &report.position;
     println!("digest {digest} at LSN {lsn} on all three frontends; seed {}", options.seed);
-    if !report.verdict.is_clean() {
-        println!("data and logs are kept in {}", dir.path().display());
-        return Ok(ExitCode::FAILURE);
-    }
-    std::fs::remove_dir_all(dir.path())?;
-    Ok(ExitCode::SUCCESS)
+    ensure!(report.verdict.is_clean(), "data and logs are kept in {}", dir.path().display());
+    Ok(std::fs::remove_dir_all(dir.path())?)
 }

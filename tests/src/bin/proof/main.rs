@@ -1,0 +1,65 @@
+//! The program behind `make sim`, `make bench`, `make endurance` and `make prove-*`.
+
+mod bench;
+mod endurance;
+mod entropy;
+mod ha;
+mod modules;
+mod sim;
+
+use anyhow::Result;
+use clap::{Parser, ValueEnum};
+use quorate_tests::prove::network::Internal;
+use quorate_tests::prove::{Selection, lake};
+
+/// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
+/// time.
+#[derive(Parser)]
+enum Command {
+    /// Simulates whole clusters from seeds
+    Sim(sim::Arguments),
+    /// Measures puts, gets and the creation of tables, in comparison with other systems
+    Bench(bench::Arguments),
+    /// Causes random faults under write load and checks the data. Keeps data and logs after a
+    /// failure
+    Endurance(endurance::Arguments),
+    /// Measures failover, transfers, observers and membership changes under write load
+    Ha(ha::Arguments),
+    /// Measures activations, migrations and a large drop under write load
+    Modules(modules::Arguments),
+    /// Appends to Iceberg tables during kills and module changes, and lets two engines count the
+    /// rows
+    Lake {
+        #[command(flatten)]
+        selection: Selection<LakePart>,
+        #[command(flatten)]
+        options: lake::Options,
+    },
+    #[command(flatten)]
+    Internal(Internal),
+}
+
+/// A part of the proof about Iceberg tables.
+#[derive(Clone, Copy, ValueEnum)]
+enum LakePart {
+    /// Appends during kills and swaps
+    Appends,
+}
+
+fn main() -> Result<()> {
+    // A library keeps its first random numbers, so this comes before any library runs.
+    if std::env::args_os().nth(1).is_some_and(|command| command == "sim") {
+        entropy::replace();
+    }
+    match Command::parse() {
+        Command::Sim(arguments) => sim::run(&arguments),
+        Command::Bench(arguments) => bench::run(arguments),
+        Command::Endurance(arguments) => endurance::run(arguments),
+        Command::Ha(arguments) => ha::run(&arguments),
+        Command::Modules(arguments) => modules::run(&arguments),
+        Command::Lake { selection, options } => {
+            selection.prove(|LakePart::Appends, dir| lake::run(dir, &options))
+        }
+        Command::Internal(command) => command.run(),
+    }
+}
