@@ -1,55 +1,98 @@
 //! Runs the simulation for a limited number of seeds, and checks that it finds injected defects.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
+use clap::ValueEnum;
 use quorate_tests::Ended;
-use quorate_tests::sim::Mutation;
+use quorate_tests::sim::batch::{Batch, Tally, Variant};
+use quorate_tests::sim::{Mutation, Scenario};
 
-/// Runs the simulation, which must succeed, and returns what it has printed. It gets the lowest
-/// priority, because the tests that run meanwhile depend on real time.
-fn sim(arguments: &[&str]) -> String {
-    let program = ["-n", "19", env!("CARGO_BIN_EXE_proof"), "sim"];
-    Ended::of(Command::new("nice").args(program).args(arguments)).expect(0, &[])
+/// The simulation gets the lowest priority, because the tests that run meanwhile depend on real
+/// time.
+const SIM: [&str; 5] = ["nice", "-n", "19", env!("CARGO_BIN_EXE_proof"), "sim"];
+/// Number of seeds within which a defect must be found.
+const DEFECT_SEEDS: u64 = 80;
+/// Number of seeds within which a scenario must reach all its events.
+const SCENARIO_SEEDS: u64 = 20;
+
+fn batch(variant: Variant, jobs: usize) -> Batch {
+    Batch { command: SIM.map(Into::into).into(), variant, jobs }
+}
+
+/// Checks that no seed has failed, and that each of these events has happened. An invariant is only
+/// tested by the events that it is about.
+#[track_caller]
+fn assert_reached(tally: &Tally, events: &[&str]) {
+    assert_eq!(tally.failed, [0_u64; 0], "seeds have failed");
+    assert_eq!(tally.missing(events), [""; 0], "events are missing in {} seeds", tally.seeds);
+}
+
+/// Runs seeds of a scenario until all its events have happened. They run one after the other, so
+/// that each run of the test has the same ones.
+#[track_caller]
+fn reach(scenario: Scenario) {
+    let batch = batch(Variant { scenario: Some(scenario), mutate: None }, 1);
+    let tally = batch.run(1..=SCENARIO_SEEDS, |tally| tally.missing(scenario.events()).is_empty());
+    assert_reached(&tally, scenario.events());
 }
 
 #[test]
 fn a_defect_put_in_on_purpose_is_found() {
-    use clap::ValueEnum;
+    let mut finders = BTreeSet::new();
     for mutation in Mutation::value_variants().iter().filter(|mutation| mutation.is_found_soon()) {
-        let name = mutation.to_possible_value().expect("it has a name").get_name().to_owned();
-        println!("injecting {name}");
-        sim(&["--mutate", &name, "--seeds", "80"]);
+        println!("injecting {mutation:?}");
+        let batch = batch(Variant { mutate: Some(*mutation), scenario: None }, 2);
+        let tally = batch.run(1..=DEFECT_SEEDS, |tally| !tally.failed.is_empty());
+        assert_eq!(tally.failed.len(), 1, "no seed has found {mutation:?}");
+        finders.extend(tally.failed);
     }
+    // A seed that also fails without a defect has found none.
+    assert_reached(&batch(Variant::default(), 2).run(finders.into_iter(), |_| false), &[]);
 }
 
 #[test]
 fn a_seed_is_one_history() {
-    // Seed 32 runs the module as WebAssembly, and seed 1000008 has observers.
-    for seed in ["7", "32", "1000008"] {
-        let (first, second) = (sim(&["--seed", seed]), sim(&["--seed", seed]));
-        assert!(first == second, "seed {seed} had two histories");
+    // Seed 32 runs the module as WebAssembly.
+    for options in ["--seed=7", "--seed=32", "--seed=1 --scenario=chained-observers"] {
+        let trace = || {
+            Ended::of(Command::new(SIM[0]).args(&SIM[1..]).args(options.split(' '))).expect(0, &[])
+        };
+        assert!(trace() == trace(), "{options} had two histories");
     }
 }
 
 #[test]
-fn seeds_that_once_failed_hold() {
-    // Each of these seeds has found a defect, in the system or in the simulation.
-    for seed in [
-        "13", "15", "19", "21", "31", "61", "71", "87", "88", "138", "139", "147", "154", "516",
-        "558", "5194", "10613", "11441", "20318", "1000008", "1000016", "1000022", "1000028",
-        "1000058", "2000068", "10001354",
-    ] {
-        sim(&["--seed", seed]);
-    }
+fn invariants_hold_through_rollbacks_scheduled_activations_and_a_stopped_migration() {
+    reach(Scenario::ModuleChanges);
+}
+
+#[test]
+fn invariants_hold_when_a_new_engine_epoch_is_put_in_force() {
+    reach(Scenario::NewEpoch);
+}
+
+#[test]
+fn a_leader_whose_disk_hangs_is_replaced() {
+    reach(Scenario::HangingDisk);
+}
+
+#[test]
+fn an_observer_that_reaches_no_follower_gets_the_log_from_another_observer() {
+    reach(Scenario::ChainedObservers);
+}
+
+#[test]
+fn a_frontend_is_found_at_a_new_address_even_if_it_moved_before_its_first_entry() {
+    reach(Scenario::Moves);
 }
 
 #[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
-    let report = sim(&["--from", "140517", "--seeds", "70"]);
-    // The invariants are only tested if these events have happened. `make sim` runs more seeds and
-    // also shows rarer events.
-    for what in [
+    let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);
+    // Rarer events have scenarios.
+    let events = [
         "deaf leaders",
         "dropped frontends that ended by themselves",
         "disks found empty",
@@ -82,8 +125,6 @@ fn all_invariants_hold_over_many_seeds() {
         "clean-ups of the warehouse",
         "tables purged",
         "warehouse: calls without an answer",
-    ] {
-        let happened = report.contains(&format!("  {what}\n"));
-        assert!(happened, "no event of the kind '{what}':\n{report}");
-    }
+    ];
+    assert_reached(&tally, &events);
 }

@@ -14,6 +14,8 @@
 //! answers that clients got. The entropy of the process must come from the seed too. The command
 //! `proof sim` provides for that, and runs each seed in a process of its own.
 
+pub mod batch;
+mod chain;
 mod changes;
 mod cleaning;
 mod clients;
@@ -42,6 +44,7 @@ mod old_copy;
 mod oracle;
 mod plan;
 mod release;
+mod scenario;
 mod stalls;
 mod standing;
 mod subscriber;
@@ -54,4 +57,5 @@ mod writer;
 pub use dice::{Dice, mix};
 pub use mutation::Mutation;
 pub use release::native_kv;
+pub use scenario::Scenario;
 pub use world::World;

@@ -18,6 +18,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use super::clients::is_unknown;
 use super::frontend::Running;
 use super::mutation::Mutation;
+use super::scenario::Scenario;
 use super::world::World;
 
 /// Maximum number of registered followers.
@@ -118,6 +119,9 @@ pub(super) struct Operator {
 
 /// Starts a random change, with the probability that the plan gives, if no request is pending.
 pub(super) fn operate(world: &mut World) {
+    if world.plan.scenario == Some(Scenario::Moves) {
+        move_newcomers(world);
+    }
     if !world.operator.pending.is_idle() || !world.context.dice.chance(world.plan.change_rate) {
         return;
     }
@@ -275,16 +279,36 @@ fn move_away(world: &mut World) {
         return;
     }
     let host = *world.context.dice.pick(&members);
-    let Some(own) = world.hosts[host].disk.identity() else { return };
+    if let Some(change) = relocate(world, host)
+        && world.context.dice.chance(TOLD_RATE)
+    {
+        ask(world, change);
+    }
+}
+
+/// Moves each frontend that has just joined and has no log entry yet. Its state cannot tell it that
+/// it is registered at another address, and the operator does not report the move.
+fn move_newcomers(world: &mut World) {
+    for host in world.members() {
+        if world.hosts[host].disk.log.last_synced().is_none() && !world.network.has_moved(host) {
+            relocate(world, host);
+        }
+    }
+}
+
+/// Restarts the frontend of a host at another address. Returns the change that reports it.
+fn relocate(world: &mut World, host: usize) -> Option<Change> {
+    let own = world.hosts[host].disk.identity()?;
     world.crash(host, "it moves to another address", false);
+    if world.hosts[host].disk.log.last_synced().is_none() {
+        world.context.count("frontends moved with an empty log");
+    }
     let from = world.network.address(host);
     let to = world.network.move_away(host);
     world.context.count("frontends moved to another address");
     world.context.say(&format!("host {host}, frontend {}, is at {to} now", own.node));
     world.oracle.lock().members.may_be_at(own.node, &to);
-    if world.context.dice.chance(TOLD_RATE) {
-        ask(world, Change::Move(from, to));
-    }
+    Some(Change::Move(from, to))
 }
 
 fn ask(world: &mut World, change: Change) {

@@ -1,6 +1,7 @@
 //! Checks that a leader whose disk hangs or is nearly full hands over leadership.
 
 use super::disk::DiskCondition;
+use super::scenario::Scenario;
 use super::world::World;
 
 /// Probability of this check after the faults, in millionths.
@@ -19,7 +20,8 @@ impl World {
     /// Makes the leader's disk hang or nearly full while clients write, and waits for another
     /// leader. Returns false after a violation.
     pub(super) fn replace_a_leader(&mut self) -> bool {
-        if !self.context.dice.chance(RATE) {
+        let must_hang = self.plan.scenario == Some(Scenario::HangingDisk);
+        if !must_hang && !self.context.dice.chance(RATE) {
             return true;
         }
         self.quieten();
@@ -34,7 +36,7 @@ impl World {
         }
         drop(running);
         let disk = self.hosts[leader].disk.clone();
-        let what = if self.context.dice.chance(HANGS_RATE) {
+        let what = if must_hang || self.context.dice.chance(HANGS_RATE) {
             self.context.count("leaders whose disk hangs");
             *disk.condition.lock() = DiskCondition::Takes(HANG_MS..=HANG_MS);
             "another frontend leads in place of one whose disk hangs"

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use super::dice::Dice;
 use super::mutation::Mutation;
 use super::network::Weather;
+use super::scenario::Scenario;
 
 /// A fault, or another event that the world causes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,6 +113,8 @@ pub(super) struct Plan {
     pub writers: u64,
     /// Probability that a call of the warehouse has a fault, in millionths.
     pub warehouse_fault_rate: u64,
+    /// The scenario that has shaped this plan.
+    pub scenario: Option<Scenario>,
 }
 
 /// Every n-th seed runs the module as WebAssembly.
@@ -178,6 +181,7 @@ impl Plan {
             wasm,
             writers: if wasm { 0 } else { own.within(&(1..=2)) },
             warehouse_fault_rate: own.below(150_000),
+            scenario: None,
         }
     }
 

@@ -15,6 +15,7 @@ use quorate::wasm::{Runtime, RuntimeOptions};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::time::Instant;
 
+use super::batch::Variant;
 use super::clients::{Client, ReachableFrontends};
 use super::context::Context;
 use super::disk::Disk;
@@ -100,13 +101,14 @@ pub struct World {
 impl World {
     /// Runs a seed from beginning to end and prints the trace. Returns the number of events of each
     /// kind, and the first violated invariant.
-    pub fn run(
-        seed: u64,
-        mutation: Option<Mutation>,
-    ) -> (BTreeMap<&'static str, u64>, Option<String>) {
+    pub fn run(seed: u64, variant: Variant) -> (BTreeMap<&'static str, u64>, Option<String>) {
+        let Variant { mutate: mutation, scenario } = variant;
         set_defect(mutation.and_then(Mutation::defect));
         let context = Context::new(seed, mutation);
-        let plan = Plan::of(seed, &context.dice, mutation);
+        let mut plan = Plan::of(seed, &context.dice, mutation);
+        if let Some(scenario) = scenario {
+            plan = scenario.shape(plan);
+        }
         context.say(&format!("seed {seed}: {plan:?}"));
         Self::new(Arc::clone(&context), plan).live();
         (context.counts(), context.violation())
@@ -184,7 +186,7 @@ impl World {
         if self.context.dice.chance(ending::BRIDGE_RATE) && !self.stand_a_deaf_leader() {
             return;
         }
-        if !self.replace_a_leader() {
+        if !self.replace_a_leader() || !self.chain_observers() {
             return;
         }
         if self.plan.loss_rate > 0 && !self.stall_a_leader() {

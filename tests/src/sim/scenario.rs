@@ -1,0 +1,65 @@
+//! Situations that few seeds reach by chance. A scenario changes the plan of a seed, so that most
+//! seeds reach its events. It stays valid when seeds replay other histories than before.
+
+use super::plan::Plan;
+
+/// Rates of a scenario's own requests and of all faults, in millionths per millisecond. Few requests
+/// succeed among many faults.
+const REQUEST_RATE: u64 = 20_000;
+const FAULT_RATE: u64 = 1_000;
+/// Rate at which hosts switch to another release of the program, in millionths per millisecond.
+const RELEASE_RATE: u64 = 3_000;
+/// Rate of changes of the registry, in millionths per millisecond.
+const CHANGE_RATE: u64 = 1_200;
+
+/// A scenario.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Scenario {
+    /// Modules are rolled back, activated at an LSN and at a time, and a migration stops.
+    ModuleChanges,
+    /// All hosts get the newer release, and its engine epoch is put in force.
+    NewEpoch,
+    /// The disk of the leader hangs, and another frontend must lead.
+    HangingDisk,
+    /// An observer reaches only another observer, and must get the log from it.
+    ChainedObservers,
+    /// Frontends move to other addresses, new ones before they have any log entry.
+    Moves,
+}
+
+impl Scenario {
+    /// Returns the events for which the scenario exists, by their names in the report.
+    pub fn events(self) -> &'static [&'static str] {
+        match self {
+            Self::ModuleChanges => &[
+                "modules: rolled back",
+                "modules: activated at their LSN",
+                "modules: activated at their time",
+                "modules: migrations that stopped",
+            ],
+            Self::NewEpoch => &["epochs: put in force"],
+            Self::HangingDisk => &["leaders whose disk hangs"],
+            Self::ChainedObservers => {
+                &["observers that reach only another observer", "feeds from another observer"]
+            }
+            Self::Moves => {
+                &["frontends moved to another address", "frontends moved with an empty log"]
+            }
+        }
+    }
+
+    /// Returns the plan of a seed with this scenario.
+    pub(super) fn shape(self, plan: Plan) -> Plan {
+        let plan = Plan { scenario: Some(self), fault_rate: FAULT_RATE, ..plan };
+        // Only the native module has several versions.
+        let swaps = |plan| Plan { swap_rate: REQUEST_RATE, wasm: false, ..plan };
+        let changes = |plan| Plan { change_rate: CHANGE_RATE, spares: 4, ..plan };
+        match self {
+            Self::ModuleChanges => swaps(plan),
+            Self::NewEpoch => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
+            Self::HangingDisk => plan,
+            Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
+            Self::Moves => Plan { moves: true, ..changes(plan) },
+        }
+    }
+}
