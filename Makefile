@@ -5,6 +5,7 @@ quorate := $(target)/debug/quorate
 # Prints a heading like those of the set-up.
 say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 faults = --features quorate/fault-injection
+proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 # Runs the benchmark. It has the profile of the server that it measures: slow clients would take
 # processor time from all systems, and hide differences between them.
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
@@ -74,10 +75,10 @@ test-defects: test-build  ## the simulation finds each defect that is injected o
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
-	cargo run --locked --quiet -p quorate-tests --bin proof -- sim $(if $(SEED),--seed $(SEED),$(args))
+	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
 sim-long:         ## the same for hours: MINUTES=n
-	cargo run --locked --quiet -p quorate-tests --bin proof -- sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
+	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
 bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
 	@xtask/setup.sh etcd zookeeper
@@ -87,20 +88,20 @@ bench-lake: production  ## Iceberg commits and loads beside rustberg on PostgreS
 	@xtask/setup.sh rustberg >/dev/null
 	$(measure) --lake $(args)
 
-endurance: build  ## random faults under write load for half an hour; then what was lost or done twice
-	cargo run --locked -p quorate-tests --bin proof -- endurance $(args)
+endurance: test-build  ## random faults under write load for half an hour; then what was lost or done twice
+	$(proof) endurance $(args)
 
-prove-ha: build   ## failover, transfer, observers, membership: measured under write load, accounted
-	cargo run --locked -p quorate-tests --bin proof -- ha $(args)
+prove-ha: test-build  ## failover, transfer, observers, membership: measured under write load, accounted
+	$(proof) ha $(args)
 
-prove-modules: build  ## activations and migrations under write load, accounted
-	cargo run --locked -p quorate-tests --bin proof -- modules $(args)
+prove-modules: test-build  ## activations and migrations under write load, accounted
+	$(proof) modules $(args)
 
-prove-lake: build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
-	cargo run --locked -p quorate-tests --bin proof -- lake $(args)
+prove-lake: test-build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
+	$(proof) lake $(args)
 
 security_tests = access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls
-prove-security: build  ## the tests that attack every port; those from another machine need root
+prove-security: test-build  ## the tests that attack every port; those from another machine need root
 	@cargo nextest run --locked --workspace --no-fail-fast \
 		-E 'binary_id(quorate-tests::it) & test(/^($(security_tests))::/)' $(args)
 
