@@ -66,7 +66,7 @@ fn a_running_cluster_is_closed_without_interrupting_its_clients() {
     });
     let [root, elsewhere] = [0, 1].map(|at| cluster.frontends[at].mariadb());
     let mut old = elsewhere.open();
-    assert!(old.run("SELECT 7 AS seven").contains('7'));
+    assert_eq!(old.run("SELECT 7 AS seven"), "seven\n7\n");
     let shown = root.ok("SHOW FRONTENDS; SHOW WARNINGS").text;
     assert!(shown.contains(OPEN) && shown.contains("in 10.0.0.0/8"), "{shown}");
 
@@ -165,7 +165,7 @@ fn users_end_their_own_connections_and_no_others() {
     for connection in &mut of_root {
         let id = id(connection);
         jack.error(&format!("KILL {id}"), "ERROR 1094");
-        assert!(connection.run("SELECT 7 AS seven").contains('7'));
+        assert_eq!(connection.run("SELECT 7 AS seven"), "seven\n7\n");
     }
     assert_eq!(jack.ok("SHOW PROCESSLIST").column("User"), ["jack"]);
     let mut own = elsewhere.login("jack", OTHER).open();
@@ -304,7 +304,10 @@ fn passwords_and_tokens_appear_nowhere() {
     ] {
         secrets.assert_absent(statement, client.ok(statement).text);
     }
-    secrets.assert_absent("/metrics", frontend.get("/metrics"));
+    let mut curl = Command::new("curl");
+    curl.args(["-sS", "--fail", "--noproxy", "*", "--user", &format!("root:{ROOT}")]);
+    curl.arg(format!("http://127.0.0.1:{}/metrics", frontend.http_port()));
+    secrets.assert_absent("/metrics", Ended::of(&mut curl).expect(0, &["quorate_term"]));
     let last = lsns.last().expect("something was planted");
     let (rpc, file) = (frontend.rpc(), dir.path().join("backup"));
     let feed = ["subscribe", "--endpoints", &rpc, "--from-oldest", "--until", last];

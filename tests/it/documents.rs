@@ -25,7 +25,7 @@ fn the_documents_of_a_command_exist_exactly_if_it_succeeded() {
     assert_eq!(client.ok(&format!("READ {folder}/b")).column("value"), ["three"]);
     client.error(&format!("WRITE {folder}/b three THEN FAIL 1234 no"), "ERROR 1234");
     assert_eq!(client.ok(&format!("READ {folder}/b")).column("value"), ["three"]);
-    client.error(&format!("WRITE {folder}/b four THEN PUT b 2"), "");
+    client.error(&format!("WRITE {folder}/b four THEN PUT b 2"), "ERROR 1020");
     assert_eq!(client.ok("EVALUATE GET b").column("value"), ["1"]);
 }
 

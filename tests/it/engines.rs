@@ -14,9 +14,10 @@ fn load(cluster: &Cluster) {
                 for n in 0..STATEMENTS {
                     client.ok(&format!("PUT {at}.{n} v; FLOATS f{at}; HASH h{at}; EMIT t 2"));
                 }
-                for statement in ["TRAP", "LOOP", "RECURSE", "OVERSIZE", "FAIL 1050 no"] {
-                    client.error(statement, "");
+                for statement in ["TRAP", "LOOP", "RECURSE", "OVERSIZE"] {
+                    client.error(statement, "nothing was changed");
                 }
+                client.error("FAIL 1050 no", "ERROR 1050");
             });
         }
     });

@@ -61,7 +61,8 @@ fn older_rows_are_migrated_beside_writes_though_the_leader_is_killed_meanwhile()
     cluster.frontends[0].module(&["install", modules::KV_2]).expect(0, &[]);
     let [leader, at, _] = cluster.leader_and_followers();
     let client = cluster.frontends[at].mariadb();
-    let written = write_during(&client, "PUT w.{} new", |_| {
+    let written = write_during(&client, "PUT w.{} new", |writes| {
+        writes.wait(1);
         client.ok("ACTIVATE MODULE 'kv@2.0.0'");
         cluster.frontends[leader].kill();
         eventually("the migration has ended", || {

@@ -73,7 +73,7 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
 
     python.run("-c", &[WORK]);
     quorate("check", &[]).expect(0, &[]);
-    quorate("clean", &[]).expect(0, &["0 files"]);
+    quorate("clean", &[]).expect(0, &["these 0 files"]);
     let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
     let all = files(&warehouse, "");
     for file in &all {
@@ -85,7 +85,7 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     quorate("clean", &["--delete", "--older-than", "1h"]).expect(2, &["24h"]);
     assert_eq!(quorate("clean", &["--delete"]).expect(0, &["were deleted"]), listed);
     assert_eq!(files(&warehouse, "").len() + listed.lines().count(), all.len());
-    quorate("clean", &[]).expect(0, &["0 files"]);
+    quorate("clean", &[]).expect(0, &["these 0 files"]);
 
     cluster.frontends[0].mariadb().ok("RECOVER TABLE lake.shop.customers");
     assert_eq!(python.run("-c", &[READ]), "[4, 5]\n[1, 2]\n");

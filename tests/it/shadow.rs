@@ -99,7 +99,7 @@ fn a_migration_is_counted_on_any_frontend_and_replayed_from_its_snapshot() {
     let (severity, migration) = one(&shown, "migration");
     assert_eq!(severity, "INFO");
     let has_steps = migration.starts_with("step by step from schema 1 to 2: 2 steps in ");
-    assert!(has_steps && migration.contains(&format!("{} keys", KEYS / 2)), "{migration}");
+    assert!(has_steps && migration.contains(&format!(", {} keys", KEYS / 2)), "{migration}");
     assert_eq!(one(&shown, "idempotency"), ("INFO", "a second migration writes nothing"));
     assert_eq!(one(&shown, "outcomes"), ("INFO", "0 of 300 commands end differently"));
     // The check has changed nothing.
@@ -115,7 +115,7 @@ fn a_trap_is_shown_with_its_functions_and_command_and_ends_the_program_with_an_e
     let client = frontend.mariadb();
     client.ok("PUT a 1; PUT b 2");
     client.ok("ALTER SYSTEM CREATE IMAGE");
-    client.error("TRAP", "");
+    client.error("TRAP", "aborted");
     client.ok("GET a");
     client.ok("PUT c 3; TRAP 2");
     install(frontend, modules::FAULTY_2);

@@ -35,7 +35,7 @@ fn commands_that_are_rejected_are_counted_by_reason_and_told_in_one_line() {
     // The metrics count neither a failure that the module returns nor a trap in `evaluate`, which
     // applies nothing.
     client.error("FAIL 1050 it exists", "1050");
-    client.error("EVALUATE TRAP", "");
+    client.error("EVALUATE TRAP", "aborted");
     client.ok("PUT a 1");
     assert_eq!(counted(), [3.0, 1.0, 1.0, 0.0]);
     let line = eventually("the log has the number of rejected commands", || {

@@ -51,7 +51,8 @@ impl Prepared {
         client.ok("ALTER SYSTEM CREATE IMAGE");
         let snapshot = applied(&frontend);
         for statement in ["TRAP", "RECURSE", "ALLOCATE", "OVERSIZE", "FAIL 1234 no", "FILL 65"] {
-            client.error(statement, "");
+            let is_own = statement.starts_with("FAIL");
+            client.error(statement, if is_own { "ERROR 1234" } else { "nothing was changed" });
         }
         client.ok("FLOATS f");
         client.ok("HASH h");
@@ -290,7 +291,7 @@ fn an_entry_is_shown_with_every_call_in_order() {
         rest = &rest[at..];
     }
     let brief = quorate("replay", &meta_dir, &["--lsn", &lsn]);
-    assert!(brief.out.contains("4 calls to the host") && !brief.out.contains("put(key"));
+    assert!(brief.out.contains(", 4 calls to the host") && !brief.out.contains("put(key"));
 
     let json = quorate("replay", &meta_dir, &["--lsn", &lsn, "--trace", "--json"]);
     let entry: Value = serde_json::from_str(&json.out).expect("the output is JSON");

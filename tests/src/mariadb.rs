@@ -116,7 +116,7 @@ impl Mariadb {
     }
 
     /// Runs statements of which one must fail. The error text must contain `expected`. Returns the
-    /// error text.
+    /// error text, without the statement that the client prints before it.
     ///
     /// # Panics
     /// If all statements succeed, or the error is another one.
@@ -124,9 +124,10 @@ impl Mariadb {
     pub fn error(&self, statements: &str, expected: &str) -> String {
         match self.run(statements) {
             Ok(output) => panic!("{statements} succeeded: {}", output.text),
-            Err(error) => {
+            Err(printed) => {
+                let error = printed.rfind("\nERROR ").map_or(&*printed, |at| &printed[at + 1..]);
                 assert!(error.contains(expected), "{statements}: '{expected}' is not in: {error}");
-                error
+                error.to_owned()
             }
         }
     }
