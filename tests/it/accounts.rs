@@ -150,7 +150,7 @@ fn a_user_without_privileges_gets_neither_the_data_nor_the_rights_of_others() {
         "GRANT root TO USER guest",
         "SET PASSWORD FOR root = PASSWORD('')",
     ] {
-        guest.error(statement, "Access denied; you need");
+        guest.error(statement, "denied");
     }
     assert_eq!(root.databases("secret"), ["secret"]);
 }

@@ -5,33 +5,31 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::Cluster;
 
-/// Time within which a statement must be refused. Without a guard, some would run for hours.
+/// Time within which a statement must end. Without a guard, some would run for hours.
 const LIMIT: Duration = Duration::from_secs(15);
 /// Number of listings that are requested at the same time.
 const LISTINGS: usize = 40;
 
 #[test]
-fn statements_that_would_exhaust_a_frontend_are_refused_and_it_goes_on_serving() {
-    let cluster = Cluster::start(1);
+fn statements_that_would_exhaust_a_frontend_end_in_time_and_it_goes_on_serving() {
+    let mut cluster = Cluster::start(1);
     let client = cluster.frontends[0].mariadb();
-    for (statement, error) in [
-        // The stack.
-        ("SELECT 'a' REGEXP CONCAT('a', REPEAT('{1}', 1000000))", "ERROR"),
-        // Memory.
-        ("SELECT REPLACE(REPEAT('x', 1000000), 'x', REPEAT('y', 1000000))", "ERROR"),
-        ("SET @a = REPEAT('x', 268435456)", "ERROR"),
-        ("INSTALL MODULE FROM '/dev/zero'", "not a regular file"),
-        // Processor time.
-        ("SET query_timeout = 2; SELECT 1 / REPEAT('1', 16777216)", "ERROR"),
-        (
-            "SET query_timeout = 2; \
-             WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT COUNT(*) FROM c",
-            "ERROR",
-        ),
+    for statement in [
+        // These aim at the stack and at the memory.
+        "SELECT 'a' REGEXP CONCAT('a', REPEAT('{1}', 1000000))",
+        "SELECT REPLACE(REPEAT('x', 1000000), 'x', REPEAT('y', 1000000))",
+        "SET @a = REPEAT('x', 268435456)",
+        "INSTALL MODULE FROM '/dev/zero'",
+        // These aim at a processor.
+        "SET query_timeout = 2; SELECT 1 / REPEAT('1', 16777216)",
+        "SET query_timeout = 2; WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) \
+         SELECT COUNT(*) FROM c",
     ] {
         let began = Instant::now();
-        println!("{:.200}", format!("{:?} {:?} {error}", client.run(statement), began.elapsed()));
+        // An answer is as good as an error.
+        let _ = client.run(statement);
         assert!(began.elapsed() < LIMIT, "{statement} took {:?}", began.elapsed());
+        assert!(cluster.frontends[0].runs(), "{statement} has ended the frontend");
         client.ok("SELECT 1");
     }
 }

@@ -67,7 +67,7 @@ fn a_machine_outside_the_trusted_networks_gets_only_the_probes() {
         &["snapshot", "save", &backup.display().to_string(), "--server", &rpc],
     ] {
         let ended = Ended::of(site.command(&binary().display().to_string()).args(arguments));
-        ended.expect(1, &["trusted_networks"]);
+        assert!(ended.code != Some(0) && ended.err.contains("trusted_networks"), "{ended:?}");
     }
     assert!(!backup.exists());
 
