@@ -1,6 +1,7 @@
 //! Runs the simulation for a limited number of seeds, and checks that it finds injected defects.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::process::Command;
 
 use clap::ValueEnum;
@@ -17,7 +18,7 @@ const DEFECT_SEEDS: u64 = 80;
 const SCENARIO_SEEDS: u64 = 20;
 
 fn batch(variant: Variant, jobs: usize) -> Batch {
-    Batch { command: SIM.map(Into::into).into(), variant, jobs }
+    Batch { command: SIM.map(OsString::from).into(), variant, jobs }
 }
 
 /// Checks that no seed has failed, and that each of these events has happened. An invariant is only

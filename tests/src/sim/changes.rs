@@ -290,17 +290,24 @@ fn move_away(world: &mut World) {
 /// it is registered at another address, and the operator does not report the move.
 fn move_newcomers(world: &mut World) {
     for host in world.members() {
-        if world.hosts[host].disk.log.last_synced().is_none() && !world.network.has_moved(host) {
+        if is_untouched(world, host) && !world.network.has_moved(host) {
             relocate(world, host);
         }
     }
+}
+
+/// Returns whether no leader has reached the log of a host. A purged log is empty too, but has a
+/// vote.
+fn is_untouched(world: &World, host: usize) -> bool {
+    let log = &world.hosts[host].disk.log;
+    log.last_synced().is_none() && log.voted().is_none()
 }
 
 /// Restarts the frontend of a host at another address. Returns the change that reports it.
 fn relocate(world: &mut World, host: usize) -> Option<Change> {
     let own = world.hosts[host].disk.identity()?;
     world.crash(host, "it moves to another address", false);
-    if world.hosts[host].disk.log.last_synced().is_none() {
+    if is_untouched(world, host) {
         world.context.count("frontends moved with an empty log");
     }
     let from = world.network.address(host);
