@@ -17,13 +17,13 @@ use quorate_guest::{CheckPage, Codec, Failure, Finding, Key, ReadStore, Severity
 
 use self::balance::Balance;
 use self::partitions::Counted;
-use crate::define::{self, Places};
-use crate::keys::{
+use crate::starrocks::define::{self, Places};
+use crate::starrocks::keys::{
     CHANGE_COUNTER, DATABASE_NAMES, DATABASES, FIRST_ID, ID_COUNTER, NEXT_ID, OBJECT_NAMES,
     OBJECTS, PARTITIONS, REMOVALS, fold, tag,
 };
-use crate::model::{Database, Entry, Object, Table};
-use crate::removal::{ALL_TABLES, Removal};
+use crate::starrocks::model::{Database, Entry, Object, Table};
+use crate::starrocks::removal::{ALL_TABLES, Removal};
 
 mod balance;
 mod grants;

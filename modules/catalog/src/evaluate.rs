@@ -13,15 +13,15 @@ use quorate_sql::{
     DropDatabase, DropTable, DropView, ObjectName, catalog_statement,
 };
 
-use crate::apply;
-use crate::command::{Command, Ref, Target};
-use crate::draft::Draft;
-use crate::grants::{self, Access, INTERNAL, Securable};
+use crate::iceberg;
 use crate::iceberg::prepare;
 use crate::iceberg::sql::{Lake, catalogs};
-use crate::keys;
-use crate::query::{self, CATALOG, is_system};
-use crate::{iceberg, refusal};
+use crate::shared::draft::Draft;
+use crate::shared::grants::{self, Access, INTERNAL, Securable};
+use crate::shared::refusal;
+use crate::starrocks::command::{Command, Ref, Target};
+use crate::starrocks::query::{self, CATALOG, is_system};
+use crate::starrocks::{apply, keys};
 
 /// The session of a request, and the state that it reads.
 pub struct Scope<'a> {

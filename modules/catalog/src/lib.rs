@@ -44,27 +44,19 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use crate::grants::{Access, INTERNAL, Securable};
+use crate::shared::grants::{Access, INTERNAL, Securable};
+use crate::shared::{grants, refusal};
+use crate::starrocks::{apply, keys, model, query, removal};
 
-mod apply;
-mod calendar;
 mod check;
-mod command;
-mod define;
-mod draft;
 mod evaluate;
-mod grants;
 pub mod iceberg;
-mod keys;
-mod model;
-mod query;
-mod refusal;
-mod removal;
-mod scalar;
+mod shared;
+mod starrocks;
 #[cfg(test)]
 mod tests;
 
-pub use command::{Command, Ref, Target};
+pub use starrocks::command::{Command, Ref, Target};
 
 /// The version of the module. `Cargo.toml` has the number, and explains the features.
 const VERSION: &str = if cfg!(feature = "v2") {

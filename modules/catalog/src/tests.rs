@@ -8,7 +8,7 @@ use quorate_guest::{
 };
 
 use crate::Catalog;
-use crate::draft::Draft;
+use crate::shared::draft::Draft;
 
 /// A store that counts the rows that are read from it. A key that is looked up counts as one row,
 /// even if it does not exist. A scan counts as one row more than it returns.

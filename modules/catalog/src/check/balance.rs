@@ -11,10 +11,10 @@ use quorate_guest::{Codec, Key, codec};
 
 use super::{Check, Verdict, decoded, decoded_key, ensure};
 use crate::iceberg::digest::digest;
-use crate::keys::{OBJECT_NAMES, PARTITIONS, fold, tag};
-use crate::model::{Entry, Extent, Object, Partition};
+use crate::starrocks::keys::{OBJECT_NAMES, PARTITIONS, fold, tag};
+use crate::starrocks::model::{Entry, Extent, Object, Partition};
 
-/// The progress of the first reading of [`OBJECTS`](crate::keys::OBJECTS), [`OBJECT_NAMES`] and
+/// The progress of the first reading of [`OBJECTS`](crate::starrocks::keys::OBJECTS), [`OBJECT_NAMES`] and
 /// [`PARTITIONS`].
 #[derive(Default)]
 pub(super) struct Balance {

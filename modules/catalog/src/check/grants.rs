@@ -3,10 +3,10 @@
 use quorate_guest::Table;
 
 use super::{Check, Verdict, decoded, decoded_key, ensure};
-use crate::grants::{ALL, Grant, INTERNAL, Securable};
-use crate::keys::{GRANTS_OF, tag};
+use crate::shared::grants::{ALL, Grant, INTERNAL, Securable};
+use crate::starrocks::keys::{GRANTS_OF, tag};
 
-/// The rows of [`GRANTS`](crate::keys::GRANTS), for look-ups that do not panic on damaged data.
+/// The rows of [`GRANTS`](crate::starrocks::keys::GRANTS), for look-ups that do not panic on damaged data.
 const GRANTS: Table<(Securable, u64), Grant> = Table::new(tag::GRANTS);
 
 impl Check<'_> {

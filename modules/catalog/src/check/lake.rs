@@ -14,7 +14,7 @@ use crate::iceberg::model::{
 };
 use crate::iceberg::names::dotted;
 use crate::iceberg::outcome::Outcome;
-use crate::keys::{CHANGE_COUNTER, NEXT_ID, Tail, fold, tag};
+use crate::starrocks::keys::{CHANGE_COUNTER, NEXT_ID, Tail, fold, tag};
 
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
 const OUTCOMES: Table<(u64, u64), Outcome> = Table::new(tag::OUTCOMES);

@@ -9,9 +9,9 @@ use std::rc::Rc;
 use quorate_guest::codec;
 
 use super::{Check, Verdict, decoded, ensure};
-use crate::define::{Extents, Places};
-use crate::keys::{OBJECTS, PARTITIONS, ROWS, SPANS, Tail, fold};
-use crate::model::{Extent, Object, Partition, Span, Table};
+use crate::starrocks::define::{Extents, Places};
+use crate::starrocks::keys::{OBJECTS, PARTITIONS, ROWS, SPANS, Tail, fold};
+use crate::starrocks::model::{Extent, Object, Partition, Span, Table};
 
 /// The number of partitions of one table that were checked so far.
 pub(super) struct Counted {

@@ -5,9 +5,9 @@ use quorate_guest::testing::Harness;
 
 use super::*;
 use crate::Catalog;
-use crate::grants::{Grant, INTERNAL, Securable};
-use crate::keys::{self, ROWS, SPANS};
-use crate::model::{Partition, Stamp};
+use crate::shared::grants::{Grant, INTERNAL, Securable};
+use crate::starrocks::keys::{self, ROWS, SPANS};
+use crate::starrocks::model::{Partition, Stamp};
 use crate::tests::Counting;
 
 fn harness() -> Harness<Catalog> {
@@ -147,7 +147,7 @@ fn a_partition_without_a_table_is_found() {
     let (database, table) = (FIRST_ID, FIRST_ID + 1);
     let stray = found(|store| {
         let created = Stamp { lsn: 1, time_us: 1 };
-        let extent = crate::model::Extent::All;
+        let extent = crate::starrocks::model::Extent::All;
         let name = "x".to_owned();
         let partition =
             Partition { id: table, name, extent, buckets: None, properties: Vec::new(), created };

@@ -2,7 +2,7 @@
 //!
 //! The state may have changed since the request was evaluated, so `apply` checks everything again:
 //! that each pointer is still the one that the new document replaces, that names are free, and that
-//! folders do not overlap. The evaluation runs the command on a [draft](crate::draft) first and
+//! folders do not overlap. The evaluation runs the command on a [draft](crate::shared::draft) first and
 //! tells the client each refusal. So a refusal here is the result of a race: [`conflict`] makes the
 //! host evaluate the request again.
 
@@ -18,9 +18,9 @@ use super::names::dotted;
 use super::outcome::{self, Outcome};
 use super::prepare::Place;
 use super::refusal::{Reason, Refusal};
-use crate::grants::{Access, Securable};
-use crate::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
-use crate::model::Stamp;
+use crate::shared::grants::{Access, Securable};
+use crate::starrocks::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
+use crate::starrocks::model::Stamp;
 
 mod commit;
 mod names;

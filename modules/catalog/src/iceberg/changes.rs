@@ -9,9 +9,9 @@ use super::keys::CHANGES;
 use super::metadata::json::Output;
 use super::metadata::{SnapshotSummary, Summary};
 use super::model::{Change, Object};
-use crate::grants::Securable;
-use crate::keys::{CHANGE_COUNTER, NEXT_ID};
-use crate::model::Stamp;
+use crate::shared::grants::Securable;
+use crate::starrocks::keys::{CHANGE_COUNTER, NEXT_ID};
+use crate::starrocks::model::Stamp;
 
 /// The number of changes that are kept. Each takes some hundred bytes.
 pub const CHANGES_MAX: u64 = 100_000;

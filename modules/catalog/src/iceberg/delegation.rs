@@ -14,7 +14,7 @@ use super::keys::{NAMESPACES, WAREHOUSES};
 use super::model::{Kind, Object, Warehouse};
 use super::prepare::Place;
 use super::refusal::{Reason, Refusal};
-use crate::grants::{ALL, Access, Securable};
+use crate::shared::grants::{ALL, Access, Securable};
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
 pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";

@@ -20,7 +20,7 @@ use super::model::Object;
 use super::prepare::Scope;
 use super::random::parse_uuid;
 use super::refusal::{Reason, Refusal};
-use crate::grants::{Access, Securable};
+use crate::shared::grants::{Access, Securable};
 
 mod config;
 mod namespaces;

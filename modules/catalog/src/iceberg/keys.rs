@@ -33,9 +33,9 @@ use super::model::{
 };
 use super::names::is_possible;
 use super::outcome::Outcome;
-use crate::grants::Visible;
-use crate::keys::{Tail, fold, tag};
-use crate::query::Name;
+use crate::shared::grants::Visible;
+use crate::starrocks::keys::{Tail, fold, tag};
+use crate::starrocks::query::Name;
 
 /// Warehouses by id.
 pub const WAREHOUSES: Table<u64, Warehouse> = Table::new(tag::WAREHOUSES);

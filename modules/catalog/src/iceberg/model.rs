@@ -12,8 +12,8 @@ use quorate_guest::{codec, versioned};
 use quorate_sql::ObjectPrivilege;
 
 use super::metadata::{Column, SnapshotSummary};
-use crate::grants::Securable;
-use crate::model::Stamp;
+use crate::shared::grants::Securable;
+use crate::starrocks::model::Stamp;
 
 /// Properties of a warehouse, namespace, table or view.
 pub type Properties = BTreeMap<String, String>;

@@ -13,8 +13,8 @@ use super::names::dotted;
 use super::random::Random;
 use super::refusal::{Reason, Refusal};
 use super::{apply, folders};
-use crate::draft::Draft;
-use crate::grants::{Access, Securable};
+use crate::shared::draft::Draft;
+use crate::shared::grants::{Access, Securable};
 
 mod commit;
 mod create;

@@ -8,7 +8,7 @@ use quorate_guest::{ErrorCode, Failure, codec, errors};
 use super::metadata;
 use super::model::Kind;
 use super::names::dotted;
-use crate::grants::Denied;
+use crate::shared::grants::Denied;
 
 /// A refusal.
 #[derive(Debug, Clone, PartialEq, Eq)]

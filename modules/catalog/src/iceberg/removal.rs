@@ -8,9 +8,9 @@ use quorate_guest::{Codec, DecodeError, Job, Key, WriteStore, codec};
 
 use super::history;
 use super::keys::{DEFINITIONS, DROPPED, Levels};
-use crate::grants;
-use crate::keys::tag;
-use crate::model::Stamp;
+use crate::shared::grants;
+use crate::starrocks::keys::tag;
+use crate::starrocks::model::Stamp;
 
 pub mod content;
 
@@ -63,7 +63,7 @@ codec!(enum Removal {
 });
 
 impl Removal {
-    /// Returns the key of the job. It must differ from those of [`crate::removal`], which have 16
+    /// Returns the key of the job. It must differ from those of [`crate::starrocks::removal`], which have 16
     /// bytes.
     fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();

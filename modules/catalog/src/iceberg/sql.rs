@@ -18,9 +18,9 @@ use quorate_sql::{DatabaseName, ObjectName};
 use super::keys;
 use super::model::{Definition, Namespace, Object, Warehouse};
 use crate::evaluate::Scope;
-use crate::grants::Securable;
-use crate::query::is_information_schema;
-use crate::refusal;
+use crate::shared::grants::Securable;
+use crate::shared::refusal;
+use crate::starrocks::query::is_information_schema;
 
 pub mod alter;
 pub mod catalogs;

@@ -3,8 +3,6 @@
 use quorate_guest::{HttpAnswer, ReadStore};
 
 use super::{Change, Event, Place};
-use crate::command::Ref;
-use crate::grants::{self, Securable};
 use crate::iceberg::keys::{
     self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
 };
@@ -13,7 +11,9 @@ use crate::iceberg::names::{check_levels, dotted};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::content;
 use crate::iceberg::{answer, folders, rules};
-use crate::keys::fold;
+use crate::shared::grants::{self, Securable};
+use crate::starrocks::command::Ref;
+use crate::starrocks::keys::fold;
 
 /// The maximum size of the properties of a warehouse or namespace, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 256 << 10;

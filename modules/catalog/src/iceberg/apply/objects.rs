@@ -1,7 +1,6 @@
 //! Commands that rename, drop and recover tables and views.
 
 use super::{Change, Event, Place};
-use crate::grants;
 use crate::iceberg::command::Named;
 use crate::iceberg::folders;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
@@ -10,6 +9,7 @@ use crate::iceberg::names::{check_name, dotted};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, content};
 use crate::iceberg::rules::{self, Case};
+use crate::shared::grants;
 
 /// The property that is `false` if other tables may need the files too. They are then never purged.
 const SHARED: &str = "gc.enabled";

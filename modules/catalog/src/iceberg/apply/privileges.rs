@@ -19,7 +19,6 @@
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::Change;
-use crate::grants::{ALL, Access, Securable};
 use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::delegation;
 use crate::iceberg::keys::{DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace};
@@ -27,6 +26,7 @@ use crate::iceberg::metadata::Summary;
 use crate::iceberg::model::{Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::grants::{ALL, Access, Securable};
 
 /// The maximum number of nested namespaces that a caller without a privilege on all namespaces
 /// drops at once. The privileges on each are read.

@@ -7,7 +7,6 @@ use quorate_guest::HttpAnswer;
 use super::pages::Page;
 use super::path::{levels, parameter};
 use super::{Call, Evaluated, reply};
-use crate::grants::Securable;
 use crate::iceberg::answer;
 use crate::iceberg::command::Action;
 use crate::iceberg::keys::{self, NAMESPACE_NAMES};
@@ -15,6 +14,7 @@ use crate::iceberg::metadata::json::{Object, request};
 use crate::iceberg::model::Properties;
 use crate::iceberg::names::dotted;
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::grants::Securable;
 
 impl Call<'_> {
     pub(super) fn list_namespaces(&self) -> Evaluated {

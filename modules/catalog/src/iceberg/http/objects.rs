@@ -15,7 +15,7 @@ use crate::iceberg::model::{Kind, Object};
 use crate::iceberg::prepare::Prepared;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{folders, keys};
-use crate::query::Name;
+use crate::starrocks::query::Name;
 
 impl Call<'_> {
     pub(super) fn list(&self, kind: Kind) -> Evaluated {

@@ -2,7 +2,6 @@
 
 use super::metadata::Metadata;
 use super::{Place, Prepared, Scope, in_warehouse};
-use crate::draft::Draft;
 use crate::iceberg::command::{Action, Target};
 use crate::iceberg::metadata::{NewTable, NewView, Table};
 use crate::iceberg::model::Kind;
@@ -10,6 +9,7 @@ use crate::iceberg::names::check_name;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::Refusal;
 use crate::iceberg::{delegation, folders};
+use crate::shared::draft::Draft;
 
 /// The beginning of warehouse properties that new tables get unless the request has other values.
 /// Clients get them too, and apply them as well.

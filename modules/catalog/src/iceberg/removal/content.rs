@@ -9,7 +9,6 @@
 use quorate_guest::WriteStore;
 
 use super::{RECOVERABLE_US, Removal, begin, begin_at};
-use crate::grants::{self, Securable};
 use crate::iceberg::changes::{self, Event};
 use crate::iceberg::folders;
 use crate::iceberg::keys::{
@@ -18,7 +17,8 @@ use crate::iceberg::keys::{
 };
 use crate::iceberg::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
-use crate::model::Stamp;
+use crate::shared::grants::{self, Securable};
+use crate::starrocks::model::Stamp;
 
 /// The number of tables, views and namespaces that one step drops. Each changes about a dozen rows.
 const STEP_OBJECTS: usize = 64;

@@ -8,7 +8,7 @@ use quorate_sql::{AlterAction, ColumnDef, ColumnPosition};
 use super::create::{COMMENT, LOCATION, renamed};
 use super::types::{FieldIds, field, may_become};
 use crate::iceberg::metadata::{Error, Field, Schema, Table};
-use crate::refusal;
+use crate::shared::refusal;
 
 /// The changes of a table by one statement.
 struct Changes<'t> {

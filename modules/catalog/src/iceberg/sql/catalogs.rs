@@ -7,16 +7,16 @@ use quorate_sql::{
 
 use super::Lake;
 use super::create::COMMENT;
-use crate::apply::noted_if;
-use crate::command::{Command, Ref};
 use crate::evaluate::Scope;
-use crate::grants::Securable;
 use crate::iceberg::command::{Action, Client};
 use crate::iceberg::delegation::PROPERTY;
 use crate::iceberg::model::{Properties, Warehouse};
 use crate::iceberg::{folders, keys};
-use crate::query::{Answer, CATALOG};
-use crate::refusal;
+use crate::shared::grants::Securable;
+use crate::shared::refusal;
+use crate::starrocks::apply::noted_if;
+use crate::starrocks::command::{Command, Ref};
+use crate::starrocks::query::{Answer, CATALOG};
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";

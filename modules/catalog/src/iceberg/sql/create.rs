@@ -6,11 +6,11 @@ use quorate_sql::{
 };
 
 use super::types::{FieldIds, field};
-use crate::define::COLUMNS_MAX;
 use crate::iceberg::metadata::{
     Field, NewTable, PartitionField, PartitionSpec, Schema, SortField, SortOrder, Transform,
 };
-use crate::refusal;
+use crate::shared::refusal;
+use crate::starrocks::define::COLUMNS_MAX;
 
 /// The property that holds the comment of a table.
 pub const COMMENT: &str = "comment";

@@ -12,17 +12,19 @@ use quorate_sql::{
 
 use super::walk::{Item, Rows, Visited, Walk};
 use super::{Lake, names, unsupported, unsupported_but};
-use crate::command::Command;
-use crate::grants::Access;
 use crate::iceberg::keys;
 use crate::iceberg::model::{Kind, Namespace, Warehouse};
 use crate::iceberg::sql::create::COMMENT;
-use crate::query::list::{SHOW, beginning};
-use crate::query::page::{Page, Row};
-use crate::query::partitions::alter_jobs;
-use crate::query::table_rows::StatusRow;
-use crate::query::{Columns, INFORMATION_SCHEMA, Name, is_information_schema, relations};
-use crate::refusal;
+use crate::shared::grants::Access;
+use crate::shared::refusal;
+use crate::starrocks::command::Command;
+use crate::starrocks::query::list::{SHOW, beginning};
+use crate::starrocks::query::page::{Page, Row};
+use crate::starrocks::query::partitions::alter_jobs;
+use crate::starrocks::query::table_rows::StatusRow;
+use crate::starrocks::query::{
+    Columns, INFORMATION_SCHEMA, Name, is_information_schema, relations,
+};
 
 /// The source of the rows that a statement shows.
 struct List {

@@ -10,17 +10,17 @@ use quorate_sql::ObjectPrivilege;
 use super::list::{count, table_type, warehouse};
 use super::names;
 use super::walk::{Item, Rows, Visited, Walk};
-use crate::calendar::timestamp_text;
-use crate::grants::{Access, Securable};
 use crate::iceberg::keys::{self, HISTORY};
 use crate::iceberg::model::{Commit, Kind, Warehouse};
 use crate::iceberg::sql::create::COMMENT;
-use crate::query::list::SHOW;
-use crate::query::page::{Page, Row};
-use crate::query::relations::{self, external_column};
-use crate::query::table_rows::TableRow;
-use crate::query::{CHARSET, COLLATION, INFORMATION_SCHEMA, is_information_schema};
-use crate::refusal;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::grants::{Access, Securable};
+use crate::shared::refusal;
+use crate::starrocks::query::list::SHOW;
+use crate::starrocks::query::page::{Page, Row};
+use crate::starrocks::query::relations::{self, external_column};
+use crate::starrocks::query::table_rows::TableRow;
+use crate::starrocks::query::{CHARSET, COLLATION, INFORMATION_SCHEMA, is_information_schema};
 
 /// The end of the name of a table's history.
 const SNAPSHOTS: &str = "$snapshots";

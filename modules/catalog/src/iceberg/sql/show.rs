@@ -5,12 +5,12 @@ use quorate_sql::{CreateOf, DatabaseName, ObjectName, Property, quote_ident, quo
 
 use super::create::{COMMENT, LOCATION};
 use super::{Found, Lake};
-use crate::command::Command;
-use crate::grants::Securable;
 use crate::iceberg::metadata::View;
 use crate::iceberg::model::{Kind, Properties};
-use crate::query::{Answer, CHARSET, COLLATION, is_information_schema};
-use crate::refusal;
+use crate::shared::grants::Securable;
+use crate::shared::refusal;
+use crate::starrocks::command::Command;
+use crate::starrocks::query::{Answer, CHARSET, COLLATION, is_information_schema};
 
 /// The property in `CREATE TABLE` that chooses the version of the table's format.
 const FORMAT: &str = "format-version";

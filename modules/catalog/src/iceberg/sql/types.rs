@@ -5,7 +5,7 @@ use quorate_guest::Failure;
 use quorate_sql::{ColumnDef, DataType, DefaultValue, Literal, StructField};
 
 use crate::iceberg::metadata::{Field, Part, Primitive, Type};
-use crate::refusal;
+use crate::shared::refusal;
 
 /// The numbers for new fields. Each field and each part of a nested type has its own.
 #[derive(Debug, Clone, Copy)]

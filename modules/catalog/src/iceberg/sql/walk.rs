@@ -5,15 +5,15 @@ use std::ops::ControlFlow;
 
 use quorate_guest::{Codec, ReadStore};
 
-use crate::grants::Access;
 use crate::iceberg::history;
 use crate::iceberg::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::iceberg::metadata::SnapshotSummary;
 use crate::iceberg::model::{Definition, Entry, Namespace, Object, Warehouse};
 use crate::iceberg::names::dotted;
-use crate::query::page::{Page, Position, Row};
-use crate::query::relations::{self, Relation};
-use crate::query::{INFORMATION_SCHEMA, Name};
+use crate::shared::grants::Access;
+use crate::starrocks::query::page::{Page, Position, Row};
+use crate::starrocks::query::relations::{self, Relation};
+use crate::starrocks::query::{INFORMATION_SCHEMA, Name};
 
 /// The source of the rows of a relation or list.
 #[derive(Clone, Copy)]

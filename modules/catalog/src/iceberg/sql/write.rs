@@ -8,15 +8,15 @@ use quorate_sql::{
 
 use super::catalogs::log;
 use super::{Lake, alter, create, names, unsupported, unsupported_but};
-use crate::apply::noted_if;
-use crate::command::Command;
 use crate::iceberg::command::{Action, Client, Named};
 use crate::iceberg::keys;
 use crate::iceberg::metadata::{Commit, Table};
 use crate::iceberg::model::{Kind, Properties};
 use crate::iceberg::prepare::Place;
-use crate::query::is_system;
-use crate::refusal;
+use crate::shared::refusal;
+use crate::starrocks::apply::noted_if;
+use crate::starrocks::command::Command;
+use crate::starrocks::query::is_system;
 
 impl Lake<'_> {
     /// Evaluates a statement that changes a database, table or view.

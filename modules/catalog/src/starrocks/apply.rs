@@ -1,0 +1,296 @@
+//! Applies commands at their position in the log.
+//!
+//! The state may have changed since the statement was evaluated. So `apply` checks everything
+//! again: that names exist and still have the same ids, that new names are free, that the caller
+//! still has the privileges, and that columns and partitions fit the statement. If it refuses a
+//! command, the host drops all writes of the command. So an `ALTER TABLE` with several actions is
+//! applied as a whole or not at all.
+//!
+//! Ids come from a counter in the state, times from the log entry. Each change of an object emits
+//! one event for the change feed and adds one row to `quorate.changes`.
+
+use quorate_guest::{Codec, Context, Failure, Reply, WriteStore, Writer};
+use quorate_sql::{ObjectPrivilege, Property};
+
+use crate::iceberg;
+use crate::shared::grants::{self, Access, INTERNAL, ObjectType, Securable};
+use crate::shared::refusal;
+use crate::starrocks::command::{Command, Ref, Target};
+use crate::starrocks::define::{self, Origin, Places};
+use crate::starrocks::keys::{
+    self, DATABASES, FIRST_ID, ID_COUNTER, NEXT_ID, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS,
+    Tail,
+};
+use crate::starrocks::model::{Database, Entry, Object, ObjectKind, Partition, Stamp, Table};
+
+mod alter;
+mod columns;
+mod database;
+mod record;
+mod table;
+mod view;
+
+/// The maximum size of the stored definition of a table, view or partition, in bytes. A statement
+/// that would make one larger is refused. The host accepts values of at most 1 MiB in the store.
+const RECORD_BYTES_MAX: usize = 1_000_000;
+
+/// The initial capacity for the record of a partition.
+const PARTITION_BYTES: usize = 128;
+
+/// The kind of a change, for the change feed. Never change or reuse a tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Event {
+    Created = 0,
+    Altered = 1,
+    Dropped = 2,
+}
+
+/// The kind of the changed object. Never change or reuse a tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Subject {
+    Database = 0,
+    Table = 1,
+    View = 2,
+}
+
+/// Runs one command.
+///
+/// # Errors
+/// Returns the reason if the current state does not allow the command.
+pub fn run(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: Command,
+) -> Result<Reply, Failure> {
+    let first_id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
+    let stamp = Stamp { lsn: context.lsn, time_us: context.time_us };
+    let details = record::details(&command);
+    let mut change =
+        Change { context, store, origin: Origin { next_id: first_id, stamp }, details };
+    let reply = change.run(command)?;
+    if change.origin.next_id != first_id {
+        NEXT_ID.put(change.store, &ID_COUNTER, &change.origin.next_id);
+    }
+    Ok(reply)
+}
+
+/// The command that is being applied.
+struct Change<'a> {
+    context: &'a Context,
+    store: &'a mut dyn WriteStore,
+    origin: Origin,
+    /// The details of the command for `quorate.changes`, as JSON.
+    details: String,
+}
+
+impl Change<'_> {
+    fn run(&mut self, command: Command) -> Result<Reply, Failure> {
+        match command {
+            Command::CreateDatabase { name, if_not_exists, properties } => {
+                self.create_database(name, if_not_exists, &properties)
+            }
+            Command::DropDatabase { database, if_exists } => {
+                self.drop_database(&database, if_exists)
+            }
+            Command::RenameDatabase { database, to } => self.rename_database(&database, to),
+            Command::SetDatabaseProperties { database, properties } => {
+                self.set_database_properties(&database, &properties)
+            }
+            Command::CreateTable { database, table } => self.create_table(&database, &table),
+            Command::CreateTableLike { database, name, if_not_exists, source } => {
+                self.create_table_like(&database, name, if_not_exists, &source)
+            }
+            Command::AlterTable { target, actions } => self.alter_table(&target, &actions),
+            Command::TruncateTable { target, partitions } => {
+                self.truncate_table(&target, &partitions)
+            }
+            Command::DropTable { target, if_exists } => {
+                self.drop_object(&target, ObjectKind::Table, if_exists)
+            }
+            Command::CreateView { database, view } => self.create_view(&database, *view),
+            Command::AlterView { target, columns, query } => {
+                self.alter_view(&target, columns, query)
+            }
+            Command::DropView { target, if_exists } => {
+                self.drop_object(&target, ObjectKind::View, if_exists)
+            }
+            Command::Iceberg(command) => iceberg::apply::run(self.context, self.store, *command)
+                .map_err(iceberg::apply::conflict),
+            Command::Grant(change) => grants::change::apply(self.context, self.store, &change),
+        }
+    }
+
+    fn access(&self) -> Access<'_> {
+        Access::new(self.context, self.store)
+    }
+
+    /// Returns the database that was resolved at evaluation. Fails if it was dropped, renamed or
+    /// replaced since.
+    fn database(&self, wanted: &Ref) -> Result<Database, Failure> {
+        match keys::database(self.store, &wanted.name) {
+            None => Err(refusal::unknown_database(&wanted.name)),
+            Some(database) if database.id != wanted.id => Err(refusal::stale(&wanted.name)),
+            Some(database) => Ok(database),
+        }
+    }
+
+    /// Returns the database like [`database`](Self::database). Also fails if the caller lacks a
+    /// privilege on it.
+    fn database_for(&self, needed: ObjectPrivilege, wanted: &Ref) -> Result<Database, Failure> {
+        let database = self.database(wanted)?;
+        let on = Securable::database(INTERNAL, database.id);
+        self.access().check(needed, on, &database.name)?;
+        Ok(database)
+    }
+
+    /// Returns the table or view that was resolved at evaluation, or `None` if it was dropped or
+    /// renamed since. Fails if another object has its name now, if its database was dropped,
+    /// renamed or replaced, or if the caller lacks a privilege on it.
+    fn find(
+        &self,
+        needed: ObjectPrivilege,
+        target: &Target,
+    ) -> Result<Option<(Database, Object)>, Failure> {
+        let database = self.database(&target.database)?;
+        let Some(object) = keys::object(self.store, database.id, &target.object.name) else {
+            return Ok(None);
+        };
+        if object.id() != target.object.id {
+            return Err(refusal::stale(&target.object.name));
+        }
+        self.access().check(needed, securable(&database, &object), object.name())?;
+        Ok(Some((database, object)))
+    }
+
+    fn table(
+        &self,
+        needed: ObjectPrivilege,
+        target: &Target,
+    ) -> Result<(Database, Table), Failure> {
+        match self.find(needed, target)? {
+            Some((database, Object::Table(table))) => Ok((database, *table)),
+            Some((_, Object::View(_))) => {
+                Err(refusal::wrong_object(&full_name(target), "BASE TABLE"))
+            }
+            None => Err(refusal::no_table(&full_name(target))),
+        }
+    }
+
+    /// Stores the record of an object and its entry in the index of names.
+    fn put_object(&mut self, database: u64, object: &Object) -> Result<(), Failure> {
+        let bytes = object.pack();
+        if bytes.len() > RECORD_BYTES_MAX {
+            let message = format!(
+                "the definition of '{}' takes {} bytes, at most {RECORD_BYTES_MAX} can be stored",
+                object.name(),
+                bytes.len()
+            );
+            return Err(refusal::invalid(message));
+        }
+        self.store.put(&OBJECTS.stored_key(&(database, object.id())), &bytes);
+        self.put_name(database, object);
+        Ok(())
+    }
+
+    /// Stores the entry of an object in the index of names.
+    fn put_name(&mut self, database: u64, object: &Object) {
+        OBJECT_NAMES.put(self.store, &name_key(database, object.name()), &Entry::of(object));
+    }
+
+    fn delete_name(&mut self, database: u64, name: &str) {
+        OBJECT_NAMES.delete(self.store, &name_key(database, name));
+    }
+
+    fn put_partition(
+        &mut self,
+        (database, table): (u64, u64),
+        temporary: bool,
+        partition: &Partition,
+    ) -> Result<(), Failure> {
+        let mut out = Writer::with_capacity(PARTITION_BYTES);
+        partition.encode(&mut out);
+        let bytes = out.finish();
+        if bytes.len() > RECORD_BYTES_MAX {
+            let message = format!("the definition of partition '{}' is too long", partition.name);
+            return Err(refusal::invalid(message));
+        }
+        let key = (database, table, u8::from(temporary), keys::fold(&partition.name));
+        self.store.put(&PARTITIONS.stored_key(&key), &bytes);
+        Ok(())
+    }
+
+    /// Stores the ranges and values of partitions.
+    fn put_places(&mut self, (database, table, temporary): (u64, u64, u8), places: Places) {
+        for (lower, span) in places.spans {
+            SPANS.put(self.store, &(database, table, temporary, Tail(lower)), &span);
+        }
+        for (row, name) in places.rows {
+            ROWS.put(self.store, &(database, table, temporary, Tail(row)), &name);
+        }
+    }
+
+    fn delete_places(&mut self, (database, table, temporary): (u64, u64, u8), places: Places) {
+        for lower in places.spans.into_keys() {
+            SPANS.delete(self.store, &(database, table, temporary, Tail(lower)));
+        }
+        for row in places.rows.into_keys() {
+            ROWS.delete(self.store, &(database, table, temporary, Tail(row)));
+        }
+    }
+
+    fn put_database(&mut self, database: &Database) {
+        DATABASES.put(self.store, &database.id, database);
+    }
+
+    /// Adds a row to `quorate.changes` and emits an event with the topic `catalog`. The key is
+    /// `database` or `database.object`. The body holds the version of its format (1), the kind of
+    /// change, the kind of object and its id.
+    fn emit(&mut self, event: Event, on: Securable, key: &str) {
+        let (subject, id) = match on.object_type {
+            ObjectType::Table => (Subject::Table, on.object),
+            ObjectType::View => (Subject::View, on.object),
+            ObjectType::Catalog | ObjectType::Database => (Subject::Database, on.database),
+        };
+        let body = ([1, event as u8, subject as u8], id).pack();
+        self.store.emit("catalog", key.as_bytes(), &body);
+        self.record(event, subject, on, key);
+    }
+
+    fn emit_object(&mut self, event: Event, database: &Database, object: &Object) {
+        let key = format!("{}.{}", database.name, object.name());
+        self.emit(event, securable(database, object), &key);
+    }
+}
+
+/// Returns a table or view as the object of privileges.
+fn securable(database: &Database, object: &Object) -> Securable {
+    Securable::object(INTERNAL, database.id, object.kind(), object.id())
+}
+
+/// Returns `database.object`, for messages.
+fn full_name(target: &Target) -> String {
+    format!("{}.{}", target.database.name, target.object.name)
+}
+
+fn name_key(database: u64, name: &str) -> (u64, String, String) {
+    (database, keys::fold(name), name.to_owned())
+}
+
+/// Returns a successful reply with the failure as a warning if the statement says `IF [NOT]
+/// EXISTS`, otherwise the failure.
+///
+/// # Errors
+/// Returns `failure` if `accepted` is false.
+pub fn noted_if(accepted: bool, failure: Failure) -> Result<Reply, Failure> {
+    match accepted {
+        true => Ok(Reply::done().with_warning(failure.code, failure.message)),
+        false => Err(failure),
+    }
+}
+
+/// Returns the properties sorted by key. Fails if a property that the catalog itself uses has an
+/// invalid value. Other properties are not checked.
+fn checked(properties: &[Property]) -> Result<Vec<Property>, Failure> {
+    define::check_properties(properties)?;
+    Ok(define::sorted(properties))
+}

@@ -1,0 +1,252 @@
+//! `ALTER TABLE`: applies the actions in order to a table in memory and stores it at the end.
+//!
+//! Partitions and names are written by each action, so that later actions see them. A refusal drops
+//! these writes. StarRocks runs some of the actions as background jobs. This catalog has no data to
+//! move, so all actions are done when the statement returns, and `SHOW ALTER TABLE` is always
+//! empty.
+
+use quorate_guest::{Failure, Reply, errors};
+use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
+
+use super::{Change, Event, checked, columns};
+use crate::shared::grants::{INTERNAL, ObjectType, Securable};
+use crate::shared::refusal;
+use crate::starrocks::command::Target;
+use crate::starrocks::define::{self, Extents};
+use crate::starrocks::keys::{self, PARTITIONS, fold};
+use crate::starrocks::model::{self, Database, Object, Partition, Table};
+
+impl Change<'_> {
+    pub(super) fn alter_table(
+        &mut self,
+        target: &Target,
+        actions: &[AlterAction],
+    ) -> Result<Reply, Failure> {
+        let (database, mut table) = self.table(ObjectPrivilege::Alter, target)?;
+        for action in actions {
+            self.alter(&database, &mut table, action)?;
+        }
+        table.changed = self.origin.stamp;
+        let object = Object::Table(Box::new(table));
+        self.put_object(database.id, &object)?;
+        self.emit_object(Event::Altered, &database, &object);
+        Ok(Reply::done())
+    }
+
+    fn alter(
+        &mut self,
+        database: &Database,
+        table: &mut Table,
+        action: &AlterAction,
+    ) -> Result<(), Failure> {
+        match action {
+            AlterAction::AddColumn { column, position } => {
+                columns::add(table, column, position.as_ref())?;
+            }
+            AlterAction::AddColumns(added) => {
+                added.iter().try_for_each(|column| columns::add(table, column, None))?;
+            }
+            AlterAction::DropColumn(name) => columns::drop(table, name)?,
+            AlterAction::ModifyColumn { column, position } => {
+                columns::modify(table, column, position.as_ref())?;
+            }
+            AlterAction::ModifyColumnComment { name, comment } => {
+                columns::find(table, name)?.comment.clone_from(comment);
+            }
+            AlterAction::RenameColumn { from, to } => columns::rename(table, from, to)?,
+            AlterAction::OrderBy(names) => columns::order(table, names)?,
+            AlterAction::Rename(to) => self.rename_table(database, table, to)?,
+            AlterAction::SwapWith(other) => self.swap_tables(database, table, other)?,
+            AlterAction::SetProperties(properties) => {
+                model::set_properties(&mut table.properties, &checked(properties)?);
+            }
+            AlterAction::SetComment(comment) => table.comment.clone_from(comment),
+            AlterAction::SetDistribution(distribution) => {
+                table.distribution = define::distribution(table, Some(distribution))?;
+            }
+            AlterAction::AddPartition { temporary, partition, distribution, properties } => {
+                let mut item = partition.clone();
+                if let PartitionItem::One(partition) = &mut item {
+                    partition.properties.extend_from_slice(properties);
+                }
+                let place = (database.id, table.id);
+                self.add_partition(place, table, *temporary, &item, distribution.as_ref())?;
+            }
+            AlterAction::DropPartition { temporary, if_exists, name, force: _ } => {
+                self.drop_partition((database.id, table.id), table, *temporary, name, *if_exists)?;
+            }
+            AlterAction::RenamePartition { from, to } => {
+                self.rename_partition((database.id, table.id), table, from, to)?;
+            }
+            AlterAction::AddIndex(index) => {
+                let index = define::index(table, index)?;
+                table.indexes.push(index);
+            }
+            AlterAction::DropIndex(name) => {
+                let at = table.indexes.iter().position(|i| i.name.eq_ignore_ascii_case(name));
+                table.indexes.remove(at.ok_or_else(|| refusal::nothing_to_drop(name))?);
+            }
+            AlterAction::AddRollup(rollup) => {
+                let rollup = define::rollup(table, rollup)?;
+                table.rollups.push(rollup);
+            }
+            AlterAction::DropRollup(name) => {
+                let at = table.rollups.iter().position(|r| r.name.eq_ignore_ascii_case(name));
+                table.rollups.remove(at.ok_or_else(|| refusal::nothing_to_drop(name))?);
+            }
+        }
+        Ok(())
+    }
+
+    fn rename_table(
+        &mut self,
+        database: &Database,
+        table: &mut Table,
+        to: &str,
+    ) -> Result<(), Failure> {
+        let taken = keys::entry(self.store, database.id, to).is_some();
+        if taken || table.rollups.iter().any(|rollup| rollup.name == to) {
+            return Err(refusal::table_exists(to));
+        }
+        self.delete_name(database.id, &table.name);
+        self.name_table(database, table, to)
+    }
+
+    /// Exchanges the names of two tables. Stores the record of the other table; `alter_table`
+    /// stores that of `table`.
+    fn swap_tables(
+        &mut self,
+        database: &Database,
+        table: &mut Table,
+        other: &str,
+    ) -> Result<(), Failure> {
+        let full = format!("{}.{other}", database.name);
+        let mut swapped = match keys::object(self.store, database.id, other) {
+            Some(Object::Table(swapped)) => *swapped,
+            Some(Object::View(_)) => return Err(refusal::wrong_object(&full, "BASE TABLE")),
+            None => return Err(refusal::no_table(&full)),
+        };
+        let on = Securable::object(INTERNAL, database.id, ObjectType::Table, swapped.id);
+        self.access().check(ObjectPrivilege::Alter, on, other)?;
+        if swapped.id == table.id {
+            return Err(refusal::table_exists(other));
+        }
+        let mine = table.name.clone();
+        self.name_table(database, table, other)?;
+        self.name_table(database, &mut swapped, &mine)?;
+        swapped.changed = self.origin.stamp;
+        let object = Object::Table(Box::new(swapped));
+        self.put_object(database.id, &object)?;
+        self.emit_object(Event::Altered, database, &object);
+        Ok(())
+    }
+
+    /// Sets the name of a table in `table` and in the index of names. The caller stores the record.
+    /// The only partition of an unpartitioned table gets the same name.
+    fn name_table(
+        &mut self,
+        database: &Database,
+        table: &mut Table,
+        name: &str,
+    ) -> Result<(), Failure> {
+        let place = (database.id, table.id);
+        if table.partitioning.is_none() {
+            for mut partition in keys::partitions(self.store, place, false) {
+                self.delete_partition(place, false, &partition.name);
+                name.clone_into(&mut partition.name);
+                self.put_partition(place, false, &partition)?;
+            }
+        }
+        name.clone_into(&mut table.name);
+        let object = Object::Table(Box::new(table.clone()));
+        self.put_name(database.id, &object);
+        Ok(())
+    }
+
+    fn add_partition(
+        &mut self,
+        place: (u64, u64),
+        table: &mut Table,
+        temporary: bool,
+        item: &PartitionItem,
+        distribution: Option<&Distribution>,
+    ) -> Result<(), Failure> {
+        // The number of buckets may differ between partitions, but not the method that assigns rows
+        // to buckets.
+        if let Some(own) = distribution
+            && define::distribution(table, Some(own))?.method != table.distribution.method
+        {
+            return Err(refusal::invalid("Cannot assign different distribution columns"));
+        }
+        let own = (place.0, place.1, u8::from(temporary));
+        let mut extents = Extents::stored(table, self.store, own)?;
+        let added = extents.add(item, distribution, &mut self.origin)?;
+        let places = extents.into_added();
+        table.partitions += model::count(&added);
+        for partition in &added {
+            self.put_partition(place, temporary, partition)?;
+        }
+        self.put_places(own, places);
+        Ok(())
+    }
+
+    fn drop_partition(
+        &mut self,
+        place: (u64, u64),
+        table: &mut Table,
+        temporary: bool,
+        name: &str,
+        if_exists: bool,
+    ) -> Result<(), Failure> {
+        if table.partitioning.is_none() {
+            return Err(refusal::not_partitioned(&table.name));
+        }
+        match self.partition(place, temporary, name) {
+            Some(partition) => {
+                let places = Extents::places(table, &[partition])?;
+                self.delete_places((place.0, place.1, u8::from(temporary)), places);
+                self.delete_partition(place, temporary, name);
+                table.partitions = table.partitions.saturating_sub(1);
+            }
+            None if if_exists => {}
+            None => {
+                let message = format!("Error in list of partitions to DROP: {name}");
+                return Err(Failure::of(errors::NO_PARTITION_TO_DROP, message));
+            }
+        }
+        Ok(())
+    }
+
+    fn rename_partition(
+        &mut self,
+        place: (u64, u64),
+        table: &Table,
+        from: &str,
+        to: &str,
+    ) -> Result<(), Failure> {
+        if table.partitioning.is_none() {
+            return Err(refusal::not_partitioned(&table.name));
+        }
+        let unknown = || refusal::unknown_partition(from, &table.name);
+        let mut partition = self.partition(place, false, from).ok_or_else(unknown)?;
+        if fold(from) != fold(to) && self.partition(place, false, to).is_some() {
+            return Err(refusal::duplicate_partition(to));
+        }
+        self.delete_partition(place, false, from);
+        to.clone_into(&mut partition.name);
+        self.put_partition(place, false, &partition)?;
+        // The ranges and values refer to the partition by name.
+        let places = Extents::places(table, &[partition])?;
+        self.put_places((place.0, place.1, 0), places);
+        Ok(())
+    }
+
+    fn partition(&self, place: (u64, u64), temporary: bool, name: &str) -> Option<Partition> {
+        PARTITIONS.get(self.store, &(place.0, place.1, u8::from(temporary), fold(name)))
+    }
+
+    fn delete_partition(&mut self, place: (u64, u64), temporary: bool, name: &str) {
+        let key = (place.0, place.1, u8::from(temporary), fold(name));
+        PARTITIONS.delete(self.store, &key);
+    }
+}

@@ -1,0 +1,154 @@
+//! The commands that the catalog logs.
+//!
+//! A command is a statement with resolved names. It holds the relevant parts of the syntax tree,
+//! and a [`Ref`] for each object that must exist. `apply` looks up the name again and compares the
+//! id. So a command is refused if the object was dropped, renamed or replaced after the evaluation,
+//! and never changes another object.
+//!
+//! Never change or reuse a tag. The golden tests fix the bytes.
+
+use quorate_guest::codec;
+use quorate_sql::{AlterAction, CreateTable, CreateView, Property, ViewColumn};
+
+use crate::iceberg;
+use crate::shared::grants;
+
+/// An object that existed when the statement was evaluated.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ref {
+    /// The id at that time.
+    pub id: u64,
+    /// The name at that time.
+    pub name: String,
+}
+codec!(struct Ref { id, name });
+
+/// A table or view that existed when the statement was evaluated.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Target {
+    /// The database that contains the object.
+    pub database: Ref,
+    /// The table or view.
+    pub object: Ref,
+}
+codec!(struct Target { database, object });
+
+/// A change of the catalog.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Command {
+    /// `CREATE DATABASE`.
+    CreateDatabase {
+        /// The name of the new database.
+        name: String,
+        /// True if an existing database is no error.
+        if_not_exists: bool,
+        /// The properties as written.
+        properties: Vec<Property>,
+    },
+    /// `DROP DATABASE`, with everything in it.
+    DropDatabase {
+        /// The database.
+        database: Ref,
+        /// True if a missing database is no error.
+        if_exists: bool,
+    },
+    /// `ALTER DATABASE .. RENAME`.
+    RenameDatabase {
+        /// The database.
+        database: Ref,
+        /// The new name.
+        to: String,
+    },
+    /// `ALTER DATABASE .. SET`.
+    SetDatabaseProperties {
+        /// The database.
+        database: Ref,
+        /// The properties to set.
+        properties: Vec<Property>,
+    },
+    /// `CREATE TABLE`. Only the last part of the name in `table` is used.
+    CreateTable {
+        /// The database of the new table.
+        database: Ref,
+        /// The definition of the new table.
+        table: Box<CreateTable>,
+    },
+    /// `CREATE TABLE .. LIKE`. The source is read when the command is applied.
+    CreateTableLike {
+        /// The database of the new table.
+        database: Ref,
+        /// The name of the new table.
+        name: String,
+        /// True if an existing table is no error.
+        if_not_exists: bool,
+        /// The table to copy.
+        source: Target,
+    },
+    /// `ALTER TABLE`: applies all actions or none.
+    AlterTable {
+        /// The table.
+        target: Target,
+        /// The actions, in order.
+        actions: Vec<AlterAction>,
+    },
+    /// `TRUNCATE TABLE`.
+    TruncateTable {
+        /// The table.
+        target: Target,
+        /// The partitions to empty; an empty list means all.
+        partitions: Vec<String>,
+    },
+    /// `DROP TABLE`.
+    DropTable {
+        /// The table.
+        target: Target,
+        /// True if a missing table is no error.
+        if_exists: bool,
+    },
+    /// `CREATE VIEW`. Only the last part of the name in `view` is used.
+    CreateView {
+        /// The database of the new view.
+        database: Ref,
+        /// The definition of the new view.
+        view: Box<CreateView>,
+    },
+    /// `ALTER VIEW`.
+    AlterView {
+        /// The view.
+        target: Target,
+        /// The new names of its columns.
+        columns: Vec<ViewColumn>,
+        /// The new query.
+        query: String,
+    },
+    /// `DROP VIEW`.
+    DropView {
+        /// The view.
+        target: Target,
+        /// True if a missing view is no error.
+        if_exists: bool,
+    },
+    /// A change of the Iceberg catalog.
+    Iceberg(Box<iceberg::command::Command>),
+    /// `GRANT` or `REVOKE` of privileges on objects of any catalog.
+    Grant(grants::change::Change),
+}
+codec!(enum Command {
+    0 = CreateDatabase { name, if_not_exists, properties },
+    1 = DropDatabase { database, if_exists },
+    2 = RenameDatabase { database, to },
+    3 = SetDatabaseProperties { database, properties },
+    4 = CreateTable { database, table },
+    5 = CreateTableLike { database, name, if_not_exists, source },
+    6 = AlterTable { target, actions },
+    7 = TruncateTable { target, partitions },
+    8 = DropTable { target, if_exists },
+    9 = CreateView { database, view },
+    10 = AlterView { target, columns, query },
+    11 = DropView { target, if_exists },
+    12 = Iceberg(command),
+    13 = Grant(change),
+});
+
+#[cfg(test)]
+mod tests;

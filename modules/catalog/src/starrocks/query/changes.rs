@@ -1,0 +1,87 @@
+//! `quorate.changes`: the last changes of all catalogs, the newest first.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{
+    Codec, ColumnType, Constraint, Operator, Relation, RelationColumn, RelationName, RelationPage,
+    Value,
+};
+
+use super::page::Row;
+use crate::iceberg::model::Change;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::grants::Access;
+use crate::starrocks::keys::tag;
+
+/// The database of the relation. The host's own relations are there too.
+pub const DATABASE: &str = "quorate";
+/// The name of the relation.
+pub const NAME: &str = "changes";
+/// The position of the column with the LSN.
+const LSN_AT: u32 = 0;
+/// The maximum number of rows in a page.
+const PAGE_ROWS: u32 = 500;
+
+/// Returns the description for the host.
+pub fn relation() -> Relation {
+    let columns = vec![
+        RelationColumn::constrainable("Lsn", ColumnType::UInt),
+        RelationColumn::new("Time", ColumnType::Timestamp),
+        RelationColumn::new("User", ColumnType::Text),
+        RelationColumn::new("Action", ColumnType::Text),
+        RelationColumn::new("Object", ColumnType::Text),
+        RelationColumn::new("Details", ColumnType::Json),
+    ];
+    Relation { name: RelationName::new(DATABASE, NAME), columns }
+}
+
+/// Returns one page, with the changes of objects that the caller sees. The cursor is the key before
+/// which the page begins.
+pub fn scan(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> RelationPage {
+    let low = vec![tag::CHANGES];
+    let high = cursor.map_or_else(|| prefix_end(&low), <[u8]>::to_vec);
+    let page = access.store.scan(&low, &high, true, PAGE_ROWS);
+    let (mut rows, mut next, mut seen) = (Vec::new(), page.next, BTreeMap::new());
+    for (_, value) in page.pairs {
+        let change = Change::unpack(&value).expect("stored values decode");
+        // All further changes are older.
+        if change.at.lsn < oldest(constraints) {
+            next = None;
+            break;
+        }
+        if *seen.entry(change.on).or_insert_with(|| access.sees(change.on)) {
+            rows.push(row(change));
+        }
+    }
+    RelationPage { rows, next }
+}
+
+/// Returns the lowest LSN that fulfils the constraints.
+fn oldest(constraints: &[Constraint]) -> u64 {
+    let bound = |constraint: &Constraint| {
+        let lsn = match constraint.value {
+            Value::UInt(lsn) => lsn,
+            Value::Int(lsn) => u64::try_from(lsn).ok()?,
+            _ => return None,
+        };
+        let is_lower = matches!(constraint.operator, Operator::Eq | Operator::Gt | Operator::Ge);
+        (constraint.column == LSN_AT && is_lower).then_some(lsn)
+    };
+    constraints.iter().filter_map(bound).max().unwrap_or(0)
+}
+
+fn row(Change { at, user, object, action, details, .. }: Change) -> Row {
+    vec![
+        Value::UInt(at.lsn),
+        timestamp_text(at.time_us).into(),
+        user.into(),
+        action.into(),
+        object.into(),
+        details.into(),
+    ]
+}
