@@ -12,17 +12,17 @@
 //!    [`keys`] finds. The host inserts documents into the answers.
 //! 2. [`prepare`] turns writes into new documents and a command, for HTTP and for SQL. [`metadata`]
 //!    knows the content of documents.
-//! 3. [`apply`] runs the command on every frontend: it compares the pointers again and replaces all
-//!    or none. [`rules`] judge the change. [`changes`] tell who made it.
+//! 3. [`apply`](mod@apply) runs the command on every frontend: it compares the pointers again and
+//!    replaces all or none. [`rules`] judge the change. [`changes`] tell who made it.
 //!
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
 pub mod answer;
 pub mod apply;
 pub mod changes;
+mod check;
 pub mod command;
 pub mod delegation;
-pub mod digest;
 pub mod folders;
 pub mod history;
 pub mod http;
@@ -40,3 +40,12 @@ pub mod rules;
 pub mod sql;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use self::apply::logged as apply;
+pub(crate) use self::check::Check;
+pub(crate) use self::command::Command;
+pub(crate) use self::keys::names_of;
+pub(crate) use self::removal::run_job;
+pub(crate) use self::sql::Lake;
+pub(crate) use self::sql::select::{relation, scan};
+pub use crate::shared::digest;

@@ -1,10 +1,41 @@
-//! The internal catalog.
+//! The internal catalog of StarRocks, `default_catalog`: the definitions of databases, tables (with
+//! all of StarRocks' DDL), partitions and views, but not their data.
+//!
+//! # How a statement is processed
+//!
+//! 1. [`sql`] answers reads, and turns writes into a [`Command`].
+//! 2. The host logs the command. [`apply`](mod@apply) runs it on every frontend, checks everything
+//!    again and writes [`model`] records under the [`keys`]. [`define`] contains StarRocks' rules
+//!    for tables.
+//! 3. [`removal`] removes the rows of dropped objects in steps.
+//!
+//! # Invariants
+//!
+//! Key columns come first. Names of columns, indexes, rollups and partitions are unique in their
+//! table. Partitions of a table do not overlap.
+//!
+//! # Limits
+//!
+//! A dropped object cannot be recovered, with or without `FORCE`. The query of a view is stored as
+//! text, and only simple column lists are derived from it: see [`projection`].
 
-pub mod apply;
-pub mod command;
-pub mod define;
-pub mod keys;
-pub mod model;
-pub mod query;
-pub mod removal;
-pub mod scalar;
+mod apply;
+mod check;
+mod command;
+mod define;
+mod keys;
+mod model;
+mod projection;
+mod removal;
+mod scalar;
+mod sql;
+#[cfg(test)]
+mod tests;
+
+pub use apply::run as apply;
+pub use check::{Check, Progress};
+pub use command::{Command, Target};
+pub use keys::names_of;
+pub use removal::run_job;
+pub use sql::Internal;
+pub use sql::select::{relation, scan};

@@ -2,9 +2,9 @@
 //!
 //! The state may have changed since the request was evaluated, so `apply` checks everything again:
 //! that each pointer is still the one that the new document replaces, that names are free, and that
-//! folders do not overlap. The evaluation runs the command on a [draft](crate::shared::draft) first and
-//! tells the client each refusal. So a refusal here is the result of a race: [`conflict`] makes the
-//! host evaluate the request again.
+//! folders do not overlap. The evaluation runs the command on a draft first and tells the client
+//! each refusal. So a refusal here is the result of a race: [`logged`] makes the host evaluate the
+//! request again.
 
 use quorate_guest::{Context, Failure, HttpAnswer, ReadStore, Reply, WriteStore, errors};
 
@@ -19,13 +19,29 @@ use super::outcome::{self, Outcome};
 use super::prepare::Place;
 use super::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
-use crate::starrocks::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
-use crate::starrocks::model::Stamp;
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
+use crate::shared::model::Stamp;
 
 mod commit;
 mod names;
 mod objects;
 mod privileges;
+
+/// Runs a command at its position in the log.
+///
+/// # Errors
+/// Fails if [`run`] refuses the command. Only commit rules and missing privileges are final. All
+/// other reasons were checked during the evaluation, so they are conflicts with a later change.
+pub fn logged(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: Command,
+) -> Result<Reply, Failure> {
+    run(context, store, command).map_err(|refusal| match refusal.reason {
+        Reason::Forbidden | Reason::Denied => refusal.into(),
+        _ => Failure::of(errors::CONFLICT, refusal.message),
+    })
+}
 
 /// Runs one command.
 ///
@@ -43,8 +59,7 @@ pub fn run(
     if key.is_some_and(|key| OUTCOMES.contains(store, &key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
-    let stamp = Stamp { lsn: context.lsn, time_us: context.time_us };
-    let mut change = Change { store, stamp, context };
+    let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
     let Done { answer, object } = change.run(action)?;
     if let Some(key) = key {
@@ -64,16 +79,6 @@ fn with_keys(context: &Context, store: &dyn ReadStore, object: Option<u64>) -> O
     let object = OBJECTS.get(store, &object?)?;
     let keys = Keys::of(&Access::new(context, store), &object)?;
     Some(answer::loaded(&object, Some(&keys)))
-}
-
-/// Returns the failure for a command that `apply` refuses. Only commit rules and missing privileges
-/// are final. All other reasons were checked during the evaluation, so the state has changed since
-/// then.
-pub fn conflict(refusal: Refusal) -> Failure {
-    match refusal.reason {
-        Reason::Forbidden | Reason::Denied => refusal.into(),
-        _ => Failure::of(errors::CONFLICT, refusal.message),
-    }
 }
 
 /// The command that is being applied.

@@ -5,16 +5,13 @@
 
 use quorate_guest::WriteStore;
 
-use super::keys::CHANGES;
 use super::metadata::json::Output;
 use super::metadata::{SnapshotSummary, Summary};
-use super::model::{Change, Object};
+use super::model::Object;
+use crate::shared::changes::{Change, record};
 use crate::shared::grants::Securable;
-use crate::starrocks::keys::{CHANGE_COUNTER, NEXT_ID};
-use crate::starrocks::model::Stamp;
+use crate::shared::model::Stamp;
 
-/// The number of changes that are kept. Each takes some hundred bytes.
-pub const CHANGES_MAX: u64 = 100_000;
 /// The number of columns and of properties that an event names, and the length of a name in it, in
 /// characters.
 const NAMES_MAX: usize = 100;
@@ -33,16 +30,6 @@ pub fn tell(
     store.emit(TOPIC, object.as_bytes(), details.as_bytes());
     let action = event.action.to_owned();
     record(store, &Change { at, user: user.to_owned(), object, on, action, details });
-}
-
-/// Adds a row to the last changes and removes the oldest one if there are too many.
-pub fn record(store: &mut dyn WriteStore, change: &Change) {
-    let number = NEXT_ID.get(store, &CHANGE_COUNTER).unwrap_or(0);
-    NEXT_ID.put(store, &CHANGE_COUNTER, &(number + 1));
-    CHANGES.put(store, &number, change);
-    if let Some(old) = number.checked_sub(CHANGES_MAX) {
-        CHANGES.delete(store, &old);
-    }
 }
 
 /// A change of the Iceberg catalog.

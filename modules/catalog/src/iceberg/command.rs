@@ -12,7 +12,7 @@ use quorate_guest::codec;
 use super::metadata::Summary;
 use super::model::{Kind, Pointer, Properties};
 use super::refusal::Refusal;
-use crate::starrocks::command::Ref;
+use crate::shared::model::Ref;
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::keys::{FOLDERS, OBJECTS, WAREHOUSES, is_left_over};
 use super::random::Random;
 use super::refusal::{Reason, Refusal};
-use crate::starrocks::keys::Tail;
+use crate::shared::keys::Tail;
 
 /// The maximum length of the URL of a folder, in bytes. S3 allows 1024 for a key, and the names of
 /// metadata documents need some of them.

@@ -13,7 +13,7 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use super::answer;
-use super::command::{Action, Client};
+use super::command::{Action, Client, Command};
 use super::delegation::{self, Keys};
 use super::keys::{OBJECTS, OUTCOMES, live_namespace};
 use super::model::Object;
@@ -31,7 +31,7 @@ mod routes;
 
 use routes::Operation;
 
-type Evaluated = Result<Evaluation<crate::Command>, Refusal>;
+type Evaluated = Result<Evaluation<Command>, Refusal>;
 
 /// A request whose operation is known.
 struct Call<'a> {
@@ -48,7 +48,7 @@ pub fn evaluate(
     store: &dyn ReadStore,
     request: &HttpRequest,
     documents: &[Document],
-) -> Evaluation<crate::Command> {
+) -> Evaluation<Command> {
     let scope = Scope { context, store, documents };
     let call = routes::find(request).and_then(|(operation, variables)| {
         // A read has no effect that could be repeated.
@@ -85,7 +85,7 @@ pub fn evaluate(
     }
 }
 
-fn reply(answer: HttpAnswer) -> Evaluation<crate::Command> {
+fn reply(answer: HttpAnswer) -> Evaluation<Command> {
     Evaluation::Reply(Reply::http(answer))
 }
 

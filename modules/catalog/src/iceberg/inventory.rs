@@ -16,8 +16,8 @@ use super::keys::{
 use super::model::Object;
 use super::names::dotted;
 use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
 use crate::shared::grants::Access;
-use crate::starrocks::query::changes::DATABASE;
 
 /// The number of rows of a page.
 const PAGE_ROWS: u32 = 500;
@@ -135,7 +135,7 @@ fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static s
     }
 }
 
-const DROPPED_TAG: [u8; 1] = [crate::starrocks::keys::tag::DROPPED];
+const DROPPED_TAG: [u8; 1] = [crate::shared::keys::tag::DROPPED];
 
 fn row(
     store: &dyn ReadStore,

@@ -13,7 +13,6 @@
 //! | 18 | history id, snapshot id | number of the snapshot in tag 17 |
 //! | 19 | URL of a folder, with a slash at the end | id of the object whose files are there |
 //! | 20 | warehouse id, levels, name, object id | [`Dropped`] |
-//! | 21 | number of the change | [`Change`] |
 //! | 22 | two halves of a key | [`Outcome`] of a request with an `Idempotency-Key` |
 //! | 23 | time, two halves of a key | index of tag 22 |
 //! | 26 | warehouse or namespace id | [`DroppedPlace`] |
@@ -29,13 +28,13 @@
 use quorate_guest::{DecodeError, Index, IndexedTable, Key, ReadStore, Table};
 
 use super::model::{
-    Change, Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Warehouse,
+    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Warehouse,
 };
-use super::names::is_possible;
+use super::names::{dotted, is_possible};
 use super::outcome::Outcome;
-use crate::shared::grants::Visible;
-use crate::starrocks::keys::{Tail, fold, tag};
-use crate::starrocks::query::Name;
+use crate::shared::grants::{Names, Securable, Visible};
+use crate::shared::keys::{Tail, tag};
+use crate::shared::names::{Name, fold};
 
 /// Warehouses by id.
 pub const WAREHOUSES: Table<u64, Warehouse> = Table::new(tag::WAREHOUSES);
@@ -61,8 +60,6 @@ pub const FOLDERS: Table<Tail, u64> = Table::new(tag::FOLDERS);
 pub const DROPPED: Table<(u64, Levels, String, u64), Dropped> = Table::new(tag::DROPPED);
 /// Dropped warehouses and namespaces whose content jobs still remove, by id.
 pub const DROPPED_PLACES: Table<u64, DroppedPlace> = Table::new(tag::DROPPED_PLACES);
-/// The last changes by their numbers, which have no gaps.
-pub const CHANGES: Table<u64, Change> = Table::new(tag::CHANGES);
 /// Answers to requests with an `Idempotency-Key`.
 pub const OUTCOMES: IndexedTable<(u64, u64), Outcome> =
     IndexedTable::new(tag::OUTCOMES, &[&OUTCOME_TIMES]);
@@ -205,6 +202,15 @@ pub fn entries<'s>(
 /// Returns the table or view with exactly this name.
 pub fn object(store: &dyn ReadStore, namespace: u64, name: &str) -> Option<Object> {
     OBJECTS.get(store, &entry(store, namespace, name)?.id)
+}
+
+/// Returns the present names of an object of privileges, or `None` if it was dropped.
+pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    on.names(
+        || Some(WAREHOUSES.get(store, &on.catalog)?.name),
+        || Some(dotted(&live_namespace(store, on.database)?.levels, None)),
+        || Some(OBJECTS.get(store, &on.object).filter(|one| one.namespace == on.database)?.name),
+    )
 }
 
 /// Returns whether a dropped namespace with these levels still has a table or view with this name.

@@ -9,11 +9,11 @@
 use std::collections::BTreeMap;
 
 use quorate_guest::{codec, versioned};
-use quorate_sql::ObjectPrivilege;
 
 use super::metadata::{Column, SnapshotSummary};
 use crate::shared::grants::Securable;
-use crate::starrocks::model::Stamp;
+pub use crate::shared::model::Kind;
+use crate::shared::model::Stamp;
 
 /// Properties of a warehouse, namespace, table or view.
 pub type Properties = BTreeMap<String, String>;
@@ -91,16 +91,6 @@ versioned!(struct Object { 1 = {
     id, kind, namespace, name, version, metadata, uuid, location, left, format, current, history,
     created, changed,
 } });
-
-/// The kind of an object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    /// A table.
-    Table,
-    /// A view.
-    View,
-}
-codec!(enum Kind { 0 = Table, 1 = View });
 
 /// An entry of the index of names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,46 +171,10 @@ pub struct DroppedPlace {
 }
 versioned!(struct DroppedPlace { 1 = { warehouse, catalog, levels, user, at } });
 
-/// A change of the catalog, for `quorate.changes`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Change {
-    /// The time of the change.
-    pub at: Stamp,
-    /// The name of the user who made it.
-    pub user: String,
-    /// The changed object: `warehouse`, `warehouse.namespace` or `warehouse.namespace.table`.
-    pub object: String,
-    /// The same object by its ids. Callers without a privilege on it do not see the change.
-    pub on: Securable,
-    /// The change in one or two words, for example `create table` or `append`.
-    pub action: String,
-    /// The details as a JSON object: the body of the event in the change feed.
-    pub details: String,
-}
-versioned!(struct Change { 1 = { at, user, object, on, action, details } });
-
 impl Object {
     /// Returns the table or view as the object of privileges.
     pub fn securable(&self, warehouse: u64) -> Securable {
         Securable::object(warehouse, self.namespace, self.kind, self.id)
-    }
-}
-
-impl Kind {
-    /// Returns the privilege on a namespace with which objects of this kind are created there.
-    pub fn creation(self) -> ObjectPrivilege {
-        match self {
-            Kind::Table => ObjectPrivilege::CreateTable,
-            Kind::View => ObjectPrivilege::CreateView,
-        }
-    }
-
-    /// Returns `table` or `view`, for messages and events.
-    pub fn name(self) -> &'static str {
-        match self {
-            Kind::Table => "table",
-            Kind::View => "view",
-        }
     }
 }
 

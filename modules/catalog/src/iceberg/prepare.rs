@@ -15,6 +15,7 @@ use super::refusal::{Reason, Refusal};
 use super::{apply, folders};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
+use crate::shared::sql;
 
 mod commit;
 mod create;
@@ -72,6 +73,11 @@ enum Found<'a> {
 }
 
 impl<'a> Scope<'a> {
+    /// Returns the scope of a statement.
+    pub fn of(&sql::Scope { context, store, documents, .. }: &sql::Scope<'a>) -> Self {
+        Self { context, store, documents }
+    }
+
     /// Returns the clock in milliseconds since 1970.
     fn now_ms(&self) -> i64 {
         i64::try_from(self.context.time_us / 1000).unwrap_or(i64::MAX)
@@ -162,7 +168,7 @@ impl<'a> Scope<'a> {
         client: Client,
         prepared: Prepared,
         unchanged: impl FnOnce(&Object) -> Reply,
-    ) -> Result<Evaluation<crate::Command>, Refusal> {
+    ) -> Result<Evaluation<Command>, Refusal> {
         match prepared {
             Prepared::Read(locations) => Ok(Evaluation::Read(locations)),
             Prepared::Unchanged(object) => Ok(Evaluation::Reply(unchanged(&object))),
@@ -180,7 +186,7 @@ impl<'a> Scope<'a> {
         client: Client,
         action: Action,
         documents: Vec<(String, Vec<u8>)>,
-    ) -> Result<Evaluation<crate::Command>, Refusal> {
+    ) -> Result<Evaluation<Command>, Refusal> {
         let claims = match &action {
             Action::CreateWarehouse { location, .. } => vec![location.clone()],
             _ => Vec::new(),
@@ -193,8 +199,8 @@ impl<'a> Scope<'a> {
         let command = Command { action, client };
         let mut draft = Draft::new(self.store);
         let reply = apply::run(self.context, &mut draft, command.clone())?;
-        let command = crate::Command::Iceberg(Box::new(command));
-        let bytes = command.pack().len().max(reply.pack().len()).max(draft.largest());
+        // In the log, a tag of one byte precedes the command.
+        let bytes = (1 + command.pack().len()).max(reply.pack().len()).max(draft.largest());
         if bytes > COMMAND_BYTES_MAX {
             let message = format!(
                 "the change takes {bytes} bytes in the catalog, at most {COMMAND_BYTES_MAX} are \

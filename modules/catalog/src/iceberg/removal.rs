@@ -4,13 +4,14 @@
 //! thousands of them, and removing them at once would stop all other commands. A table that was
 //! dropped with `purge` leaves one row, which says that its folder can be deleted.
 
-use quorate_guest::{Codec, DecodeError, Job, Key, WriteStore, codec};
+use quorate_guest::{Codec, Failure, Job, Key, WriteStore, codec};
 
 use super::history;
 use super::keys::{DEFINITIONS, DROPPED, Levels};
 use crate::shared::grants;
-use crate::starrocks::keys::tag;
-use crate::starrocks::model::Stamp;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+use crate::shared::refusal::unknown_job;
 
 pub mod content;
 
@@ -63,8 +64,8 @@ codec!(enum Removal {
 });
 
 impl Removal {
-    /// Returns the key of the job. It must differ from those of [`crate::starrocks::removal`], which have 16
-    /// bytes.
+    /// Returns the key of the job. It must differ from those of the internal catalog, which have
+    /// 16 bytes.
     fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         match self {
@@ -109,8 +110,8 @@ pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64
 ///
 /// # Errors
 /// Fails if the payload is not one of these jobs.
-pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), DecodeError> {
-    let removal = Removal::unpack(payload)?;
+pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
+    let removal = Removal::unpack(payload).map_err(|_| unknown_job())?;
     match removal {
         Removal::Dropped { warehouse, levels, name, id } => {
             let key = (warehouse, Levels(levels), name, id);

@@ -9,18 +9,22 @@
 //! - [`catalogs`]: `CREATE EXTERNAL CATALOG` and other statements about whole catalogs
 //! - [`write`](mod@write): statements that change databases, tables and views. [`create`],
 //!   [`alter`] and [`types`] convert their parts
-//! - [`list`] and [`show`]: `SHOW` and `DESC`
+//! - [`list`], [`show`] and [`recycled`]: `SHOW`
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 
-use quorate_guest::{Failure, ReadStore, errors};
-use quorate_sql::{DatabaseName, ObjectName};
+use quorate_guest::{Evaluation, Failure, ReadStore, errors};
+use quorate_sql::{CatalogStatement, ObjectName, Show};
 
+use super::command::Command;
 use super::keys;
 use super::model::{Definition, Namespace, Object, Warehouse};
-use crate::evaluate::Scope;
 use crate::shared::grants::Securable;
+use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
-use crate::starrocks::query::is_information_schema;
+use crate::shared::sql::columns::{Described, Line, Type};
+use crate::shared::sql::list::alter_jobs;
+use crate::shared::sql::relations::{self, Relation};
+use crate::shared::sql::{Catalog, Scope};
 
 pub mod alter;
 pub mod catalogs;
@@ -51,19 +55,65 @@ pub struct Found {
     pub definition: Definition,
 }
 
+impl Catalog for Lake<'_> {
+    type Command = Command;
+
+    fn identity(&self) -> (u64, &str) {
+        (self.warehouse.id, &self.warehouse.name)
+    }
+
+    fn write(&self, statement: CatalogStatement) -> Result<Evaluation<Command>, Failure> {
+        self.command(statement)
+    }
+
+    fn show(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
+        match show {
+            Show::Create(of) => self.show_create(&of),
+            Show::Alter { job, database, tail } => {
+                let name = database.as_ref().map(|name| name.name.as_str());
+                self.use_database(&self.scope.database_name(name)?)?;
+                alter_jobs(job, &tail).map(Evaluation::Reply)
+            }
+            list => list::evaluate(self, list).map(Evaluation::Listing),
+        }
+    }
+
+    fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
+        Ok(match self.system_relation(name)? {
+            Some(relation) => relation.described(),
+            None => described(self.find(name)?.definition),
+        })
+    }
+
+    fn use_database(&self, name: &str) -> Result<String, Failure> {
+        if is_information_schema(name) {
+            return Ok(name.to_ascii_lowercase());
+        }
+        self.scope.access().check_seen(self.find_database(name)?, name)?;
+        Ok(name.to_owned())
+    }
+
+    fn find_database(&self, name: &str) -> Result<Securable, Failure> {
+        Ok(Securable::database(self.warehouse.id, self.namespace(Some(name))?.id))
+    }
+
+    fn find_object(&self, name: &ObjectName) -> Result<Securable, Failure> {
+        Ok(self.object(name)?.securable(self.warehouse.id))
+    }
+}
+
 impl<'a> Lake<'a> {
+    /// Returns the external catalog with this name.
+    ///
+    /// # Errors
+    /// Fails if there is none.
+    pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
+        Ok(Self { scope, warehouse: warehouse(scope.store, name)? })
+    }
+
     /// Returns the state.
     fn store(&self) -> &'a dyn ReadStore {
         self.scope.store
-    }
-
-    /// Returns the name of the given database or, without one, of the session's current database.
-    /// Does not check that the database exists.
-    fn database_name(&self, name: Option<&str>) -> Result<String, Failure> {
-        match name.or_else(|| self.scope.current().database) {
-            Some(name) => Ok(name.to_owned()),
-            None => Err(refusal::no_database()),
-        }
     }
 
     /// Returns the namespace of a database.
@@ -71,26 +121,15 @@ impl<'a> Lake<'a> {
     /// # Errors
     /// Fails if there is none. `information_schema` has none.
     pub fn namespace(&self, name: Option<&str>) -> Result<Namespace, Failure> {
-        let name = self.database_name(name)?;
+        let name = self.scope.database_name(name)?;
         let found = names::namespace(self.store(), self.warehouse.id, &name);
         found.ok_or_else(|| refusal::unknown_database(&format!("{}.{name}", self.warehouse.name)))
     }
 
-    /// Checks that a database exists, and returns the session's text for it.
-    ///
-    /// # Errors
-    /// Fails if there is no such database, or if the caller has no privilege on it.
-    pub fn use_database(&self, name: &DatabaseName) -> Result<String, Failure> {
-        let database = match is_information_schema(&name.name) {
-            true => name.name.to_ascii_lowercase(),
-            false => {
-                let namespace = self.namespace(Some(&name.name))?;
-                let on = Securable::database(self.warehouse.id, namespace.id);
-                self.scope.access().check_seen(on, &name.name)?;
-                name.name.clone()
-            }
-        };
-        Ok(format!("{}.{database}", self.warehouse.name))
+    /// Returns the relation with this name, or `None` if the name is not in information_schema.
+    fn system_relation(&self, name: &ObjectName) -> Result<Option<&'static Relation>, Failure> {
+        let is_system = is_information_schema(&self.scope.database_name(name.database.as_deref())?);
+        is_system.then(|| relations::existing(INFORMATION_SCHEMA, &name.name)).transpose()
     }
 
     /// Returns a table or view with its definition.
@@ -117,9 +156,23 @@ impl<'a> Lake<'a> {
 
     /// Returns `catalog.database.name`, for messages.
     fn full_name(&self, name: &ObjectName) -> String {
-        let database = self.database_name(name.database.as_deref()).unwrap_or_default();
+        let database = self.scope.database_name(name.database.as_deref()).unwrap_or_default();
         format!("{}.{database}.{}", self.warehouse.name, name.name)
     }
+}
+
+/// Returns the warehouse that SQL calls the catalog `name`. Fails if there is none.
+fn warehouse(store: &dyn ReadStore, name: &str) -> Result<Warehouse, Failure> {
+    keys::warehouse(store, name).ok_or_else(|| refusal::unknown_catalog(name))
+}
+
+/// Returns the description of a table or view, for `DESC` and information_schema.
+fn described(definition: Definition) -> Described {
+    Described::of(definition.columns.into_iter().map(|column| Line {
+        nullable: !column.required,
+        comment: column.comment.unwrap_or_default(),
+        ..Line::new(column.name, Type::Named(column.sql_type))
+    }))
 }
 
 /// Returns the refusal for a part of a statement that Iceberg tables do not have.

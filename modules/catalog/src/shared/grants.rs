@@ -16,16 +16,15 @@
 //! 3. Lists contain only objects on which the caller has a privilege: see [`visible`]. An error
 //!    for a name that the client wrote may tell that the object exists, as in StarRocks.
 //!
-//! [`change`] is `GRANT` and `REVOKE`, [`relation`] is the source of `SHOW GRANTS`, and [`removal`]
-//! forgets the grants on dropped objects. Grants to a dropped user or role stay, without effect.
+//! [`removal`] forgets the grants on dropped objects. Grants to a dropped user or role stay,
+//! without effect. `GRANT` itself names objects of both catalogs, so it is in `route/grants.rs`.
 
-use quorate_guest::versioned;
+use quorate_guest::{WriteStore, versioned};
+
+use super::keys::GRANTS;
 
 mod access;
-pub mod change;
-mod names;
 mod privileges;
-pub mod relation;
 pub mod removal;
 mod securable;
 #[cfg(test)]
@@ -34,7 +33,7 @@ mod visible;
 
 pub use access::{Access, Denied};
 pub use privileges::Privileges;
-pub use securable::{ALL, INTERNAL, ObjectType, Securable};
+pub use securable::{ALL, INTERNAL, Names, ObjectType, Securable};
 pub use visible::Visible;
 
 /// The privileges of a user or role on a [`Securable`].
@@ -46,3 +45,15 @@ pub struct Grant {
     pub grantable: Privileges,
 }
 versioned!(struct Grant { 1 = { privileges, grantable } });
+
+/// Keeps the privileges on a table or view that moves to another database.
+pub fn relocate(store: &mut dyn WriteStore, from: Securable, to: Securable) {
+    if from == to {
+        return;
+    }
+    let grants: Vec<_> = GRANTS.scan_prefix(store, &from).collect();
+    for ((_, grantee), grant) in grants {
+        GRANTS.delete(store, &(from, grantee));
+        GRANTS.put(store, &(to, grantee), &grant);
+    }
+}

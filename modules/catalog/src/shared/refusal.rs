@@ -1,6 +1,18 @@
 //! Refusals with the codes and texts of MySQL and StarRocks, which clients compare.
 
-use quorate_guest::{Failure, RelationName, errors};
+use quorate_guest::{Failure, RelationName, Reply, errors};
+
+/// Returns a successful reply with the failure as a warning if the statement says `IF [NOT]
+/// EXISTS`, otherwise the failure.
+///
+/// # Errors
+/// Returns `failure` if `accepted` is false.
+pub fn noted_if(accepted: bool, failure: Failure) -> Result<Reply, Failure> {
+    match accepted {
+        true => Ok(Reply::done().with_warning(failure.code, failure.message)),
+        false => Err(failure),
+    }
+}
 
 /// A semantic error without its own MySQL code. StarRocks uses 1064 for these.
 pub fn invalid(message: impl Into<String>) -> Failure {
@@ -59,7 +71,7 @@ pub fn no_database() -> Failure {
     Failure::of(errors::NO_DATABASE, "No database selected")
 }
 
-/// The catalog is not the internal one.
+/// The catalog does not exist.
 pub fn unknown_catalog(name: &str) -> Failure {
     Failure::of(errors::UNKNOWN_DATABASE, format!("Unknown catalog '{name}'"))
 }

@@ -12,16 +12,15 @@
 use quorate_guest::{Codec, Context, Failure, Reply, WriteStore, Writer};
 use quorate_sql::{ObjectPrivilege, Property};
 
-use crate::iceberg;
-use crate::shared::grants::{self, Access, INTERNAL, ObjectType, Securable};
+use super::command::{Command, Target};
+use super::define::{self, Origin, Places};
+use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
+use super::model::{Database, Entry, Object, Partition, Table};
+use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail};
+use crate::shared::model::{Kind, Ref, Stamp};
+use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::command::{Command, Ref, Target};
-use crate::starrocks::define::{self, Origin, Places};
-use crate::starrocks::keys::{
-    self, DATABASES, FIRST_ID, ID_COUNTER, NEXT_ID, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS,
-    Tail,
-};
-use crate::starrocks::model::{Database, Entry, Object, ObjectKind, Partition, Stamp, Table};
 
 mod alter;
 mod columns;
@@ -63,7 +62,7 @@ pub fn run(
     command: Command,
 ) -> Result<Reply, Failure> {
     let first_id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
-    let stamp = Stamp { lsn: context.lsn, time_us: context.time_us };
+    let stamp = Stamp::of(context);
     let details = record::details(&command);
     let mut change =
         Change { context, store, origin: Origin { next_id: first_id, stamp }, details };
@@ -105,18 +104,15 @@ impl Change<'_> {
                 self.truncate_table(&target, &partitions)
             }
             Command::DropTable { target, if_exists } => {
-                self.drop_object(&target, ObjectKind::Table, if_exists)
+                self.drop_object(&target, Kind::Table, if_exists)
             }
             Command::CreateView { database, view } => self.create_view(&database, *view),
             Command::AlterView { target, columns, query } => {
                 self.alter_view(&target, columns, query)
             }
             Command::DropView { target, if_exists } => {
-                self.drop_object(&target, ObjectKind::View, if_exists)
+                self.drop_object(&target, Kind::View, if_exists)
             }
-            Command::Iceberg(command) => iceberg::apply::run(self.context, self.store, *command)
-                .map_err(iceberg::apply::conflict),
-            Command::Grant(change) => grants::change::apply(self.context, self.store, &change),
         }
     }
 
@@ -214,7 +210,7 @@ impl Change<'_> {
             let message = format!("the definition of partition '{}' is too long", partition.name);
             return Err(refusal::invalid(message));
         }
-        let key = (database, table, u8::from(temporary), keys::fold(&partition.name));
+        let key = (database, table, u8::from(temporary), fold(&partition.name));
         self.store.put(&PARTITIONS.stored_key(&key), &bytes);
         Ok(())
     }
@@ -273,19 +269,7 @@ fn full_name(target: &Target) -> String {
 }
 
 fn name_key(database: u64, name: &str) -> (u64, String, String) {
-    (database, keys::fold(name), name.to_owned())
-}
-
-/// Returns a successful reply with the failure as a warning if the statement says `IF [NOT]
-/// EXISTS`, otherwise the failure.
-///
-/// # Errors
-/// Returns `failure` if `accepted` is false.
-pub fn noted_if(accepted: bool, failure: Failure) -> Result<Reply, Failure> {
-    match accepted {
-        true => Ok(Reply::done().with_warning(failure.code, failure.message)),
-        false => Err(failure),
-    }
+    (database, fold(name), name.to_owned())
 }
 
 /// Returns the properties sorted by key. Fails if a property that the catalog itself uses has an

@@ -1,4 +1,4 @@
-//! The commands that the catalog logs.
+//! The commands of the internal catalog.
 //!
 //! A command is a statement with resolved names. It holds the relevant parts of the syntax tree,
 //! and a [`Ref`] for each object that must exist. `apply` looks up the name again and compares the
@@ -10,18 +10,7 @@
 use quorate_guest::codec;
 use quorate_sql::{AlterAction, CreateTable, CreateView, Property, ViewColumn};
 
-use crate::iceberg;
-use crate::shared::grants;
-
-/// An object that existed when the statement was evaluated.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ref {
-    /// The id at that time.
-    pub id: u64,
-    /// The name at that time.
-    pub name: String,
-}
-codec!(struct Ref { id, name });
+use crate::shared::model::Ref;
 
 /// A table or view that existed when the statement was evaluated.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +22,7 @@ pub struct Target {
 }
 codec!(struct Target { database, object });
 
-/// A change of the catalog.
+/// A change of the internal catalog.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Command {
     /// `CREATE DATABASE`.
@@ -128,10 +117,6 @@ pub enum Command {
         /// True if a missing view is no error.
         if_exists: bool,
     },
-    /// A change of the Iceberg catalog.
-    Iceberg(Box<iceberg::command::Command>),
-    /// `GRANT` or `REVOKE` of privileges on objects of any catalog.
-    Grant(grants::change::Change),
 }
 codec!(enum Command {
     0 = CreateDatabase { name, if_not_exists, properties },
@@ -146,8 +131,7 @@ codec!(enum Command {
     9 = CreateView { database, view },
     10 = AlterView { target, columns, query },
     11 = DropView { target, if_exists },
-    12 = Iceberg(command),
-    13 = Grant(change),
+    // Tags 12 and 13 are taken: see `route/command.rs`.
 });
 
 #[cfg(test)]

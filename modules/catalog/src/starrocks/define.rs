@@ -13,15 +13,16 @@ use quorate_sql::{
     PartitionTerm, Property, Rollup,
 };
 
+use crate::shared::model::Stamp;
+use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::keys::fold;
-use crate::starrocks::model::{self, Column, Partition, Partitioning, Stamp, Table};
+use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 
 mod columns;
 mod every;
 mod partitions;
 
-pub use columns::{COLUMNS_MAX, column};
+pub use columns::column;
 pub use partitions::{Extents, Places, key_type};
 
 /// The maximum number of indexes of a table, and of its rollups. StarRocks has no fixed limit. Here

@@ -2,7 +2,6 @@
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 1 | `0` or `1` | the next id, or the number of the next change |
 //! | 2 | database id | [`Database`] |
 //! | 3 | lower-case name, name | database id |
 //! | 4 | database id, object id | [`Object`] |
@@ -11,10 +10,6 @@
 //! | 7 | database id, table id, temporary, lower bound | [`Span`]: upper bound and name |
 //! | 8 | database id, table id, temporary, row of values | lower-case name of the partition |
 //! | 9 | database id, table id or 0 | [`Removal`]: progress of removing a dropped object's rows |
-//! | 10 to 23 | | the Iceberg catalog: [`crate::iceberg::keys`] |
-//! | 24 | [`Securable`], id of a user or role | [`Grant`]: the privileges on objects of both catalogs |
-//! | 25 | id of a user or role, the same again | index of tag 24 |
-//! | 26 | | the Iceberg catalog again |
 //!
 //! Names of databases, tables and views are case-sensitive, as in StarRocks, but conditions on
 //! information_schema are not. So the indexes sort by lower-case name first. To find an exact name
@@ -24,83 +19,15 @@
 //! without reading all others. The rows of a database or table are one key range per tag, which
 //! [`crate::starrocks::removal`] removes in steps.
 
-use quorate_guest::{Codec, DecodeError, Index, IndexedTable, Key, ReadStore, Table, store};
+use quorate_guest::{Codec, ReadStore, Table, store};
 use quorate_sql::limits::IDENTIFIER_CHARS_MAX;
 
-use crate::shared::grants::{Grant, Securable};
-use crate::starrocks::model::{Database, Entry, Object, Partition, Span};
-use crate::starrocks::removal::Removal;
+use super::model::{Database, Entry, Object, Partition, Span};
+use super::removal::Removal;
+use crate::shared::grants::{Names, Securable};
+use crate::shared::keys::{Tail, tag};
+use crate::shared::names::{CATALOG, fold};
 
-/// The id of the first object. Lower ids are reserved, as in StarRocks.
-pub const FIRST_ID: u64 = 10_001;
-
-/// The first byte of every key, which identifies the table.
-pub mod tag {
-    /// [`NEXT_ID`](super::NEXT_ID).
-    pub const NEXT_ID: u8 = 1;
-    /// [`DATABASES`](super::DATABASES).
-    pub const DATABASES: u8 = 2;
-    /// [`DATABASE_NAMES`](super::DATABASE_NAMES).
-    pub const DATABASE_NAMES: u8 = 3;
-    /// [`OBJECTS`](super::OBJECTS).
-    pub const OBJECTS: u8 = 4;
-    /// [`OBJECT_NAMES`](super::OBJECT_NAMES).
-    pub const OBJECT_NAMES: u8 = 5;
-    /// [`PARTITIONS`](super::PARTITIONS).
-    pub const PARTITIONS: u8 = 6;
-    /// [`SPANS`](super::SPANS).
-    pub const SPANS: u8 = 7;
-    /// [`ROWS`](super::ROWS).
-    pub const ROWS: u8 = 8;
-    /// [`REMOVALS`](super::REMOVALS).
-    pub const REMOVALS: u8 = 9;
-
-    // The tables below are in `iceberg::keys`.
-
-    /// [`WAREHOUSES`](crate::iceberg::keys::WAREHOUSES).
-    pub const WAREHOUSES: u8 = 10;
-    /// [`WAREHOUSE_NAMES`](crate::iceberg::keys::WAREHOUSE_NAMES).
-    pub const WAREHOUSE_NAMES: u8 = 11;
-    /// [`NAMESPACES`](crate::iceberg::keys::NAMESPACES).
-    pub const NAMESPACES: u8 = 12;
-    /// [`NAMESPACE_NAMES`](crate::iceberg::keys::NAMESPACE_NAMES).
-    pub const NAMESPACE_NAMES: u8 = 13;
-    /// [`OBJECTS`](crate::iceberg::keys::OBJECTS).
-    pub const LAKE_OBJECTS: u8 = 14;
-    /// [`OBJECT_NAMES`](crate::iceberg::keys::OBJECT_NAMES).
-    pub const LAKE_OBJECT_NAMES: u8 = 15;
-    /// [`DEFINITIONS`](crate::iceberg::keys::DEFINITIONS).
-    pub const DEFINITIONS: u8 = 16;
-    /// [`HISTORY`](crate::iceberg::keys::HISTORY).
-    pub const HISTORY: u8 = 17;
-    /// [`SNAPSHOTS`](crate::iceberg::keys::SNAPSHOTS).
-    pub const SNAPSHOTS: u8 = 18;
-    /// [`FOLDERS`](crate::iceberg::keys::FOLDERS).
-    pub const FOLDERS: u8 = 19;
-    /// [`DROPPED`](crate::iceberg::keys::DROPPED).
-    pub const DROPPED: u8 = 20;
-    /// [`CHANGES`](crate::iceberg::keys::CHANGES).
-    pub const CHANGES: u8 = 21;
-    /// [`OUTCOMES`](crate::iceberg::keys::OUTCOMES).
-    pub const OUTCOMES: u8 = 22;
-    /// [`OUTCOME_TIMES`](crate::iceberg::keys::OUTCOME_TIMES).
-    pub const OUTCOME_TIMES: u8 = 23;
-
-    /// [`GRANTS`](super::GRANTS).
-    pub const GRANTS: u8 = 24;
-    /// [`GRANTS_OF`](super::GRANTS_OF).
-    pub const GRANTS_OF: u8 = 25;
-
-    /// [`DROPPED_PLACES`](crate::iceberg::keys::DROPPED_PLACES).
-    pub const DROPPED_PLACES: u8 = 26;
-}
-
-/// The key of the next free id in [`NEXT_ID`]; absent before the first object.
-pub const ID_COUNTER: u8 = 0;
-/// The key of the number of the next change in [`NEXT_ID`]: see [`crate::iceberg::changes`].
-pub const CHANGE_COUNTER: u8 = 1;
-/// The counters.
-pub const NEXT_ID: Table<u8, u64> = Table::new(tag::NEXT_ID);
 /// Databases by id.
 pub const DATABASES: Table<u64, Database> = Table::new(tag::DATABASES);
 /// Database ids by lower-case name and name.
@@ -116,20 +43,6 @@ pub const PARTITIONS: Table<(u64, u64, u8, String), Partition> = Table::new(tag:
 pub const SPANS: Table<(u64, u64, u8, Tail), Span> = Table::new(tag::SPANS);
 /// The names of partitions by the rows of values in their lists.
 pub const ROWS: Table<(u64, u64, u8, Tail), String> = Table::new(tag::ROWS);
-
-/// The last part of a key: bytes that are stored unchanged.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Tail(pub Vec<u8>);
-
-impl Key for Tail {
-    fn encode_key(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.0);
-    }
-
-    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
-        Ok(Self(std::mem::take(input).to_vec()))
-    }
-}
 
 /// Returns the range of a table's partitions with the highest lower bound below `upper`.
 pub fn span_before(
@@ -153,18 +66,6 @@ pub fn span_before(
 /// Dropped objects whose rows are being removed, by database and table. Table 0 stands for the
 /// whole database.
 pub const REMOVALS: Table<(u64, u64), Removal> = Table::new(tag::REMOVALS);
-
-/// Privileges by object and by the id of the user or role that has them.
-pub const GRANTS: IndexedTable<(Securable, u64), Grant> =
-    IndexedTable::new(tag::GRANTS, &[&GRANTS_OF]);
-/// Privileges by the id of the user or role. Those on objects of one database are neighbours.
-pub const GRANTS_OF: Index<(Securable, u64), Grant, u64> =
-    Index::new(tag::GRANTS_OF, |(_, grantee), _| Some(*grantee));
-
-/// Returns a name in lower case.
-pub fn fold(name: &str) -> String {
-    name.to_ascii_lowercase()
-}
 
 /// Returns whether a database, table or view can have this name. A key with a longer name cannot be
 /// looked up.
@@ -192,6 +93,15 @@ pub fn entry(store: &dyn ReadStore, database: u64, name: &str) -> Option<Entry> 
 /// Returns the table or view with exactly this name.
 pub fn object(store: &dyn ReadStore, database: u64, name: &str) -> Option<Object> {
     OBJECTS.get(store, &(database, entry(store, database, name)?.id))
+}
+
+/// Returns the present names of an object of privileges, or `None` if it was dropped.
+pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    on.names(
+        || Some(CATALOG.to_owned()),
+        || Some(DATABASES.get(store, &on.database)?.name),
+        || Some(OBJECTS.get(store, &(on.database, on.object))?.name().to_owned()),
+    )
 }
 
 /// Returns the partitions of a table, ordered by lower-case name.

@@ -2,7 +2,7 @@
 //!
 //! A [`Database`] is one record, and so is each table or view ([`Object`]). The [`Partition`]s of a
 //! table are separate records, because there may be thousands and they are created and dropped one
-//! by one. Indexes map names to records (see [`keys`](crate::starrocks::keys)). The records hold the names as
+//! by one. Indexes map names to records (see [`keys`](super::keys)). The records hold the names as
 //! written.
 //!
 //! Each record has a version byte. The golden tests fix the bytes.
@@ -13,15 +13,7 @@ use quorate_sql::{
     PartitionMethod, PartitionTerm, PartitionValue, Property, Rollup, ViewColumn,
 };
 
-/// The time of a change: the log entry, and the leader's clock in it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stamp {
-    /// The log sequence number.
-    pub lsn: u64,
-    /// The leader's clock in microseconds since 1970.
-    pub time_us: u64,
-}
-codec!(struct Stamp { lsn, time_us });
+use crate::shared::model::{Kind, Stamp};
 
 /// A database.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -215,7 +207,7 @@ pub struct Entry {
     /// The id of the object.
     pub id: u64,
     /// The kind of the object.
-    pub kind: ObjectKind,
+    pub kind: Kind,
     /// The time of creation, in microseconds since 1970.
     pub created_us: u64,
     /// The time of the last change, in microseconds since 1970.
@@ -239,16 +231,6 @@ impl Entry {
     }
 }
 
-/// The kind of an object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ObjectKind {
-    /// A table.
-    Table,
-    /// A view.
-    View,
-}
-codec!(enum ObjectKind { 0 = Table, 1 = View });
-
 impl Object {
     /// Returns the id.
     pub fn id(&self) -> u64 {
@@ -267,10 +249,10 @@ impl Object {
     }
 
     /// Returns the kind.
-    pub fn kind(&self) -> ObjectKind {
+    pub fn kind(&self) -> Kind {
         match self {
-            Object::Table(_) => ObjectKind::Table,
-            Object::View(_) => ObjectKind::View,
+            Object::Table(_) => Kind::Table,
+            Object::View(_) => Kind::View,
         }
     }
 
@@ -316,16 +298,6 @@ impl Table {
     /// Returns the value of a property.
     pub fn property(&self, key: &str) -> Option<&str> {
         self.properties.iter().find(|property| property.key == key).map(|p| p.value.as_str())
-    }
-}
-
-impl ObjectKind {
-    /// Returns the `TABLE_TYPE` of `information_schema.tables`.
-    pub fn table_type(self) -> &'static str {
-        match self {
-            ObjectKind::Table => "BASE TABLE",
-            ObjectKind::View => "VIEW",
-        }
     }
 }
 

@@ -12,8 +12,8 @@ use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::content;
 use crate::iceberg::{answer, folders, rules};
 use crate::shared::grants::{self, Securable};
-use crate::starrocks::command::Ref;
-use crate::starrocks::keys::fold;
+use crate::shared::model::Ref;
+use crate::shared::names::fold;
 
 /// The maximum size of the properties of a warehouse or namespace, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 256 << 10;

@@ -55,7 +55,7 @@ impl Change<'_> {
             ..Event::default()
         };
         let on = object.securable(warehouse.id);
-        grants::change::relocate(self.store, from, on);
+        grants::relocate(self.store, from, on);
         self.tell(on, &warehouse, &to.levels, Some(&object.name), &event);
         Ok(())
     }
@@ -102,7 +102,7 @@ impl Change<'_> {
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
         OBJECTS.put(self.store, &id, &object);
         let on = object.securable(warehouse.id);
-        grants::change::relocate(self.store, from, on);
+        grants::relocate(self.store, from, on);
         let event = Event { action: "recover", object: Some(&object), ..Event::default() };
         self.tell(on, &warehouse, &to.levels, Some(&object.name), &event);
         Ok(())

@@ -71,8 +71,6 @@ fn commands_are_logged_in_these_bytes() {
     }
     let (action, client) = (Action::DropNamespace { namespace: 6 }, Client::Engine { key: None });
     assert_golden(&Command { action, client }, b"\x04\x06\x02\x00");
-    let command = Command { action: Action::DropNamespace { namespace: 6 }, client: Client::Sql };
-    assert_golden(&crate::Command::Iceberg(Box::new(command)), b"\x0c\x04\x06\x00");
 }
 
 #[test]

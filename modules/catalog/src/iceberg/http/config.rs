@@ -4,13 +4,12 @@ use quorate_guest::{HttpAnswer, percent_encode};
 
 use super::path::parameter;
 use super::{Call, Evaluated, reply, routes};
-use crate::iceberg::folders;
 use crate::iceberg::keys::{self, WAREHOUSES};
 use crate::iceberg::metadata::json::Output;
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::outcome;
 use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::{folders, outcome};
 use crate::shared::grants::Securable;
 
 /// Warehouse properties of StarRocks that say where the storage is, and their names in Iceberg.

@@ -6,7 +6,6 @@ use quorate_sql::ObjectPrivilege;
 use super::pages::Page;
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
-use crate::iceberg::answer;
 use crate::iceberg::command::{Action, Named};
 use crate::iceberg::delegation::{self, Keys};
 use crate::iceberg::metadata::json::{Object as Json, request};
@@ -14,8 +13,8 @@ use crate::iceberg::metadata::{Commit, Identifier, NewTable, NewView};
 use crate::iceberg::model::{Kind, Object};
 use crate::iceberg::prepare::Prepared;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{folders, keys};
-use crate::starrocks::query::Name;
+use crate::iceberg::{answer, folders, keys};
+use crate::shared::names::Name;
 
 impl Call<'_> {
     pub(super) fn list(&self, kind: Kind) -> Evaluated {

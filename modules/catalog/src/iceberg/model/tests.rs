@@ -4,6 +4,7 @@ use quorate_guest::testing::assert_golden;
 
 use super::*;
 use crate::iceberg::keys::Levels;
+use crate::shared::changes::Change;
 
 const CREATED: Stamp = Stamp { lsn: 1, time_us: 2 };
 const CHANGED: Stamp = Stamp { lsn: 3, time_us: 4 };

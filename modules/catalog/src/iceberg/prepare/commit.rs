@@ -4,14 +4,13 @@ use quorate_guest::{Evaluation, Reply};
 
 use super::metadata::Metadata;
 use super::{Found, Place, Prepared, Scope};
-use crate::iceberg::answer;
-use crate::iceberg::command::{Action, Swap, Target};
+use crate::iceberg::command::{Action, Command, Swap, Target};
 use crate::iceberg::delegation::Keys;
-use crate::iceberg::keys;
 use crate::iceberg::metadata::{Commit, Identifier, Table};
 use crate::iceberg::model::{Kind, Object};
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::{answer, keys};
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
 /// for a request.
@@ -102,7 +101,7 @@ impl Scope<'_> {
         &self,
         object: &Object,
         keys: Option<&Keys>,
-    ) -> Result<Evaluation<crate::Command>, Refusal> {
+    ) -> Result<Evaluation<Command>, Refusal> {
         let location = &object.metadata.location;
         let document = match self.metadata(&object.metadata)? {
             Found::Content(document) => document,

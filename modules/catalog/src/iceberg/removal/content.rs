@@ -18,7 +18,7 @@ use crate::iceberg::keys::{
 use crate::iceberg::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
 use crate::shared::grants::{self, Securable};
-use crate::starrocks::model::Stamp;
+use crate::shared::model::Stamp;
 
 /// The number of tables, views and namespaces that one step drops. Each changes about a dozen rows.
 const STEP_OBJECTS: usize = 64;

@@ -1,22 +1,19 @@
 //! Statements about whole catalogs.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
-use quorate_sql::{
-    AlterCatalog, CreateCatalog, DropCatalog, Property, ShowFilter, quote_ident, quote_string,
-};
+use quorate_sql::{CreateCatalog, Property, quote_ident, quote_string};
 
 use super::Lake;
 use super::create::COMMENT;
-use crate::evaluate::Scope;
-use crate::iceberg::command::{Action, Client};
+use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::delegation::PROPERTY;
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::{folders, keys};
-use crate::shared::grants::Securable;
-use crate::shared::refusal;
-use crate::starrocks::apply::noted_if;
-use crate::starrocks::command::{Command, Ref};
-use crate::starrocks::query::{Answer, CATALOG};
+use crate::iceberg::{folders, keys, prepare};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::model::Ref;
+use crate::shared::names::CATALOG;
+use crate::shared::refusal::{self, noted_if};
+use crate::shared::sql::{Scope, show};
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
@@ -37,52 +34,14 @@ const SECRETS: [&str; 8] = [
     "password",
     "session_token",
 ];
-const INTERNAL: &str = "An internal catalog contains this cluster's self-managed tables.";
 
-/// Answers `SHOW CATALOGS`.
-///
-/// # Errors
-/// Fails if the condition names an unknown column.
-pub fn show(scope: &Scope<'_>, filter: Option<&ShowFilter>) -> Result<Reply, Failure> {
-    let mut answer = Answer::new(["Catalog", "Type", "Comment"]);
-    answer.push(vec![CATALOG.into(), "Internal".into(), INTERNAL.into()]);
-    let access = scope.access();
-    let warehouses = keys::WAREHOUSES.iter(scope.store);
+/// Returns the names and comments of the external catalogs that the caller sees.
+pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
+    let warehouses = keys::WAREHOUSES.iter(access.store);
     let seen = warehouses.filter(|(id, _)| access.sees(Securable::catalog(*id)));
-    for (_, Warehouse { name, properties, .. }) in seen {
-        let comment = properties.get(COMMENT).cloned().unwrap_or_default();
-        answer.push(vec![name.into(), "Iceberg".into(), comment.into()]);
-    }
-    answer.reply(filter)
-}
-
-/// Answers `SHOW CREATE CATALOG`.
-///
-/// # Errors
-/// Fails if there is no such catalog.
-pub fn show_create(scope: &Scope<'_>, name: &str) -> Result<Reply, Failure> {
-    let mut answer = Answer::new(["Catalog", "Create Catalog"]);
-    let Some(Lake { warehouse, .. }) = scope.lake(Some(name))? else {
-        return Err(refusal::invalid(format!("{CATALOG} is internal and exists in each cluster")));
-    };
-    scope.access().check_seen(Securable::catalog(warehouse.id), &warehouse.name)?;
-    let comment = warehouse.properties.get(COMMENT);
-    let comment = comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
-    let others = warehouse.properties.iter().filter(|(key, _)| *key != COMMENT);
-    let properties = others.map(|(key, value)| property(key, value).to_string());
-    let known = [property(TYPE, "iceberg"), property(WAREHOUSE, &warehouse.location)];
-    let all: Vec<_> = known.iter().map(Property::to_string).chain(properties).collect();
-    let text = format!(
-        "CREATE EXTERNAL CATALOG {}{comment}\nPROPERTIES (\n{}\n)",
-        quote_ident(&warehouse.name),
-        all.join(",\n")
-    );
-    answer.push(vec![warehouse.name.into(), text.into()]);
-    answer.reply(None)
-}
-
-fn property(key: &str, value: &str) -> Property {
-    Property { key: key.to_owned(), value: value.to_owned() }
+    seen.map(|(_, Warehouse { name, mut properties, .. })| {
+        (name, properties.remove(COMMENT).unwrap_or_default())
+    })
 }
 
 /// Evaluates `CREATE EXTERNAL CATALOG`.
@@ -158,47 +117,53 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Evaluates `ALTER CATALOG`.
-///
-/// # Errors
-/// Fails if there is no such catalog, or if a property cannot be changed.
-pub fn alter(scope: &Scope<'_>, alter: AlterCatalog) -> Result<Evaluation<Command>, Failure> {
-    let Some(lake) = scope.lake(Some(&alter.name))? else {
-        return Err(refusal::invalid(format!("{CATALOG} is internal and has no properties")));
-    };
-    let set: Properties = alter.properties.into_iter().map(|p| (p.key, p.value)).collect();
-    check_properties(&set)?;
-    if let Some(fixed) = [TYPE, WAREHOUSE].into_iter().find(|key| set.contains_key(*key)) {
-        let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
-        return Err(refusal::invalid(message));
+impl Lake<'_> {
+    /// Answers `SHOW CREATE CATALOG`.
+    pub(super) fn show_catalog(&self) -> Result<Reply, Failure> {
+        let Warehouse { id, name, location, properties, .. } = &self.warehouse;
+        self.scope.access().check_seen(Securable::catalog(*id), name)?;
+        let comment = properties.get(COMMENT);
+        let comment =
+            comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
+        let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
+        let others = properties.iter().filter(|(key, _)| *key != COMMENT);
+        all.extend(others.map(|(key, value)| property(key, value)));
+        let properties = show::properties_text(&all);
+        let text = format!("CREATE EXTERNAL CATALOG {}{comment}{properties}", quote_ident(name));
+        show::one_row(&[("Catalog", name), ("Create Catalog", &text)])
     }
-    log(scope, Action::AlterWarehouse { warehouse: reference(&lake.warehouse), set })
+
+    /// Evaluates `ALTER CATALOG`. Fails if a property cannot be changed.
+    pub(super) fn alter_catalog(&self, set: Properties) -> Result<Evaluation<Command>, Failure> {
+        check_properties(&set)?;
+        if let Some(fixed) = [TYPE, WAREHOUSE].into_iter().find(|key| set.contains_key(*key)) {
+            let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
+            return Err(refusal::invalid(message));
+        }
+        log(self.scope, Action::AlterWarehouse { warehouse: self.reference(), set })
+    }
+
+    /// Evaluates `DROP CATALOG`. Without `FORCE`, the catalog must have no databases. Its files
+    /// stay in any case.
+    pub(super) fn drop_catalog(&self, force: bool) -> Result<Evaluation<Command>, Failure> {
+        let warehouse = self.reference();
+        let action = match force {
+            true => Action::ForceDropWarehouse { warehouse },
+            false => Action::DropWarehouse { warehouse },
+        };
+        log(self.scope, action)
+    }
+
+    fn reference(&self) -> Ref {
+        Ref { id: self.warehouse.id, name: self.warehouse.name.clone() }
+    }
 }
 
-/// Evaluates `DROP CATALOG`. Without `FORCE`, the catalog must have no databases. Its files stay in
-/// any case.
-///
-/// # Errors
-/// Fails if there is no such catalog, or if it is not empty.
-pub fn drop(scope: &Scope<'_>, drop: &DropCatalog) -> Result<Evaluation<Command>, Failure> {
-    let lake = match scope.lake(Some(&drop.name)) {
-        Ok(Some(lake)) => lake,
-        Ok(None) => return Err(refusal::invalid(format!("{CATALOG} cannot be dropped"))),
-        Err(failure) => return noted_if(drop.if_exists, failure).map(Evaluation::Reply),
-    };
-    let warehouse = reference(&lake.warehouse);
-    let action = match drop.force {
-        true => Action::ForceDropWarehouse { warehouse },
-        false => Action::DropWarehouse { warehouse },
-    };
-    log(scope, action)
-}
-
-fn reference(warehouse: &Warehouse) -> Ref {
-    Ref { id: warehouse.id, name: warehouse.name.clone() }
+fn property(key: &str, value: &str) -> Property {
+    Property { key: key.to_owned(), value: value.to_owned() }
 }
 
 /// Returns the evaluation that logs a change for which no document is written.
 pub(super) fn log(scope: &Scope<'_>, action: Action) -> Result<Evaluation<Command>, Failure> {
-    Ok(scope.prepare().log(Client::Sql, action, Vec::new())?)
+    Ok(prepare::Scope::of(scope).log(Client::Sql, action, Vec::new())?)
 }

@@ -9,8 +9,8 @@ use super::types::{FieldIds, field};
 use crate::iceberg::metadata::{
     Field, NewTable, PartitionField, PartitionSpec, Schema, SortField, SortOrder, Transform,
 };
+use crate::shared::model::COLUMNS_MAX;
 use crate::shared::refusal;
-use crate::starrocks::define::COLUMNS_MAX;
 
 /// The property that holds the comment of a table.
 pub const COMMENT: &str = "comment";

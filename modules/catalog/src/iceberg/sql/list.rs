@@ -3,28 +3,23 @@
 //! As for the internal catalog, `evaluate` names a relation after the statement, and the host reads
 //! its pages with [`scan`].
 
-use quorate_guest::{
-    Evaluation, Failure, Listing, ReadStore, RelationName, RelationPage, SortKey, Value,
-};
+use quorate_guest::{Failure, Listing, ReadStore, RelationName, RelationPage, SortKey};
 use quorate_sql::{
     CatalogStatement, DatabaseName, Show, ShowFilter, ShowTables, catalog_statement,
 };
 
 use super::walk::{Item, Rows, Visited, Walk};
 use super::{Lake, names, unsupported, unsupported_but};
-use crate::iceberg::keys;
 use crate::iceberg::model::{Kind, Namespace, Warehouse};
 use crate::iceberg::sql::create::COMMENT;
 use crate::shared::grants::Access;
+use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
-use crate::starrocks::command::Command;
-use crate::starrocks::query::list::{SHOW, beginning};
-use crate::starrocks::query::page::{Page, Row};
-use crate::starrocks::query::partitions::alter_jobs;
-use crate::starrocks::query::table_rows::StatusRow;
-use crate::starrocks::query::{
-    Columns, INFORMATION_SCHEMA, Name, is_information_schema, relations,
-};
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::list::{SHOW, beginning};
+use crate::shared::sql::page::{Page, Row};
+use crate::shared::sql::relations;
+use crate::shared::sql::table_rows::StatusRow;
 
 /// The source of the rows that a statement shows.
 struct List {
@@ -36,27 +31,13 @@ struct List {
     filter: Option<ShowFilter>,
 }
 
-impl Lake<'_> {
-    /// Checks a statement that shows databases or tables, and names the relation with its rows.
-    ///
-    /// # Errors
-    /// Fails if a name in the statement or its condition is unknown.
-    pub fn list(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
-        if let Show::Alter { job, database, tail } = &show {
-            let name = self.database_name(database.as_ref().map(|name| name.name.as_str()))?;
-            self.use_database(&DatabaseName { catalog: None, name })?;
-            return alter_jobs(*job, tail).map(Evaluation::Reply);
-        }
-        evaluate(self, show)
-    }
-}
-
-fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Evaluation<Command>, Failure> {
+/// Checks a statement that shows databases or tables, and names the relation with its rows.
+pub(super) fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Listing, Failure> {
     match &mut show {
         Show::Databases { catalog, .. } => *catalog = None,
         Show::Tables(ShowTables { database, .. }) | Show::TableStatus { database, .. } => {
             let name = database.as_ref().map(|database| database.name.as_str());
-            let name = lake.database_name(name)?;
+            let name = lake.scope.database_name(name)?;
             *database = Some(DatabaseName { catalog: None, name });
         }
         _ => {}
@@ -72,7 +53,7 @@ fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Evaluation<Command>, Fail
         // Namespaces are stored by their parents.
         listing.order_by = vec![SortKey { column: 0, descending: false }];
     }
-    Ok(Evaluation::Listing(listing))
+    Ok(listing)
 }
 
 /// Returns one page of the rows that a statement shows.
@@ -149,8 +130,7 @@ impl List {
 /// Returns the `TABLE_TYPE` of a table, view or relation.
 pub(super) fn table_type(visited: &Visited<'_>) -> &'static str {
     match visited.item {
-        Item::Object(_, entry) if entry.kind == Kind::Table => "BASE TABLE",
-        Item::Object(..) => "VIEW",
+        Item::Object(_, entry) => entry.kind.table_type(),
         Item::Database | Item::Relation(_) => relations::SYSTEM_VIEW,
     }
 }
@@ -183,17 +163,4 @@ fn status(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         comment: definition.properties.get(COMMENT).map_or("", String::as_str),
     };
     rows.push(status.values());
-}
-
-/// Returns a number that not every client of Iceberg counts.
-pub(super) fn count(number: Option<u64>) -> Value {
-    number.map(u64::cast_signed).into()
-}
-
-/// Returns the warehouse of a relation's catalog.
-///
-/// # Errors
-/// Fails if it was dropped.
-pub(super) fn warehouse(store: &dyn ReadStore, name: &str) -> Result<Warehouse, Failure> {
-    keys::warehouse(store, name).ok_or_else(|| refusal::unknown_catalog(name))
 }

@@ -3,15 +3,15 @@
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage};
 use quorate_sql::{Show, ShowFilter};
 
+use crate::iceberg::command::Command;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
 use crate::iceberg::model::{Dropped, Kind};
 use crate::iceberg::names::dotted;
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Access;
-use crate::starrocks::command::Command;
-use crate::starrocks::query::Columns;
-use crate::starrocks::query::list::SHOW;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::list::SHOW;
 
 /// The number of dropped objects that are visited for one page.
 const PAGE_VISITS: u32 = 500;

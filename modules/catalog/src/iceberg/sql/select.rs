@@ -7,20 +7,20 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use super::list::{count, table_type, warehouse};
-use super::names;
+use super::create::COMMENT;
+use super::list::table_type;
 use super::walk::{Item, Rows, Visited, Walk};
+use super::{described, names, warehouse};
 use crate::iceberg::keys::{self, HISTORY};
 use crate::iceberg::model::{Commit, Kind, Warehouse};
-use crate::iceberg::sql::create::COMMENT;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{Access, Securable};
+use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
-use crate::starrocks::query::list::SHOW;
-use crate::starrocks::query::page::{Page, Row};
-use crate::starrocks::query::relations::{self, external_column};
-use crate::starrocks::query::table_rows::TableRow;
-use crate::starrocks::query::{CHARSET, COLLATION, INFORMATION_SCHEMA, is_information_schema};
+use crate::shared::sql::list::SHOW;
+use crate::shared::sql::page::{Page, Row};
+use crate::shared::sql::relations;
+use crate::shared::sql::table_rows::{TableRow, number, schema_row, view_row};
 
 /// The end of the name of a table's history.
 const SNAPSHOTS: &str = "$snapshots";
@@ -51,7 +51,7 @@ const PAGE_SNAPSHOTS: usize = 500;
 /// # Errors
 /// Fails if the catalog has no such relation, if the caller lacks a privilege, and for the tables
 /// of the catalog, which have no rows here.
-pub fn describe(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
+pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     let store = access.store;
     let Some(catalog) = &name.catalog else { return Ok(None) };
     let Some(warehouse) = keys::warehouse(store, catalog) else { return Ok(None) };
@@ -98,7 +98,7 @@ fn no_rows(warehouse: &Warehouse, name: &RelationName) -> Failure {
     Failure::of(errors::UNSUPPORTED, message)
 }
 
-/// Returns one page of a relation that [`describe`] or a listing names.
+/// Returns one page of a relation that [`relation`] or a listing names.
 ///
 /// # Errors
 /// Fails if the catalog or table no longer exists, if the caller lacks a privilege, or if the
@@ -141,8 +141,7 @@ fn system(
 }
 
 fn schemata(visited: &Visited<'_>) -> Row {
-    let (catalog, schema) = (visited.catalog.into(), visited.schema.into());
-    vec![catalog, schema, CHARSET.into(), COLLATION.into(), Value::Null]
+    schema_row(visited.catalog, visited.schema)
 }
 
 fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
@@ -173,37 +172,18 @@ fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
 }
 
 fn columns(visited: &Visited<'_>, rows: &mut Vec<Row>) {
-    let place = (visited.catalog, visited.schema, visited.name());
-    if let Item::Relation(relation) = visited.item {
-        rows.extend(relation.columns.iter().enumerate().map(|(at, (name, column_type))| {
-            let column_type = relations::data_type(*column_type).to_string();
-            external_column(place, at, name, &column_type, true, "")
-        }));
-        return;
-    }
-    rows.extend(visited.definition().columns.iter().enumerate().map(|(at, column)| {
-        let comment = column.comment.as_deref().unwrap_or_default();
-        external_column(place, at, &column.name, &column.sql_type, !column.required, comment)
-    }));
+    let described = match visited.item {
+        Item::Relation(relation) => relation.described(),
+        Item::Database | Item::Object(..) => described(visited.definition()),
+    };
+    rows.extend(described.rows((visited.catalog, visited.schema, visited.name())));
 }
 
 /// Makes the row of a view. Its query is in the metadata document, which `SHOW CREATE VIEW` reads.
 fn views(visited: &Visited<'_>, rows: &mut Vec<Row>) {
-    if table_type(visited) != "VIEW" {
-        return;
+    if table_type(visited) == "VIEW" {
+        rows.push(view_row((visited.catalog, visited.schema, visited.name()), None));
     }
-    rows.push(vec![
-        visited.catalog.into(),
-        visited.schema.into(),
-        visited.name().into(),
-        Value::Null,
-        "NONE".into(),
-        "NO".into(),
-        "".into(),
-        "NONE".into(),
-        CHARSET.into(),
-        COLLATION.into(),
-    ]);
 }
 
 /// Returns snapshots in the order in which they were committed.
@@ -245,13 +225,13 @@ fn snapshot_row(Commit { snapshot, user, at }: Commit) -> Row {
         Value::Int(snapshot.id),
         snapshot.parent_id.into(),
         snapshot.operation.into(),
-        count(snapshot.added_records),
-        count(snapshot.deleted_records),
-        count(snapshot.total_records),
-        count(snapshot.added_files),
-        count(snapshot.deleted_files),
-        count(snapshot.total_files),
-        count(snapshot.total_bytes),
+        number(snapshot.added_records),
+        number(snapshot.deleted_records),
+        number(snapshot.total_records),
+        number(snapshot.added_files),
+        number(snapshot.deleted_files),
+        number(snapshot.total_files),
+        number(snapshot.total_bytes),
         user.into(),
         Value::UInt(at.lsn),
     ]

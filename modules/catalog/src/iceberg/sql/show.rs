@@ -1,16 +1,17 @@
-//! `SHOW CREATE` and the columns of tables and views for `DESC`.
+//! `SHOW CREATE`.
 
-use quorate_guest::{Evaluation, Failure, errors};
-use quorate_sql::{CreateOf, DatabaseName, ObjectName, Property, quote_ident, quote_string};
+use quorate_guest::{Evaluation, Failure, Reply, errors};
+use quorate_sql::{CreateOf, Property, quote_ident, quote_string};
 
 use super::create::{COMMENT, LOCATION};
 use super::{Found, Lake};
+use crate::iceberg::command::Command;
 use crate::iceberg::metadata::View;
 use crate::iceberg::model::{Kind, Properties};
 use crate::shared::grants::Securable;
+use crate::shared::names::is_information_schema;
 use crate::shared::refusal;
-use crate::starrocks::command::Command;
-use crate::starrocks::query::{Answer, CHARSET, COLLATION, is_information_schema};
+use crate::shared::sql::show;
 
 /// The property in `CREATE TABLE` that chooses the version of the table's format.
 const FORMAT: &str = "format-version";
@@ -18,44 +19,36 @@ const FORMAT: &str = "format-version";
 const DIALECT: &str = "starrocks";
 
 impl Lake<'_> {
-    /// Answers `SHOW CREATE` for a database, table or view of the catalog. Returns `None` for a
-    /// relation of information_schema.
-    ///
-    /// # Errors
-    /// Fails if there is no such object.
-    pub fn show_create(&self, of: &CreateOf) -> Result<Option<Evaluation<Command>>, Failure> {
-        let (name, wanted) = match of {
-            CreateOf::Database(name) => return self.show_database(name).map(Some),
-            CreateOf::Catalog(name) => return Err(refusal::unknown_catalog(name)),
-            CreateOf::Table(name) => (name, None),
-            CreateOf::View(name) => (name, Some(Kind::View)),
+    /// Answers `SHOW CREATE` for the catalog, or for a database, table or view in it.
+    pub(super) fn show_create(&self, of: &CreateOf) -> Result<Evaluation<Command>, Failure> {
+        let name = match of {
+            CreateOf::Catalog(_) => return self.show_catalog().map(Evaluation::Reply),
+            CreateOf::Database(name) => {
+                return self.show_database(&name.name).map(Evaluation::Reply);
+            }
+            CreateOf::Table(name) | CreateOf::View(name) => name,
         };
-        if is_information_schema(&self.database_name(name.database.as_deref())?) {
-            return Ok(None);
+        if let Some(relation) = self.system_relation(name)? {
+            return show::relation(of, relation).map(Evaluation::Reply);
         }
         let found = self.find(name)?;
         match found.object.kind {
-            Kind::View => self.show_view(&found).map(Some),
-            Kind::Table if wanted.is_none() => {
-                let mut answer = Answer::new(["Table", "Create Table"]);
-                answer.push(vec![found.object.name.as_str().into(), table_text(&found).into()]);
-                answer.reply(None).map(Evaluation::Reply).map(Some)
+            Kind::View => self.show_view(&found),
+            Kind::Table if matches!(of, CreateOf::Table(_)) => {
+                show::table(&found.object.name, &table_text(&found)).map(Evaluation::Reply)
             }
             Kind::Table => Err(refusal::wrong_object(&name.name, "VIEW")),
         }
     }
 
-    fn show_database(&self, name: &DatabaseName) -> Result<Evaluation<Command>, Failure> {
-        let mut text = format!("CREATE DATABASE {}", quote_ident(&name.name));
-        if !is_information_schema(&name.name) {
-            let namespace = self.namespace(Some(&name.name))?;
-            let on = Securable::database(self.warehouse.id, namespace.id);
-            self.scope.access().check_seen(on, &name.name)?;
-            text.push_str(&properties_text(&namespace.properties));
+    fn show_database(&self, name: &str) -> Result<Reply, Failure> {
+        if is_information_schema(name) {
+            return show::database(name, &[]);
         }
-        let mut answer = Answer::new(["Database", "Create Database"]);
-        answer.push(vec![name.name.as_str().into(), text.into()]);
-        answer.reply(None).map(Evaluation::Reply)
+        let namespace = self.namespace(Some(name))?;
+        let on = Securable::database(self.warehouse.id, namespace.id);
+        self.scope.access().check_seen(on, name)?;
+        show::database(name, &listed(namespace.properties))
     }
 
     /// Shows the query of a view. It is only in the metadata document.
@@ -83,23 +76,7 @@ impl Lake<'_> {
             columns.join(", "),
             query.unwrap_or_default()
         );
-        let mut answer =
-            Answer::new(["View", "Create View", "character_set_client", "collation_connection"]);
-        let row = vec![object.name.as_str().into(), text.into(), CHARSET.into(), COLLATION.into()];
-        answer.push(row);
-        Ok(Evaluation::Reply(answer.reply(None)?))
-    }
-
-    /// Returns the table or view that `DESC` or `SHOW COLUMNS` names, or `None` for a relation of
-    /// information_schema.
-    ///
-    /// # Errors
-    /// Fails if there is no such table or view.
-    pub fn described(&self, name: &ObjectName) -> Result<Option<Found>, Failure> {
-        match is_information_schema(&self.database_name(name.database.as_deref())?) {
-            true => Ok(None),
-            false => self.find(name).map(Some),
-        }
+        show::view(&object.name, &text).map(Evaluation::Reply)
     }
 }
 
@@ -125,18 +102,11 @@ fn table_text(Found { object, definition }: &Found) -> String {
     }
     properties.insert(LOCATION.to_owned(), object.location.clone());
     properties.insert(FORMAT.to_owned(), object.format.to_string());
-    text.push_str(&properties_text(&properties));
+    text.push_str(&show::properties_text(&listed(properties)));
     text.push(';');
     text
 }
 
-fn properties_text(properties: &Properties) -> String {
-    if properties.is_empty() {
-        return String::new();
-    }
-    let property = |(key, value): (&String, &String)| {
-        Property { key: key.clone(), value: value.clone() }.to_string()
-    };
-    let lines: Vec<_> = properties.iter().map(property).collect();
-    format!("\nPROPERTIES (\n{}\n)", lines.join(",\n"))
+fn listed(properties: Properties) -> Vec<Property> {
+    properties.into_iter().map(|(key, value)| Property { key, value }).collect()
 }

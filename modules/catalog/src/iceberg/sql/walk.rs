@@ -11,9 +11,9 @@ use crate::iceberg::metadata::SnapshotSummary;
 use crate::iceberg::model::{Definition, Entry, Namespace, Object, Warehouse};
 use crate::iceberg::names::dotted;
 use crate::shared::grants::Access;
-use crate::starrocks::query::page::{Page, Position, Row};
-use crate::starrocks::query::relations::{self, Relation};
-use crate::starrocks::query::{INFORMATION_SCHEMA, Name};
+use crate::shared::names::{INFORMATION_SCHEMA, Name};
+use crate::shared::sql::page::{Page, Position, Row};
+use crate::shared::sql::relations::{self, Relation};
 
 /// The source of the rows of a relation or list.
 #[derive(Clone, Copy)]

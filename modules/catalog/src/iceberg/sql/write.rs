@@ -8,23 +8,26 @@ use quorate_sql::{
 
 use super::catalogs::log;
 use super::{Lake, alter, create, names, unsupported, unsupported_but};
-use crate::iceberg::command::{Action, Client, Named};
+use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
 use crate::iceberg::metadata::{Commit, Table};
 use crate::iceberg::model::{Kind, Properties};
-use crate::iceberg::prepare::Place;
-use crate::shared::refusal;
-use crate::starrocks::apply::noted_if;
-use crate::starrocks::command::Command;
-use crate::starrocks::query::is_system;
+use crate::iceberg::prepare::{self, Place};
+use crate::shared::names::is_system;
+use crate::shared::refusal::{self, noted_if};
 
 impl Lake<'_> {
-    /// Evaluates a statement that changes a database, table or view.
-    ///
-    /// # Errors
-    /// Fails if the statement does not fit the state, or is not supported.
-    pub fn write(&self, statement: CatalogStatement) -> Result<Evaluation<Command>, Failure> {
+    /// Evaluates a statement that changes the catalog, or a database, table or view in it. Fails if
+    /// it does not fit the state, or is not supported.
+    pub(super) fn command(
+        &self,
+        statement: CatalogStatement,
+    ) -> Result<Evaluation<Command>, Failure> {
         match statement {
+            CatalogStatement::AlterCatalog(alter) => {
+                self.alter_catalog(properties(alter.properties))
+            }
+            CatalogStatement::DropCatalog(drop) => self.drop_catalog(drop.force),
             CatalogStatement::CreateDatabase(create) => self.create_database(create),
             CatalogStatement::DropDatabase(drop) => self.drop_database(&drop),
             CatalogStatement::AlterDatabase(alter) => self.alter_database(alter),
@@ -65,7 +68,7 @@ impl Lake<'_> {
     /// Drops a database. Without `FORCE` it must be empty, as in StarRocks.
     fn drop_database(&self, drop: &DropDatabase) -> Result<Evaluation<Command>, Failure> {
         let name = &drop.name.name;
-        self.check_writable(name)?;
+        self.scope.check_writable(name)?;
         let Some(namespace) = names::namespace(self.store(), self.warehouse.id, name) else {
             let failure = refusal::no_database_to_drop(name);
             return noted_if(drop.if_exists, failure).map(Evaluation::Reply);
@@ -78,7 +81,7 @@ impl Lake<'_> {
     }
 
     fn alter_database(&self, alter: AlterDatabase) -> Result<Evaluation<Command>, Failure> {
-        self.check_writable(&alter.name.name)?;
+        self.scope.check_writable(&alter.name.name)?;
         let namespace = self.namespace(Some(&alter.name.name))?.id;
         match alter.action {
             DatabaseAction::SetProperties(set) => {
@@ -91,16 +94,9 @@ impl Lake<'_> {
         }
     }
 
-    fn check_writable(&self, database: &str) -> Result<(), Failure> {
-        match is_system(database) {
-            true => Err(refusal::read_only(&self.scope.context.caller.name, database)),
-            false => Ok(()),
-        }
-    }
-
     /// Returns the namespace in which a statement creates or changes an object.
     fn place(&self, name: &ObjectName) -> Result<Place, Failure> {
-        self.check_writable(&self.database_name(name.database.as_deref())?)?;
+        self.scope.check_writable(&self.scope.database_name(name.database.as_deref())?)?;
         let namespace = self.namespace(name.database.as_deref())?;
         Ok(Place { warehouse: self.warehouse.clone(), namespace })
     }
@@ -112,7 +108,7 @@ impl Lake<'_> {
             return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
         }
         let request = create::new_table(table)?;
-        let prepare = self.scope.prepare();
+        let prepare = prepare::Scope::of(self.scope);
         let prepared = prepare.create_table(&place, request)?;
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
     }
@@ -137,7 +133,7 @@ impl Lake<'_> {
         let Some(read) = documents.iter().find(|document| document.location == location) else {
             return Ok(Evaluation::Read(vec![location]));
         };
-        let prepare = self.scope.prepare();
+        let prepare = prepare::Scope::of(self.scope);
         // The commit reports a missing or damaged document.
         let table = Table::parse(read.content.as_deref().unwrap_or_default());
         let body = match &table {
@@ -166,10 +162,7 @@ impl Lake<'_> {
                 let object = Named { id, namespace: namespace.id, name };
                 log(self.scope, Action::Drop { object, purge })
             }
-            Some(_) => {
-                let wanted = if kind == Kind::Table { "BASE TABLE" } else { "VIEW" };
-                Err(refusal::wrong_object(&self.full_name(name), wanted))
-            }
+            Some(_) => Err(refusal::wrong_object(&self.full_name(name), kind.table_type())),
             None => {
                 let failure = refusal::unknown_table(&self.full_name(name));
                 noted_if(if_exists, failure).map(Evaluation::Reply)

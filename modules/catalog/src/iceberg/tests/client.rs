@@ -1,12 +1,15 @@
 //! A client of Iceberg's REST protocol, with its own catalog.
 
 use quorate_guest::testing::Harness;
-use quorate_guest::{Evaluation, Header, HttpAnswer, HttpRequest, Request, Writing};
+use quorate_guest::{Evaluation, Header, HttpAnswer, HttpRequest, Machine, Request, Writing};
 use serde_json::{Value, json};
 
+use crate::Catalog;
 use crate::iceberg::command::{Action, Client as Sender, Command};
 use crate::iceberg::http::failure;
-use crate::{Catalog, Command as Logged};
+
+/// A command as the module logs it.
+pub type Logged = <Catalog as Machine>::Command;
 
 /// The folder of the warehouse.
 pub const LAKE: &str = "s3://bucket/lake";
@@ -172,7 +175,7 @@ impl Client {
 
 /// Returns the command for a change that a statement makes.
 pub fn logged(action: Action) -> Logged {
-    Logged::Iceberg(Box::new(Command { action, client: Sender::Sql }))
+    Command { action, client: Sender::Sql }.into()
 }
 
 /// Returns a request for a table with two columns.

@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot};
-use crate::iceberg::keys::{CHANGES, HISTORY};
+use crate::iceberg::keys::HISTORY;
+use crate::shared::keys::CHANGES;
 
 #[test]
 fn a_requirement_that_does_not_hold_is_a_conflict() {

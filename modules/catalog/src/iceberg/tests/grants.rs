@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::client::{Client, ORDERS, TABLES, append, new_table, request, snapshot};
 use crate::iceberg::removal::RECOVERABLE_US;
-use crate::starrocks::keys::GRANTS;
+use crate::shared::keys::GRANTS;
 
 const JACK: u64 = 100;
 const JILL: u64 = 101;

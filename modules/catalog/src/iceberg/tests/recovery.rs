@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, logged, snapshot};
+use super::client::{Client, Logged, ORDERS, logged, snapshot};
 use crate::iceberg::command::Action;
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, HISTORY, last_dropped, namespace_id, warehouse_id,
@@ -10,7 +10,7 @@ use crate::iceberg::keys::{
 use crate::iceberg::removal::RECOVERABLE_US;
 
 /// Returns the command that recovers the last dropped table `shop.orders` as `name`.
-fn recover(client: &Client, name: &str) -> Option<crate::Command> {
+fn recover(client: &Client, name: &str) -> Option<Logged> {
     let store = &client.harness.store;
     let (levels, warehouse) = (["shop".to_owned()], warehouse_id(store, "lake").unwrap());
     let dropped = last_dropped(store, warehouse, &levels, "orders")?;

@@ -5,7 +5,7 @@ use quorate_guest::{Context, Failure, Key, ReadStore, errors};
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable};
-use crate::starrocks::keys::{GRANTS, GRANTS_OF};
+use crate::shared::keys::{GRANTS, GRANTS_OF};
 
 /// The number of the host itself, for which jobs and checks run.
 const HOST: u64 = 0;

@@ -3,9 +3,8 @@
 use quorate_guest::{Codec, DecodeError, Key, codec};
 
 use super::Privileges;
-use crate::iceberg::model::Kind;
-use crate::starrocks::keys::Tail;
-use crate::starrocks::model::ObjectKind;
+use crate::shared::keys::Tail;
+use crate::shared::model::Kind;
 
 /// The id of the internal catalog. Ids of other catalogs are those of their warehouses.
 pub const INTERNAL: u64 = 1;
@@ -28,6 +27,17 @@ pub struct Securable {
     pub object_type: ObjectType,
 }
 codec!(struct Securable { catalog, database, object, object_type });
+
+/// The present names of a [`Securable`]. `None` stands for all, and for a level that the object
+/// does not have.
+pub struct Names {
+    /// The name of the catalog.
+    pub catalog: Option<String>,
+    /// The name of the database.
+    pub database: Option<String>,
+    /// The name of the table or view.
+    pub object: Option<String>,
+}
 
 /// The type of an object, as `GRANT` names it. Never change or reuse a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +77,25 @@ impl Securable {
     /// Returns type and name, for messages.
     pub fn called(self, name: &str) -> String {
         format!("{} {name}", self.object_type.keyword())
+    }
+
+    /// Returns the present names, or `None` if the object was dropped. Each function looks up the
+    /// name of one level. It is not called for a level that is [`ALL`].
+    pub fn names(
+        self,
+        catalog: impl Fn() -> Option<String>,
+        database: impl Fn() -> Option<String>,
+        object: impl Fn() -> Option<String>,
+    ) -> Option<Names> {
+        let name = |id: u64, find: &dyn Fn() -> Option<String>| match id {
+            ALL => Some(None),
+            _ => find().map(Some),
+        };
+        Some(Names {
+            catalog: name(self.catalog, &catalog)?,
+            database: name(self.database, &database)?,
+            object: name(self.object, &object)?,
+        })
     }
 
     /// Returns the object and the sets to which it belongs. A privilege on any of them is one on
@@ -140,15 +169,6 @@ impl ObjectType {
             Self::View => &[Select, Alter, Drop],
         };
         privileges.iter().copied().collect()
-    }
-}
-
-impl From<ObjectKind> for ObjectType {
-    fn from(kind: ObjectKind) -> Self {
-        match kind {
-            ObjectKind::Table => Self::Table,
-            ObjectKind::View => Self::View,
-        }
     }
 }
 

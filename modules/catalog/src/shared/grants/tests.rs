@@ -5,7 +5,7 @@ use quorate_guest::{Key, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
 use super::*;
-use crate::starrocks::keys::GRANTS;
+use crate::shared::keys::GRANTS;
 
 fn grant() -> Grant {
     let privileges = [ObjectPrivilege::Select, ObjectPrivilege::Refresh];
@@ -77,7 +77,7 @@ fn many_grants_are_removed_in_steps() {
 fn a_table_moves_with_its_grants() {
     let mut store = MemoryStore::default();
     fill(&mut store, table(5, 7), 3);
-    change::relocate(&mut store, table(5, 7), table(6, 7));
-    change::relocate(&mut store, table(6, 7), table(6, 7));
+    relocate(&mut store, table(5, 7), table(6, 7));
+    relocate(&mut store, table(6, 7), table(6, 7));
     assert_eq!((count(&store, table(5, 7)), count(&store, table(6, 7))), (0, 3));
 }

@@ -10,10 +10,11 @@ use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
 use super::{Change, Event, checked, columns};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
+use crate::shared::names::fold;
 use crate::shared::refusal;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents};
-use crate::starrocks::keys::{self, PARTITIONS, fold};
+use crate::starrocks::keys::{self, PARTITIONS};
 use crate::starrocks::model::{self, Database, Object, Partition, Table};
 
 impl Change<'_> {

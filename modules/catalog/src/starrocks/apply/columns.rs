@@ -4,6 +4,7 @@
 use quorate_guest::Failure;
 use quorate_sql::{ColumnDef, ColumnPosition, DataType, KeyKind};
 
+use crate::shared::model::COLUMNS_MAX;
 use crate::shared::refusal;
 use crate::starrocks::define;
 use crate::starrocks::model::{Column, Table};
@@ -26,8 +27,8 @@ pub(super) fn add(
     if table.column(&definition.name).is_some() {
         return Err(refusal::duplicate_column(&definition.name));
     }
-    if table.columns.len() >= define::COLUMNS_MAX {
-        return Err(refusal::too_many_columns(define::COLUMNS_MAX));
+    if table.columns.len() >= COLUMNS_MAX {
+        return Err(refusal::too_many_columns(COLUMNS_MAX));
     }
     let merged = table.key == KeyKind::Aggregate;
     let dimension = merged && definition.aggregate.is_none() && definition.generated.is_none();

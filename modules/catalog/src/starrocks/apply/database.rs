@@ -3,13 +3,13 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{ObjectPrivilege, Property};
 
-use super::{Change, Event, checked, noted_if};
+use super::{Change, Event, checked};
 use crate::shared::grants::{self, INTERNAL, Securable};
-use crate::shared::refusal;
-use crate::starrocks::command::Ref;
+use crate::shared::model::Ref;
+use crate::shared::names::{CATALOG, fold, is_system};
+use crate::shared::refusal::{self, noted_if};
 use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES};
 use crate::starrocks::model::{self, Database};
-use crate::starrocks::query::{CATALOG, is_system};
 use crate::starrocks::removal;
 
 impl Change<'_> {
@@ -85,11 +85,11 @@ impl Change<'_> {
     }
 
     fn put_database_name(&mut self, database: &Database) {
-        let key = (keys::fold(&database.name), database.name.clone());
+        let key = (fold(&database.name), database.name.clone());
         DATABASE_NAMES.put(self.store, &key, &database.id);
     }
 
     fn delete_database_name(&mut self, name: &str) {
-        DATABASE_NAMES.delete(self.store, &(keys::fold(name), name.to_owned()));
+        DATABASE_NAMES.delete(self.store, &(fold(name), name.to_owned()));
     }
 }

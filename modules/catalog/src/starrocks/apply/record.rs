@@ -4,11 +4,10 @@ use quorate_sql::AlterAction;
 use serde_json::json;
 
 use super::{Change, Event, Subject};
-use crate::iceberg::changes;
-use crate::iceberg::model;
+use crate::shared::changes;
 use crate::shared::grants::Securable;
+use crate::shared::names::CATALOG;
 use crate::starrocks::command::Command;
-use crate::starrocks::query::CATALOG;
 
 /// The maximum number of actions, properties or partitions that a row names.
 const ITEMS_MAX: usize = 20;
@@ -28,7 +27,7 @@ impl Change<'_> {
             Subject::Table => "table",
             Subject::View => "view",
         };
-        let change = model::Change {
+        let change = changes::Change {
             at: self.origin.stamp,
             user: self.context.caller.name.clone(),
             object: format!("{CATALOG}.{name}"),

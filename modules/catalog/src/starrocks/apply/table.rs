@@ -3,12 +3,15 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateTable, ObjectPrivilege};
 
-use super::{Change, Event, full_name, noted_if, securable};
+use super::{Change, Event, full_name, securable};
+use crate::shared::model::{Kind, Ref};
+use crate::shared::names::fold;
+use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
-use crate::starrocks::command::{Ref, Target};
+use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents, Places};
 use crate::starrocks::keys::{self, OBJECTS, PARTITIONS};
-use crate::starrocks::model::{self, Database, Object, ObjectKind, Partition, Table};
+use crate::starrocks::model::{self, Database, Object, Partition, Table};
 use crate::starrocks::removal;
 
 /// The maximum number of partitions that `CREATE TABLE LIKE` copies, or that `TRUNCATE TABLE`
@@ -114,7 +117,7 @@ impl Change<'_> {
             names => names
                 .iter()
                 .map(|name| {
-                    let key = (place.0, place.1, 0, keys::fold(name));
+                    let key = (place.0, place.1, 0, fold(name));
                     let found = PARTITIONS.get(self.store, &key);
                     found.ok_or_else(|| refusal::unknown_partition(name, &table.name))
                 })
@@ -132,7 +135,7 @@ impl Change<'_> {
     pub(super) fn drop_object(
         &mut self,
         target: &Target,
-        kind: ObjectKind,
+        kind: Kind,
         if_exists: bool,
     ) -> Result<Reply, Failure> {
         let Some((database, object)) = self.find(ObjectPrivilege::Drop, target)? else {
@@ -144,7 +147,7 @@ impl Change<'_> {
         let place = (database.id, object.id());
         self.delete_name(database.id, object.name());
         OBJECTS.delete(self.store, &place);
-        if kind == ObjectKind::Table {
+        if kind == Kind::Table {
             removal::remove_partitions(self.store, place);
         }
         grants::removal::begin(self.store, &securable(&database, &object).content());

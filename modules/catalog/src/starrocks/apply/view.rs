@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateView, ObjectPrivilege, ViewColumn};
 
-use super::{Change, Event, full_name, noted_if, securable};
+use super::{Change, Event, full_name, securable};
 use crate::shared::grants::{INTERNAL, Securable};
-use crate::shared::refusal;
-use crate::starrocks::command::{Ref, Target};
-use crate::starrocks::keys::{self, fold};
-use crate::starrocks::model::{Database, Object, ObjectKind, View};
-use crate::starrocks::query::{is_system, projection};
+use crate::shared::model::{Kind, Ref};
+use crate::shared::names::{fold, is_system};
+use crate::shared::refusal::{self, noted_if};
+use crate::starrocks::command::Target;
+use crate::starrocks::model::{Database, Object, View};
+use crate::starrocks::{keys, projection};
 
 impl Change<'_> {
     pub(super) fn create_view(
@@ -30,7 +31,7 @@ impl Change<'_> {
                 (old.id, old.created)
             }
             Some(old) => {
-                let accepted = if_not_exists && old.kind() == ObjectKind::View;
+                let accepted = if_not_exists && old.kind() == Kind::View;
                 return noted_if(accepted, refusal::table_exists(&name.name));
             }
             None => (self.origin.id(), self.origin.stamp),

@@ -8,7 +8,6 @@ use quorate_guest::testing::assert_golden;
 use quorate_sql::{CatalogStatement, catalog_statement};
 
 use super::*;
-use crate::shared::grants::{INTERNAL, Securable, change};
 
 fn database() -> Ref {
     Ref { id: 5, name: "d".into() }
@@ -62,18 +61,6 @@ fn commands_are_logged_in_these_bytes() {
         &Command::DropView { target: target(), if_exists: false },
         b"\x0b\x05\x01d\x06\x01t\x00",
     );
-}
-
-#[test]
-fn a_change_of_privileges_is_logged_in_these_bytes() {
-    let change = change::Change {
-        revoke: false,
-        privileges: quorate_sql::ObjectPrivilege::Drop.into(),
-        grantable: true,
-        grantee: 100,
-        objects: vec![(Securable::database(INTERNAL, 5), "d".into())],
-    };
-    assert_golden(&Command::Grant(change), b"\x0d\x00\x80\x04\x01\x64\x01\x01\x05\x00\x01\x01d");
 }
 
 #[test]

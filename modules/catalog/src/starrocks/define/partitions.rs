@@ -11,8 +11,10 @@ use quorate_sql::{
 
 use super::Origin;
 use super::every::step;
+use crate::shared::keys::Tail;
+use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::keys::{self, PARTITIONS, ROWS, SPANS, Tail, fold};
+use crate::starrocks::keys::{self, PARTITIONS, ROWS, SPANS};
 use crate::starrocks::model::{Extent, Partition, Span, Table};
 use crate::starrocks::scalar::{Edge, Scalar, pack_edge, pack_value};
 

@@ -131,8 +131,8 @@ fn a_partition_is_stored_in_these_bytes() {
 #[test]
 fn a_name_is_stored_in_these_bytes() {
     let entry = |kind| Entry { id: 10_005, kind, created_us: 1, changed_us: 2, comment: text("c") };
-    assert_golden(&entry(ObjectKind::Table), b"\x01\x95\x4e\x00\x01\x02\x01c");
-    assert_golden(&entry(ObjectKind::View), b"\x01\x95\x4e\x01\x01\x02\x01c");
+    assert_golden(&entry(Kind::Table), b"\x01\x95\x4e\x00\x01\x02\x01c");
+    assert_golden(&entry(Kind::View), b"\x01\x95\x4e\x01\x01\x02\x01c");
 }
 
 #[test]

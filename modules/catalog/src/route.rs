@@ -1,0 +1,86 @@
+//! Chooses the catalog of a request, command, job, relation or stored row, and passes it on.
+//!
+//! This is the only folder that knows both catalogs. Each offers the same items in its head:
+//!
+//! | item | purpose | chosen by |
+//! |---|---|---|
+//! | a [`Catalog`](crate::shared::sql::Catalog) | evaluates statements | the name in the statement or session: [`sql`] |
+//! | `Command`, `apply` | changes the state | the tag of the [`Command`] |
+//! | `run_job` | removes rows of dropped objects | key and payload of the job |
+//! | `relation`, `scan` | provides rows for `SELECT` and long lists | the name of the relation: [`relations`] |
+//! | `names_of` | names an object on which something is granted | the id of its catalog: [`grants`] |
+//! | `Check` | finds contradictions | the tag of the key: [`check`](mod@check) |
+//!
+//! `GRANT` and `SHOW CATALOGS` name objects of both catalogs, so they are answered here.
+
+use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore};
+
+use crate::iceberg;
+use crate::shared::grants::removal;
+use crate::shared::model::Stamp;
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+use crate::starrocks;
+
+mod check;
+mod choice;
+mod command;
+mod grants;
+pub mod relations;
+mod sql;
+
+pub use check::check;
+pub use command::Command;
+pub use iceberg::http::failure as http_failure;
+pub use sql::statements;
+
+/// Turns a request into an answer or a command. Only clients of Iceberg send HTTP requests.
+///
+/// # Errors
+/// Fails if a statement is invalid or does not fit the state.
+pub fn evaluate(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
+    match request {
+        Request::Text(text) => sql::evaluate(scope, text),
+        Request::Http(request) => {
+            let Scope { context, store, documents, .. } = *scope;
+            Ok(command::wrap(iceberg::http::evaluate(context, store, request, documents)))
+        }
+        Request::Bytes(_) => Err(refusal::unsupported("requests in bytes")),
+    }
+}
+
+/// Runs one command.
+///
+/// # Errors
+/// Returns the reason if the current state does not allow the command.
+pub fn apply(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: Command,
+) -> Result<Reply, Failure> {
+    match command {
+        Command::StarRocks(command) => starrocks::apply(context, store, command),
+        Command::Iceberg(command) => iceberg::apply(context, store, *command),
+        Command::Grant(change) => grants::apply(context, store, &change),
+    }
+}
+
+/// Runs a job. Those that remove grants have keys of their own. Of the others, only those of the
+/// Iceberg catalog have a payload.
+///
+/// # Errors
+/// Fails if the job is not one of this module.
+pub fn run_job(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    key: &[u8],
+    payload: &[u8],
+) -> Result<(), Failure> {
+    if removal::run_job(store, key) {
+        return Ok(());
+    }
+    match payload {
+        [] => starrocks::run_job(store, key),
+        payload => iceberg::run_job(store, Stamp::of(context), payload),
+    }
+}

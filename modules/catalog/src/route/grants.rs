@@ -1,0 +1,150 @@
+//! `GRANT` and `REVOKE` of privileges on objects of any catalog.
+//!
+//! [`names`] finds the objects, and [`relation`] is the source of `SHOW GRANTS`. The meaning of
+//! privileges is in [`crate::shared::grants`].
+
+use quorate_guest::{Context, Failure, Reply, WriteStore, codec};
+use quorate_sql::{Account, GrantObject, Grantee};
+
+use crate::shared::grants::{ALL, Access, Grant, Privileges, Securable};
+use crate::shared::keys::GRANTS;
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+
+mod names;
+pub mod relation;
+
+/// The maximum number of objects in one statement. All other commands wait while it is applied.
+const OBJECTS_MAX: usize = 1000;
+/// The maximum number of users and roles with privileges of their own on one table or view. So a
+/// table can move to another database in one command: see
+/// [`relocate`](crate::shared::grants::relocate).
+const GRANTEES_MAX: usize = 1000;
+/// The built-in roles except `public`. Their privileges are fixed.
+const FIXED_ROLES: std::ops::RangeInclusive<u64> = 1..=5;
+
+/// A change of privileges.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Change {
+    /// True for `REVOKE`.
+    pub revoke: bool,
+    /// The privileges, at least one.
+    pub privileges: Privileges,
+    /// `WITH GRANT OPTION`.
+    pub grantable: bool,
+    /// The number of the user or role.
+    pub grantee: u64,
+    /// The objects, with the names that they had when the statement was evaluated.
+    pub objects: Vec<(Securable, String)>,
+}
+codec!(struct Change { revoke, privileges, grantable, grantee, objects });
+
+/// Evaluates a `GRANT` or `REVOKE`.
+///
+/// # Errors
+/// Fails if a name does not exist, or if the caller may not grant the privileges.
+pub fn evaluate(scope: &Scope<'_>, statement: &GrantObject) -> Result<Change, Failure> {
+    let GrantObject { revoke, privileges, objects, grantee, grantable } = statement;
+    let objects = names::objects(scope, objects)?;
+    if objects.len() > OBJECTS_MAX {
+        let message = format!("one statement can name at most {OBJECTS_MAX} objects");
+        return Err(refusal::invalid(message));
+    }
+    let Some((on, _)) = objects.first() else {
+        return Err(refusal::invalid("the statement names no object"));
+    };
+    // The parser accepts only privileges that exist for this type.
+    let privileges = match privileges.is_empty() {
+        true => on.object_type.privileges(),
+        false => privileges.iter().copied().collect(),
+    };
+    // Only those who may grant learn which users and roles exist.
+    let access = scope.access();
+    objects.iter().try_for_each(|(on, _)| access.check_grant(privileges, *on))?;
+    let grantee = find(scope.context, grantee)?;
+    let (revoke, grantable) = (*revoke, *grantable);
+    Ok(Change { revoke, privileges, grantable, grantee, objects })
+}
+
+/// Returns the number of a user or role that can get privileges.
+fn find(context: &Context, grantee: &Grantee) -> Result<u64, Failure> {
+    let found = match grantee {
+        Grantee::User(Account { name, host }) => context
+            .find_user(name, host)
+            .ok_or_else(|| format!("cannot find user '{name}'@'{host}'!")),
+        Grantee::Role(name) => match context.find_role(name) {
+            Some(role) if FIXED_ROLES.contains(&role) => {
+                Err(format!("role {name} is not mutable!"))
+            }
+            Some(role) => Ok(role),
+            None => Err(format!("Can not grant/revoke to role: cannot find role {name}!")),
+        },
+    };
+    found.map_err(refusal::invalid)
+}
+
+/// Applies a change, to all objects or to none.
+///
+/// # Errors
+/// Fails if the grantee or an object was dropped since the evaluation, or if the caller may not
+/// grant the privileges.
+pub fn apply(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    change: &Change,
+) -> Result<Reply, Failure> {
+    if context.name_of(change.grantee).is_none() {
+        return Err(refusal::no_grantee());
+    }
+    let access = Access::new(context, store);
+    for (on, name) in &change.objects {
+        if names::of(access.store, *on).is_none() {
+            return Err(refusal::stale(name));
+        }
+        access.check_grant(change.privileges, *on)?;
+    }
+    for (on, name) in &change.objects {
+        change.set(store, *on, name)?;
+    }
+    Ok(Reply::done())
+}
+
+impl Change {
+    fn set(&self, store: &mut dyn WriteStore, on: Securable, name: &str) -> Result<(), Failure> {
+        let key = (on, self.grantee);
+        let old = GRANTS.get(store, &key);
+        let Grant { privileges, grantable } = old.unwrap_or_default();
+        let new = match self.revoke {
+            true => Grant {
+                privileges: privileges.without(self.privileges),
+                grantable: grantable.without(self.privileges),
+            },
+            false => Grant {
+                privileges: privileges.with(self.privileges),
+                grantable: match self.grantable {
+                    true => grantable.with(self.privileges),
+                    false => grantable,
+                },
+            },
+        };
+        if new == old.unwrap_or_default() {
+            return Ok(());
+        }
+        if new.privileges.is_empty() {
+            GRANTS.delete(store, &key);
+            return Ok(());
+        }
+        if old.is_none() && on.object != ALL {
+            let others = GRANTS.scan_prefix(store, &on).take(GRANTEES_MAX).count();
+            if others == GRANTEES_MAX {
+                let message = format!(
+                    "{GRANTEES_MAX} users and roles have privileges on '{name}', more are not \
+                     possible: grant them to a role, and the role to the users"
+                );
+                return Err(refusal::invalid(message));
+            }
+        }
+        GRANTS.put(store, &key, &new);
+        Ok(())
+    }
+}

@@ -1,0 +1,80 @@
+//! Finds the objects that `GRANT` names, and the names of objects on which something is granted.
+
+use quorate_guest::{Failure, ReadStore};
+use quorate_sql::{DatabaseName, GrantTarget, ObjectName};
+
+use crate::iceberg;
+use crate::route::choice::choose;
+use crate::shared::grants::{ALL, INTERNAL, Names, ObjectType, Securable};
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+use crate::starrocks;
+
+/// Returns the objects of a `GRANT` with their names. A set has the name of its place.
+///
+/// # Errors
+/// Fails if a name does not exist, or belongs to an object of another type.
+pub(super) fn objects(
+    scope: &Scope<'_>,
+    target: &GrantTarget,
+) -> Result<Vec<(Securable, String)>, Failure> {
+    match target {
+        GrantTarget::AllCatalogs => Ok(vec![(Securable::catalog(ALL), String::new())]),
+        GrantTarget::Catalogs(names) => {
+            names.iter().map(|name| catalog(scope, Some(name))).collect()
+        }
+        GrantTarget::AllDatabases => {
+            let (on, name) = catalog(scope, None)?;
+            Ok(vec![(Securable::database(on.catalog, ALL), name)])
+        }
+        GrantTarget::Databases(names) => names.iter().map(|name| database(scope, name)).collect(),
+        GrantTarget::AllTables { views, database: of } => {
+            let (on, name) = match of {
+                Some(name) => database(scope, name)?,
+                None => catalog(scope, None)?,
+            };
+            let all = Securable::object(on.catalog, on.database, object_type(*views), ALL);
+            Ok(vec![(all, name)])
+        }
+        GrantTarget::Tables { views, names } => {
+            names.iter().map(|name| object(scope, object_type(*views), name)).collect()
+        }
+    }
+}
+
+fn object_type(is_view: bool) -> ObjectType {
+    if is_view { ObjectType::View } else { ObjectType::Table }
+}
+
+/// Returns the catalog with this name or, without a name, the session's.
+fn catalog(scope: &Scope<'_>, name: Option<&String>) -> Result<(Securable, String), Failure> {
+    let catalog = choose(scope, name.map(String::as_str))?;
+    let (id, name) = catalog.identity();
+    Ok((Securable::catalog(id), name.to_owned()))
+}
+
+fn database(scope: &Scope<'_>, name: &DatabaseName) -> Result<(Securable, String), Failure> {
+    let DatabaseName { catalog, name } = name;
+    scope.check_writable(name)?;
+    Ok((choose(scope, catalog.as_deref())?.find_database(name)?, name.clone()))
+}
+
+fn object(
+    scope: &Scope<'_>,
+    wanted: ObjectType,
+    name: &ObjectName,
+) -> Result<(Securable, String), Failure> {
+    let on = choose(scope, name.catalog.as_deref())?.find_object(name)?;
+    match on.object_type == wanted {
+        true => Ok((on, name.name.clone())),
+        false => Err(refusal::wrong_object(&name.name, wanted.keyword())),
+    }
+}
+
+/// Returns the present names of an object, or `None` if it was dropped.
+pub(super) fn of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    match on.catalog {
+        INTERNAL => starrocks::names_of(store, on),
+        _ => iceberg::names_of(store, on),
+    }
+}

@@ -1,0 +1,62 @@
+//! Passes the relations that the host reads to their catalogs.
+//!
+//! The name of a relation has a catalog only if that is an external one. The relations in the
+//! database `quorate` and the recycle bin span all catalogs, so their names have none.
+
+use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
+use quorate_sql::{CatalogStatement, Show, catalog_statement};
+
+use super::grants;
+use crate::iceberg::sql::recycled;
+use crate::iceberg::{self, inventory};
+use crate::shared::changes::{self, DATABASE};
+use crate::shared::grants::Access;
+use crate::shared::sql::list::SHOW;
+use crate::shared::sql::relations::RELATIONS;
+use crate::starrocks;
+
+/// Returns the relations that do not depend on the state.
+pub fn fixed() -> Vec<Relation> {
+    let system = RELATIONS.iter().map(|relation| relation.describe());
+    let own = [changes::describe(), grants::relation::describe()];
+    system.chain(own).chain(inventory::describe()).collect()
+}
+
+/// Describes a relation that [`fixed`] does not list. Returns `None` if there is none.
+///
+/// # Errors
+/// Fails if the caller lacks a privilege, and for tables and views, which have no rows here.
+pub fn find(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
+    match name.catalog {
+        Some(_) => iceberg::relation(access, name),
+        None => starrocks::relation(access, name),
+    }
+}
+
+/// Returns one page of a relation.
+///
+/// # Errors
+/// Fails if the relation is unknown, if the caller lacks a privilege, or if the cursor is invalid.
+pub fn scan(
+    access: &Access<'_>,
+    name: &RelationName,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    if name.catalog.is_some() {
+        return iceberg::scan(access, name, constraints, cursor);
+    }
+    if name.schema == SHOW
+        && let Ok(CatalogStatement::Show(Show::RecycleBin(filter))) = catalog_statement(&name.name)
+    {
+        return Ok(recycled::scan(access, filter.as_ref(), cursor));
+    }
+    match (name.schema.as_str(), name.name.as_str()) {
+        (DATABASE, changes::NAME) => Ok(changes::scan(access, constraints, cursor)),
+        (DATABASE, grants::relation::NAME) => {
+            Ok(grants::relation::scan(access, constraints, cursor))
+        }
+        (DATABASE, name) => inventory::scan(access, name, cursor),
+        _ => starrocks::scan(access, name, constraints, cursor),
+    }
+}

@@ -1,0 +1,196 @@
+//! Parses a statement and passes it to the catalog that it names.
+
+use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
+use quorate_sql::{
+    AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
+    DropDatabase, ObjectName, Show, ShowFilter, ShowTables, catalog_statement,
+};
+
+use super::choice::{Chosen, choose};
+use super::command::{Command, wrap};
+use super::{apply, grants};
+use crate::iceberg::sql::{catalogs, recycled};
+use crate::shared::draft::Draft;
+use crate::shared::grants::{INTERNAL, Securable};
+use crate::shared::names::CATALOG;
+use crate::shared::refusal::{self, noted_if};
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Answer;
+
+/// The comment of the internal catalog in `SHOW CATALOGS`.
+const COMMENT: &str = "An internal catalog contains this cluster's self-managed tables.";
+
+type Evaluated = Result<Evaluation<Command>, Failure>;
+
+/// Turns a statement into an answer or a command.
+///
+/// # Errors
+/// Fails if the text is not a statement of the catalog, if a name does not exist, or if `apply`
+/// would refuse the command.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Evaluated {
+    let statement = catalog_statement(text)
+        .map_err(|error| Failure::new(error.errno(), error.sqlstate(), error.to_string()))?;
+    match pass_on(scope, statement)? {
+        Evaluation::Command(command) => propose(scope, command),
+        evaluation => Ok(evaluation),
+    }
+}
+
+/// Runs the command on a draft. Returns its error if it fails, a reply if it changes nothing, and
+/// otherwise the command. A command that comes with documents has had its draft in the catalog.
+fn propose(scope: &Scope<'_>, command: Command) -> Evaluated {
+    let mut draft = Draft::new(scope.store);
+    let reply = apply(scope.context, &mut draft, command.clone())?;
+    Ok(match draft.is_unchanged() {
+        true => Evaluation::Reply(reply),
+        false => Evaluation::Command(command),
+    })
+}
+
+/// Answers a statement, or finds the name of the catalog that it changes and passes it on.
+fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
+    let catalog = match statement {
+        CatalogStatement::Show(statement) => return show(scope, statement),
+        CatalogStatement::Describe(describe) => {
+            let table = &describe.table;
+            let described = choose(scope, table.catalog.as_deref())?.describe(table)?;
+            return described.describe(&describe).map(Evaluation::Reply);
+        }
+        CatalogStatement::Use(name) => return use_database(scope, &name).map(Evaluation::Reply),
+        CatalogStatement::SetCatalog(name) => {
+            return set_catalog(scope, &name).map(Evaluation::Reply);
+        }
+        CatalogStatement::Grant(grant) => {
+            return Ok(Evaluation::Command(Command::Grant(grants::evaluate(scope, &grant)?)));
+        }
+        CatalogStatement::CreateCatalog(create) => {
+            return catalogs::create(scope, create).map(wrap);
+        }
+        CatalogStatement::DropCatalog(ref drop) => {
+            return match choose(scope, Some(&drop.name)) {
+                Ok(catalog) => catalog.write(statement),
+                Err(unknown) => noted_if(drop.if_exists, unknown).map(Evaluation::Reply),
+            };
+        }
+        CatalogStatement::CreateTableLike(like) => return create_table_like(scope, like),
+        CatalogStatement::AlterCatalog(ref alter) => Some(alter.name.as_str()),
+        CatalogStatement::CreateDatabase(CreateDatabase { ref name, .. })
+        | CatalogStatement::DropDatabase(DropDatabase { ref name, .. })
+        | CatalogStatement::AlterDatabase(AlterDatabase { ref name, .. }) => {
+            name.catalog.as_deref()
+        }
+        CatalogStatement::CreateTable(ref table) => table.name.catalog.as_deref(),
+        CatalogStatement::AlterTable(ref alter) => alter.name.catalog.as_deref(),
+        CatalogStatement::DropTable(ref drop) => drop.name.catalog.as_deref(),
+        CatalogStatement::RecoverTable(ref name) => name.catalog.as_deref(),
+        CatalogStatement::TruncateTable(ref truncate) => truncate.name.catalog.as_deref(),
+        CatalogStatement::CreateView(ref view) => view.name.catalog.as_deref(),
+        CatalogStatement::AlterView(ref alter) => alter.name.catalog.as_deref(),
+        CatalogStatement::DropView(ref drop) => drop.name.catalog.as_deref(),
+    };
+    choose(scope, catalog)?.write(statement)
+}
+
+/// Answers a `SHOW`, or finds the name of its catalog and passes it on.
+fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
+    let describe = |table: &ObjectName| choose(scope, table.catalog.as_deref())?.describe(table);
+    let catalog = match &show {
+        Show::Catalogs(filter) => {
+            return show_catalogs(scope, filter.as_ref()).map(Evaluation::Reply);
+        }
+        Show::RecycleBin(filter) => return recycled::evaluate(filter.clone()).map(wrap),
+        Show::Nothing(list) => {
+            return Answer::new(list.columns.split(", ")).reply(None).map(Evaluation::Reply);
+        }
+        Show::Columns(show) => {
+            return describe(&show.table)?.show_columns(show).map(Evaluation::Reply);
+        }
+        Show::Index { table, filter } => {
+            return describe(table)?
+                .show_index(&table.name, filter.as_ref())
+                .map(Evaluation::Reply);
+        }
+        Show::Databases { catalog, .. } => catalog.as_deref(),
+        Show::Tables(ShowTables { database, .. })
+        | Show::TableStatus { database, .. }
+        | Show::Alter { database, .. } => {
+            database.as_ref().and_then(|name| name.catalog.as_deref())
+        }
+        Show::Partitions { table, .. } => table.catalog.as_deref(),
+        Show::Create(CreateOf::Catalog(name)) => Some(name.as_str()),
+        Show::Create(CreateOf::Database(name)) => name.catalog.as_deref(),
+        Show::Create(CreateOf::Table(name) | CreateOf::View(name)) => name.catalog.as_deref(),
+    };
+    choose(scope, catalog)?.show(show)
+}
+
+fn show_catalogs(scope: &Scope<'_>, filter: Option<&ShowFilter>) -> Result<Reply, Failure> {
+    let mut answer = Answer::new(["Catalog", "Type", "Comment"]);
+    answer.push(vec![CATALOG.into(), "Internal".into(), COMMENT.into()]);
+    for (name, comment) in catalogs::seen(&scope.access()) {
+        answer.push(vec![name.into(), "Iceberg".into(), comment.into()]);
+    }
+    answer.reply(filter)
+}
+
+/// Passes on `CREATE TABLE .. LIKE`, which names two catalogs. Only the internal one copies tables,
+/// and only its own. The catalogs refuse the other forms themselves.
+fn create_table_like(scope: &Scope<'_>, like: Box<CreateTableLike>) -> Evaluated {
+    let catalog = choose(scope, like.name.catalog.as_deref())?;
+    let copies = external_name(&catalog).is_none() && !like.external;
+    if copies && external_name(&choose(scope, like.source.catalog.as_deref())?).is_some() {
+        return Err(refusal::unsupported("CREATE TABLE LIKE a table of another catalog"));
+    }
+    catalog.write(CatalogStatement::CreateTableLike(like))
+}
+
+fn use_database(scope: &Scope<'_>, name: &DatabaseName) -> Result<Reply, Failure> {
+    let catalog = choose(scope, name.catalog.as_deref())?;
+    let database = catalog.use_database(&name.name)?;
+    let place = Place { catalog: external_name(&catalog), database: Some(&database) };
+    Ok(Reply::done().with_session(SessionChange::Database(place.text())))
+}
+
+/// Changes the current catalog. The session then has no database, unless it had the catalog before.
+fn set_catalog(scope: &Scope<'_>, name: &str) -> Result<Reply, Failure> {
+    let catalog = choose(scope, Some(name))?;
+    let (id, name) = catalog.identity();
+    scope.access().check_seen(Securable::catalog(id), name)?;
+    let place = Place { catalog: external_name(&catalog), database: None };
+    Ok(match scope.current().catalog == place.catalog {
+        true => Reply::done(),
+        false => Reply::done().with_session(SessionChange::Database(place.text())),
+    })
+}
+
+/// Returns the name of a catalog, or `None` for the internal one.
+fn external_name<'a>(catalog: &'a Chosen<'_>) -> Option<&'a str> {
+    let (id, name) = catalog.identity();
+    (id != INTERNAL).then_some(name)
+}
+
+/// Returns the kinds of statements, for the module's description. `quorate_sql` defines the
+/// grammar.
+pub fn statements() -> Vec<StatementKind> {
+    let reads = ["SHOW ..", "DESC[RIBE] name", "USE name", "SET CATALOG name"];
+    let writes = [
+        "CREATE EXTERNAL CATALOG ..",
+        "ALTER CATALOG ..",
+        "DROP CATALOG ..",
+        "CREATE DATABASE ..",
+        "ALTER DATABASE ..",
+        "DROP DATABASE ..",
+        "CREATE TABLE ..",
+        "CREATE TABLE .. LIKE ..",
+        "ALTER TABLE ..",
+        "TRUNCATE TABLE ..",
+        "DROP TABLE ..",
+        "RECOVER TABLE ..",
+        "CREATE VIEW ..",
+        "ALTER VIEW ..",
+        "DROP VIEW ..",
+        "GRANT .. ON .. TO ..",
+        "REVOKE .. ON .. FROM ..",
+    ];
+    reads.map(StatementKind::reads).into_iter().chain(writes.map(StatementKind::writes)).collect()
+}

@@ -1,0 +1,117 @@
+//! `quorate.changes`: the last changes of all catalogs, the newest first.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{
+    Codec, ColumnType, Constraint, Operator, Relation, RelationColumn, RelationName, RelationPage,
+    Value, WriteStore, versioned,
+};
+
+use super::calendar::timestamp_text;
+use super::grants::{Access, Securable};
+use super::keys::{CHANGE_COUNTER, CHANGES, NEXT_ID, tag};
+use super::model::Stamp;
+use super::sql::page::Row;
+
+/// The database of the relation. The host's own relations are there too.
+pub const DATABASE: &str = "quorate";
+/// The name of the relation.
+pub const NAME: &str = "changes";
+/// The position of the column with the LSN.
+const LSN_AT: u32 = 0;
+/// The maximum number of rows in a page.
+const PAGE_ROWS: u32 = 500;
+/// The number of changes that are kept. Each takes some hundred bytes.
+pub const CHANGES_MAX: u64 = 100_000;
+
+/// A change in any catalog.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Change {
+    /// The time of the change.
+    pub at: Stamp,
+    /// The name of the user who made it.
+    pub user: String,
+    /// The changed object: `catalog`, `catalog.database` or `catalog.database.table`.
+    pub object: String,
+    /// The same object by its ids. Callers without a privilege on it do not see the change.
+    pub on: Securable,
+    /// The change in one or two words, for example `create table` or `append`.
+    pub action: String,
+    /// The details as a JSON object.
+    pub details: String,
+}
+versioned!(struct Change { 1 = { at, user, object, on, action, details } });
+
+/// Adds a row to the last changes and removes the oldest one if there are too many.
+pub fn record(store: &mut dyn WriteStore, change: &Change) {
+    let number = NEXT_ID.get(store, &CHANGE_COUNTER).unwrap_or(0);
+    NEXT_ID.put(store, &CHANGE_COUNTER, &(number + 1));
+    CHANGES.put(store, &number, change);
+    if let Some(old) = number.checked_sub(CHANGES_MAX) {
+        CHANGES.delete(store, &old);
+    }
+}
+
+/// Returns the description for the host.
+pub fn describe() -> Relation {
+    let columns = vec![
+        RelationColumn::constrainable("Lsn", ColumnType::UInt),
+        RelationColumn::new("Time", ColumnType::Timestamp),
+        RelationColumn::new("User", ColumnType::Text),
+        RelationColumn::new("Action", ColumnType::Text),
+        RelationColumn::new("Object", ColumnType::Text),
+        RelationColumn::new("Details", ColumnType::Json),
+    ];
+    Relation { name: RelationName::new(DATABASE, NAME), columns }
+}
+
+/// Returns one page, with the changes of objects that the caller sees. The cursor is the key before
+/// which the page begins.
+pub fn scan(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> RelationPage {
+    let low = vec![tag::CHANGES];
+    let high = cursor.map_or_else(|| prefix_end(&low), <[u8]>::to_vec);
+    let page = access.store.scan(&low, &high, true, PAGE_ROWS);
+    let (mut rows, mut next, mut seen) = (Vec::new(), page.next, BTreeMap::new());
+    for (_, value) in page.pairs {
+        let change = Change::unpack(&value).expect("stored values decode");
+        // All further changes are older.
+        if change.at.lsn < oldest(constraints) {
+            next = None;
+            break;
+        }
+        if *seen.entry(change.on).or_insert_with(|| access.sees(change.on)) {
+            rows.push(row(change));
+        }
+    }
+    RelationPage { rows, next }
+}
+
+/// Returns the lowest LSN that fulfils the constraints.
+fn oldest(constraints: &[Constraint]) -> u64 {
+    let bound = |constraint: &Constraint| {
+        let lsn = match constraint.value {
+            Value::UInt(lsn) => lsn,
+            Value::Int(lsn) => u64::try_from(lsn).ok()?,
+            _ => return None,
+        };
+        let is_lower = matches!(constraint.operator, Operator::Eq | Operator::Gt | Operator::Ge);
+        (constraint.column == LSN_AT && is_lower).then_some(lsn)
+    };
+    constraints.iter().filter_map(bound).max().unwrap_or(0)
+}
+
+fn row(Change { at, user, object, action, details, .. }: Change) -> Row {
+    vec![
+        Value::UInt(at.lsn),
+        timestamp_text(at.time_us).into(),
+        user.into(),
+        action.into(),
+        object.into(),
+        details.into(),
+    ]
+}

@@ -1,0 +1,84 @@
+//! The tags of all keys, and the rows that belong to both catalogs.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 1 | `0` or `1` | the next id, or the number of the next change |
+//! | 21 | number of the change | [`Change`] |
+//! | 24 | [`Securable`], id of a user or role | [`Grant`] |
+//! | 25 | id of a user or role, the same again | index of tag 24 |
+//!
+//! Each catalog describes its own rows in its `keys.rs`.
+
+use quorate_guest::{DecodeError, Index, IndexedTable, Key, Table};
+
+use super::changes::Change;
+use super::grants::{Grant, Securable};
+
+/// The first byte of every key, which identifies the table. Never change or reuse a tag.
+/// `route/check.rs` passes each tag to the check of its owner.
+pub mod tag {
+    // The tables in this file.
+    pub const NEXT_ID: u8 = 1;
+    pub const CHANGES: u8 = 21;
+    pub const GRANTS: u8 = 24;
+    pub const GRANTS_OF: u8 = 25;
+
+    // The tables in `starrocks/keys.rs`.
+    pub const DATABASES: u8 = 2;
+    pub const DATABASE_NAMES: u8 = 3;
+    pub const OBJECTS: u8 = 4;
+    pub const OBJECT_NAMES: u8 = 5;
+    pub const PARTITIONS: u8 = 6;
+    pub const SPANS: u8 = 7;
+    pub const ROWS: u8 = 8;
+    pub const REMOVALS: u8 = 9;
+
+    // The tables in `iceberg/keys.rs`.
+    pub const WAREHOUSES: u8 = 10;
+    pub const WAREHOUSE_NAMES: u8 = 11;
+    pub const NAMESPACES: u8 = 12;
+    pub const NAMESPACE_NAMES: u8 = 13;
+    pub const LAKE_OBJECTS: u8 = 14;
+    pub const LAKE_OBJECT_NAMES: u8 = 15;
+    pub const DEFINITIONS: u8 = 16;
+    pub const HISTORY: u8 = 17;
+    pub const SNAPSHOTS: u8 = 18;
+    pub const FOLDERS: u8 = 19;
+    pub const DROPPED: u8 = 20;
+    pub const OUTCOMES: u8 = 22;
+    pub const OUTCOME_TIMES: u8 = 23;
+    pub const DROPPED_PLACES: u8 = 26;
+}
+
+/// The id of the first object. Lower ids are reserved, as in StarRocks.
+pub const FIRST_ID: u64 = 10_001;
+/// The key of the next free id in [`NEXT_ID`]; absent before the first object.
+pub const ID_COUNTER: u8 = 0;
+/// The key of the number of the next change in [`NEXT_ID`].
+pub const CHANGE_COUNTER: u8 = 1;
+/// The counters.
+pub const NEXT_ID: Table<u8, u64> = Table::new(tag::NEXT_ID);
+
+/// The last changes by their numbers, which have no gaps.
+pub const CHANGES: Table<u64, Change> = Table::new(tag::CHANGES);
+
+/// Privileges by object and by the id of the user or role that has them.
+pub const GRANTS: IndexedTable<(Securable, u64), Grant> =
+    IndexedTable::new(tag::GRANTS, &[&GRANTS_OF]);
+/// Privileges by the id of the user or role. Those on objects of one database are neighbours.
+pub const GRANTS_OF: Index<(Securable, u64), Grant, u64> =
+    Index::new(tag::GRANTS_OF, |(_, grantee), _| Some(*grantee));
+
+/// The last part of a key: bytes that are stored unchanged.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tail(pub Vec<u8>);
+
+impl Key for Tail {
+    fn encode_key(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.0);
+    }
+
+    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
+        Ok(Self(std::mem::take(input).to_vec()))
+    }
+}

@@ -1,0 +1,120 @@
+//! The relations of information_schema, for the host's `SELECT`.
+//!
+//! Each catalog has the same relations, and makes their rows itself. If the query compares the name
+//! of the database or table with `=`, it visits only objects with that name.
+//!
+//! Some relations are always empty (routines, triggers, ..). They exist because clients read them.
+
+use quorate_guest::{
+    ColumnType, Constraint, Failure, Operator, RelationColumn, RelationName, Value,
+};
+use quorate_sql::DataType;
+
+use super::columns::{Described, Line, Type};
+use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
+use crate::shared::refusal;
+
+mod layout;
+
+pub use layout::RELATIONS;
+
+/// The `TABLE_TYPE` of these relations.
+pub const SYSTEM_VIEW: &str = "SYSTEM VIEW";
+
+/// The maximum length of the name of a database, table or view in any catalog, in bytes.
+const NAME_BYTES_MAX: usize = 2000;
+
+/// A relation that `SELECT` can read.
+pub struct Relation {
+    /// The name in information_schema.
+    pub name: &'static str,
+    /// The names and types of the columns.
+    pub columns: &'static [(&'static str, ColumnType)],
+    /// False if the relation is empty in all catalogs.
+    pub has_rows: bool,
+}
+
+impl Relation {
+    /// Returns the description for the host.
+    pub fn describe(&self) -> quorate_guest::Relation {
+        let column = |(at, (name, column_type)): (usize, &(&'static str, ColumnType))| {
+            let narrows = Some(at) == self.schema_column() || Some(at) == self.table_column();
+            RelationColumn {
+                name: (*name).to_owned(),
+                column_type: *column_type,
+                constrainable: narrows,
+            }
+        };
+        quorate_guest::Relation {
+            name: RelationName::new(INFORMATION_SCHEMA, self.name),
+            columns: self.columns.iter().enumerate().map(column).collect(),
+        }
+    }
+
+    /// Returns the description for `DESC` and `information_schema.columns`.
+    pub fn described(&self) -> Described {
+        Described::of(self.columns.iter().map(|(name, column_type)| {
+            Line::new((*name).to_owned(), Type::Known(data_type(*column_type)))
+        }))
+    }
+
+    /// Returns the position of the column with the database name.
+    fn schema_column(&self) -> Option<usize> {
+        self.position(&["SCHEMA_NAME", "TABLE_SCHEMA", "DB_NAME"])
+    }
+
+    /// Returns the position of the column with the table name.
+    fn table_column(&self) -> Option<usize> {
+        self.position(&["TABLE_NAME"])
+    }
+
+    /// Returns the names of databases and tables to which the constraints narrow a scan.
+    pub fn wanted(&self, constraints: &[Constraint]) -> (Name, Name) {
+        let wanted = |column: Option<usize>| {
+            let column = column.and_then(|column| u32::try_from(column).ok());
+            let equal = constraints.iter().find_map(|constraint| match &constraint.value {
+                Value::Text(name)
+                    if Some(constraint.column) == column && constraint.operator == Operator::Eq =>
+                {
+                    // No object has the empty name, nor one that is too long for a key.
+                    let possible: &str = if name.len() > NAME_BYTES_MAX { "" } else { name };
+                    Some(Name::Folded(fold(possible)))
+                }
+                _ => None,
+            });
+            equal.unwrap_or_default()
+        };
+        (wanted(self.schema_column()), wanted(self.table_column()))
+    }
+
+    /// Returns the position of the column with one of these names, if it can narrow a scan.
+    fn position(&self, names: &[&str]) -> Option<usize> {
+        self.columns.iter().position(|(name, _)| self.has_rows && names.contains(name))
+    }
+}
+
+/// Returns the relation with this name. Case does not matter.
+pub fn find(name: &str) -> Option<&'static Relation> {
+    RELATIONS.iter().find(|relation| relation.name.eq_ignore_ascii_case(name))
+}
+
+/// Returns the relation that a statement names. `schema` is information_schema, for the message.
+///
+/// # Errors
+/// Fails if there is no such relation.
+pub fn existing(schema: &str, name: &str) -> Result<&'static Relation, Failure> {
+    find(name).ok_or_else(|| refusal::no_table(&format!("{schema}.{name}")))
+}
+
+/// Returns the SQL type that a client sees for a column of a relation.
+pub fn data_type(column_type: ColumnType) -> DataType {
+    match column_type {
+        ColumnType::Int | ColumnType::UInt => DataType::BigInt,
+        ColumnType::Double => DataType::Double,
+        ColumnType::Decimal => DataType::Decimal { precision: 38, scale: 0 },
+        ColumnType::Bytes => DataType::Varbinary(None),
+        ColumnType::Date => DataType::Date,
+        ColumnType::DateTime | ColumnType::Timestamp => DataType::Datetime,
+        ColumnType::Text | ColumnType::Json => DataType::STRING,
+    }
+}

@@ -1,0 +1,38 @@
+//! Rows of the relation about partitions.
+
+use quorate_guest::Value;
+
+use crate::shared::calendar::timestamp_text;
+use crate::shared::sql::page::Row;
+use crate::starrocks::sql::partitions::{
+    NO_COOLDOWN, buckets, distribution_key, extent_text, partition_key, replication_num,
+};
+use crate::starrocks::sql::walk::Part;
+
+pub(super) fn partitions_meta(part: &Part<'_>) -> Row {
+    let Part { schema, table, partition, temporary } = *part;
+    let replicas = replication_num(table, partition).parse::<i64>().ok();
+    let medium = partition.properties.iter().find(|p| p.key == "storage_medium");
+    vec![
+        schema.into(),
+        table.name.as_str().into(),
+        partition.name.as_str().into(),
+        partition.id.cast_signed().into(),
+        Value::Int(0),
+        Value::Int(1),
+        timestamp_text(partition.created.time_us).into(),
+        Value::Int(2),
+        partition_key(table).into(),
+        extent_text(table, partition).into(),
+        distribution_key(table).into(),
+        buckets(table, partition).into(),
+        replicas.into(),
+        medium.map_or("HDD", |property| property.value.as_str()).into(),
+        NO_COOLDOWN.into(),
+        Value::Null,
+        Value::Int(0),
+        temporary.into(),
+        "0B".into(),
+        Value::Int(0),
+    ]
+}

@@ -1,0 +1,127 @@
+//! `SHOW CREATE ..`: converts records back to a syntax tree and prints it.
+
+use quorate_guest::{Failure, Reply};
+use quorate_sql::{
+    ColumnDef, CreateOf, CreateTable, CreateView, DatabaseName, ObjectName, Partition as Item,
+    PartitionBy, PartitionItem, PartitionValues, TableKey,
+};
+
+use super::{Found, Internal, database};
+use crate::shared::grants::{INTERNAL, Securable};
+use crate::shared::names::{CATALOG, is_information_schema};
+use crate::shared::refusal;
+use crate::shared::sql::show;
+use crate::starrocks::keys;
+use crate::starrocks::model::{Column, Extent, Object, Partition, Table, View};
+
+impl Internal<'_> {
+    /// Answers `SHOW CREATE` for a database, table or view.
+    pub(super) fn show_create(&self, of: &CreateOf) -> Result<Reply, Failure> {
+        let name = match of {
+            CreateOf::Catalog(_) => {
+                let message = format!("{CATALOG} is internal and exists in each cluster");
+                return Err(refusal::invalid(message));
+            }
+            CreateOf::Database(name) => return self.show_database(name),
+            CreateOf::Table(name) | CreateOf::View(name) => name,
+        };
+        match self.find(name)? {
+            Found::Relation(relation) => show::relation(of, relation),
+            Found::Object(_, Object::View(view)) => {
+                show::view(&view.name, &format!("{};", view_statement(&view)))
+            }
+            Found::Object(database, Object::Table(table)) if matches!(of, CreateOf::Table(_)) => {
+                let place = (database.id, table.id, 0);
+                let partitions = keys::partitions_from(self.scope.store, place, &[]);
+                let partitions = partitions.map(|(_, partition)| partition);
+                show::table(&table.name, &format!("{};", statement(&table, partitions)))
+            }
+            Found::Object(..) => Err(refusal::wrong_object(&name.name, "VIEW")),
+        }
+    }
+
+    fn show_database(&self, name: &DatabaseName) -> Result<Reply, Failure> {
+        let name = self.database_name(Some(name))?;
+        if is_information_schema(&name) {
+            return show::database(&name, &[]);
+        }
+        let database = database(self.scope.store, &name)?;
+        self.scope.access().check_seen(Securable::database(INTERNAL, database.id), &name)?;
+        show::database(&name, &database.properties)
+    }
+}
+
+fn named(name: &str) -> ObjectName {
+    ObjectName { catalog: None, database: None, name: name.to_owned() }
+}
+
+/// Returns the statement that creates the view.
+fn view_statement(view: &View) -> CreateView {
+    CreateView {
+        name: named(&view.name),
+        or_replace: false,
+        if_not_exists: false,
+        columns: view.columns.clone(),
+        comment: Some(view.comment.clone()).filter(|comment| !comment.is_empty()),
+        query: view.query.clone(),
+    }
+}
+
+/// Returns the statement that creates the table.
+fn statement(table: &Table, partitions: impl Iterator<Item = Partition>) -> CreateTable {
+    CreateTable {
+        name: named(&table.name),
+        external: false,
+        if_not_exists: false,
+        columns: table.columns.iter().map(definition).collect(),
+        indexes: table.indexes.clone(),
+        engine: Some("OLAP".to_owned()),
+        charset: None,
+        collation: None,
+        key: Some(TableKey {
+            kind: table.key,
+            columns: table.key_columns().map(|column| column.name.clone()).collect(),
+        }),
+        comment: Some(table.comment.clone()).filter(|comment| !comment.is_empty()),
+        partition: partition_by(table, partitions),
+        distribution: Some(table.distribution.clone()),
+        order_by: table.order_by.clone(),
+        rollups: table.rollups.clone(),
+        properties: table.properties.clone(),
+    }
+}
+
+fn definition(column: &Column) -> ColumnDef {
+    ColumnDef {
+        name: column.name.clone(),
+        data_type: column.data_type.clone(),
+        charset: None,
+        key: false,
+        aggregate: column.aggregate,
+        nullable: Some(column.nullable),
+        auto_increment: column.auto_increment,
+        default: column.default.clone(),
+        generated: column.generated.clone(),
+        comment: Some(column.comment.clone()),
+    }
+}
+
+fn partition_by(table: &Table, partitions: impl Iterator<Item = Partition>) -> Option<PartitionBy> {
+    let partitioning = table.partitioning.as_ref()?;
+    let (method, keys) = (partitioning.method, partitioning.keys.clone());
+    Some(PartitionBy { method, keys, partitions: partitions.filter_map(item).collect() })
+}
+
+fn item(partition: Partition) -> Option<PartitionItem> {
+    let values = match partition.extent {
+        Extent::All => return None,
+        Extent::Range { lower, upper } => PartitionValues::Range { lower, upper },
+        Extent::In(rows) => PartitionValues::In(rows),
+    };
+    Some(PartitionItem::One(Item {
+        name: partition.name,
+        if_not_exists: false,
+        values,
+        properties: partition.properties,
+    }))
+}
