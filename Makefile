@@ -27,11 +27,9 @@ build:            ## the program, with the catalog in it
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
 
-# The clients of `make bench` link `catalog`, which is also a `cdylib`, so Cargo compiles its
-# libraries with other flags. Naming it here lets both builds share all libraries.
 production: setup ## the program with all optimisations: target/package/production/quorate
 	$(call say,compiling Quorate with all optimisations (half an hour the first time))
-	@cargo build --locked -p quorate -p catalog --profile production --target-dir $(target)/package
+	@cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package
 
 package: production  ## the same as a Debian package and as a tarball, in target/package
 	$(call say,making the packages)
@@ -79,6 +77,10 @@ sim:              ## whole clusters in one process: 300 seeds, or one with its t
 
 sim-long:         ## the same for hours: MINUTES=n
 	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
+
+# The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its
+# libraries with other flags. Naming it in the server's build lets both builds share all libraries.
+bench bench-lake: also = -p catalog
 
 bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
 	@xtask/setup.sh etcd zookeeper
