@@ -43,6 +43,14 @@ const BANS: [(&str, &[&str]); 5] = [
 const BELOW_SERVICES: &[&str] =
     &["storage", "documents", "wasm", "state_machine", "maintenance", "raft", "cluster"];
 
+/// Folders of the catalog, each with the others that it may import.
+const CATALOG_FOLDERS: [(&str, &[&str]); 4] = [
+    ("shared", &[]),
+    ("starrocks", &["shared"]),
+    ("iceberg", &["shared"]),
+    ("route", &["shared", "starrocks", "iceberg"]),
+];
+
 /// Maximum length of a source file, in lines.
 const FILE_LINES_MAX: usize = 500;
 /// Maximum length of a line, in characters.
@@ -77,7 +85,8 @@ fn files() -> Vec<(String, String)> {
     let root = xtask::workspace();
     let folders = ["host", "sql", "guest-sdk", "modules", "tests", "xtask"];
     let mut found: Vec<_> = folders.iter().flat_map(|name| sources(&root.join(name))).collect();
-    found.retain(|path| *path != xtask::bindings::path());
+    let fixtures = root.join("tests/fixtures");
+    found.retain(|path| *path != xtask::bindings::path() && !path.starts_with(&fixtures));
     found.sort();
     let read = |path: PathBuf| {
         let text = fs::read_to_string(&path).expect("sources can be read");
@@ -126,13 +135,15 @@ fn rank(layer: &str) -> Option<usize> {
     LAYERS.iter().position(|level| level.contains(&layer))
 }
 
+/// Returns the name that follows each `prefix` in a line.
+fn first_names<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    let ends = |c: char| !c.is_alphanumeric() && c != '_';
+    line.split(prefix).skip(1).filter_map(move |rest| rest.split(ends).next())
+}
+
 /// Returns the layers that a line names after `crate::`.
 fn imports(line: &str) -> impl Iterator<Item = &str> {
-    line.match_indices("crate::").filter_map(|(at, word)| {
-        let rest = &line[at + word.len()..];
-        let end = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
-        Some(&rest[..end]).filter(|layer| rank(layer).is_some())
-    })
+    first_names(line, "crate::").filter(|layer| rank(layer).is_some())
 }
 
 #[test]
@@ -160,6 +171,30 @@ fn every_folder_of_the_host_is_a_layer() {
         .filter(|name| name != "host/src/lib.rs")
         .collect();
     report(&findings);
+}
+
+#[test]
+fn the_two_catalogs_import_what_they_share_and_never_each_other() {
+    check_lines(|name, line| {
+        let inner = name.strip_prefix("modules/catalog/src/").filter(|name| *name != "lib.rs")?;
+        let own = inner.split(['/', '.']).next()?;
+        let Some((_, allowed)) = CATALOG_FOLDERS.iter().find(|(folder, _)| *folder == own) else {
+            return Some("is in none of the catalog's folders".to_owned());
+        };
+        // A path can reach the root of the crate by `super`, too.
+        let to_root = "super::".repeat(inner.split('/').count());
+        let code = line.split("//").next()?;
+        let by_super = first_names(code, &to_root);
+        let by_super = by_super.filter(|used| CATALOG_FOLDERS.iter().any(|(name, _)| name == used));
+        // Tests run the whole module.
+        let is_wrong = |used: &&str| {
+            *used != own
+                && !allowed.contains(used)
+                && (*used != "Catalog" || !name.contains("test"))
+        };
+        let wrong = first_names(code, "crate::").chain(by_super).find(is_wrong)?;
+        Some(format!("{own} imports '{wrong}'"))
+    });
 }
 
 #[test]
@@ -430,7 +465,8 @@ fn cargo_works_before_the_set_up() {
     let config = xtask::workspace().join(".cargo/config.toml");
     fs::create_dir(folder.path().join(".cargo")).expect("the folder is empty");
     fs::copy(config, folder.path().join(".cargo/config.toml")).expect("the file can be read");
-    fs::write(folder.path().join("Cargo.toml"), "[workspace]").expect("there is room for a file");
+    let manifest = "package.name = 'empty'\nlib.path = 'lib.rs'";
+    fs::write(folder.path().join("Cargo.toml"), manifest).expect("there is room for a file");
     let cargo = Command::new(env!("CARGO")).arg("metadata").current_dir(&folder).output();
     let cargo = cargo.expect("cargo starts");
     assert!(cargo.status.success(), "{cargo:?}");

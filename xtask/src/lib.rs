@@ -5,8 +5,8 @@
 //! component is written only if its bytes change, so that its modification time does not trigger
 //! other builds.
 //!
-//! The program's build script calls [`build_module`] while cargo holds the lock of its target folder.
-//! So modules are built in a separate target folder.
+//! The program's build script calls [`build_module`] while cargo holds the lock of its target
+//! folder. So modules are built in a separate target folder.
 
 pub mod bindings;
 pub mod clang;
