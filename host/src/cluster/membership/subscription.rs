@@ -21,8 +21,9 @@ use crate::types::{FrontendKind, NodeId};
 
 /// First and maximum pause between two rounds in which no upstream accepted this observer.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
-/// A subscription that lasted this long counts as successful and resets the pause.
-const LASTED: Duration = Duration::from_secs(1);
+/// A subscription that lasted this long counts as successful and resets the pause. It is longer
+/// than the wait for a silent upstream, after which the round must go on with the next one.
+const LASTED: Duration = Duration::from_secs(2);
 /// First and maximum time with the leader as upstream before the other frontends are tried again.
 const LEADER_UPSTREAM_TIME: (Duration, Duration) =
     (Duration::from_millis(500), Duration::from_secs(30));
