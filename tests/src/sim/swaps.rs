@@ -20,6 +20,7 @@ use super::dice::Dice;
 use super::frontend::Running;
 use super::installed::NEWER;
 use super::release::Release;
+use super::scenario::Scenario;
 use super::world::World;
 
 /// Timeout of an installation.
@@ -81,9 +82,18 @@ pub(super) fn operate(world: &mut World) {
         return;
     }
     let running = world.context.dice.pick(&open).clone();
+    // This scenario has so many requests that one of them would cancel the activation.
+    if world.plan.scenario == Some(Scenario::ModuleChanges) && waits_for_time(&running) {
+        return;
+    }
     let lost: Vec<_> = world.hosts.iter().filter_map(|host| host.installed.lost()).collect();
     let swap = choose(&world.context.dice, &running, &lost, world.plan.release_rate > 0);
     ask(world, &running, swap);
+}
+
+/// Returns whether an activation is scheduled for a time.
+fn waits_for_time(running: &Running) -> bool {
+    running.cluster.machine().view().scheduled().is_some_and(|it| it.time_us.is_some())
 }
 
 /// Chooses a request. `lost` are the versions that a host lacks. With `epochs`, it may change the
@@ -195,7 +205,7 @@ pub(super) fn tend(world: &mut World) {
 fn close(world: &mut World) {
     let Some((leader, _)) = world.leader().filter(|_| world.publisher.is_done) else { return };
     let Some(running) = world.running(leader) else { return };
-    if running.cluster.machine().view().scheduled().is_some_and(|it| it.time_us.is_some()) {
+    if waits_for_time(&running) {
         ask(world, &running, Swap::Cancel);
     }
 }
