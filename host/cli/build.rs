@@ -22,7 +22,12 @@ fn main() -> Result<()> {
         println!("cargo:rerun-if-changed={}", xtask::workspace().join(source).display());
     }
     template(&out)?;
-    let catalog = xtask::build_module(&xtask::CATALOG, &out)?;
+    // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
+    let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
+    let catalog = match is_shipped {
+        true => xtask::build_module(&xtask::CATALOG, &out)?,
+        false => xtask::build_local_catalog(&out)?,
+    };
     println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
     Ok(())
 }

@@ -21,8 +21,6 @@ use sha2::{Digest, Sha256};
 
 use toolchain::{TARGET, Toolchain};
 
-const PROFILE: &str = "guest";
-
 /// The size of a guest's stack in linear memory. The stack lies at the start of that memory, so an
 /// overflow traps at a fixed address on every machine, before the native stack overflows. The stack
 /// is also most of the memory with which a small guest begins. `.cargo/config.toml` has the same
@@ -40,7 +38,7 @@ pub struct Module {
     pub features: &'static [&'static str],
 }
 
-/// The catalog that the program contains.
+/// The catalog that a released program contains.
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules of this repository, including the other versions that tests activate.
@@ -110,6 +108,19 @@ pub fn default_out_dir() -> PathBuf {
 /// Fails if no compiler for the target is installed, if the module does not compile, or if the
 /// result is not a valid component.
 pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
+    build(module, "guest", out_dir)
+}
+
+/// Builds the catalog incrementally and without link-time optimisation. Its version ends with
+/// `+local`.
+///
+/// # Errors
+/// As [`build_module`].
+pub fn build_local_catalog(out_dir: &Path) -> Result<PathBuf> {
+    build(&Module { features: &[], ..CATALOG }, "guest-dev", out_dir)
+}
+
+fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
     let workspace = workspace();
     // All versions of a package have the same output path. In one folder, Cargo would compile each
     // again after every build of another one.
@@ -124,7 +135,7 @@ pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
 
     let mut cargo = Toolchain::find(&workspace)?.cargo(&workspace);
     cargo.args(["rustc", "--locked", "--lib", "--crate-type", "cdylib"]);
-    cargo.args(["--package", module.name, "--profile", PROFILE, "--target", TARGET]);
+    cargo.args(["--package", module.name, "--profile", profile, "--target", TARGET]);
     cargo.args(["--features", &module.features.join(",")]);
     cargo.arg("--target-dir").arg(&target_dir);
     cargo.env("RUSTFLAGS", rustflags(&workspace));
@@ -135,7 +146,7 @@ pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
         module.name
     );
 
-    let core = target_dir.join(TARGET).join(PROFILE).join(module.name).with_extension("wasm");
+    let core = target_dir.join(TARGET).join(profile).join(module.name).with_extension("wasm");
     let component = componentise(&core)?;
     drop(lock);
     let path = out_dir.join(module.file_name());
