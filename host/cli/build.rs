@@ -26,7 +26,7 @@ fn main() -> Result<()> {
     let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
         true => xtask::build_module(&xtask::CATALOG, &out)?,
-        false => xtask::build_local_catalog(&out)?,
+        false => xtask::build_dev_catalog(&out)?,
     };
     println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
     Ok(())

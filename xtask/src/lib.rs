@@ -112,12 +112,12 @@ pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
 }
 
 /// Builds the catalog incrementally and without link-time optimisation. Its version ends with
-/// `+local`.
+/// `+dev`.
 ///
 /// # Errors
 /// As [`build_module`].
-pub fn build_local_catalog(out_dir: &Path) -> Result<PathBuf> {
-    build(&Module { features: &[], ..CATALOG }, "guest-dev", out_dir)
+pub fn build_dev_catalog(out_dir: &Path) -> Result<PathBuf> {
+    build(&Module { features: &["dev"], ..CATALOG }, "guest-dev", out_dir)
 }
 
 fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {

@@ -53,6 +53,8 @@ const VERSION: &str = if cfg!(feature = "v2") {
     "2.0.0"
 } else if cfg!(feature = "shipped") {
     env!("CARGO_PKG_VERSION")
+} else if cfg!(feature = "dev") {
+    concat!(env!("CARGO_PKG_VERSION"), "+dev")
 } else {
     concat!(env!("CARGO_PKG_VERSION"), "+local")
 };

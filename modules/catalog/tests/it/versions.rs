@@ -26,7 +26,7 @@ fn the_second_version_adds_one_relation() {
     let added = description.relations.iter().any(|relation| relation.name.name == "table_summary");
     assert_eq!(description.schema, 1);
     let number = if cfg!(feature = "v2") { "2.0.0" } else { env!("CARGO_PKG_VERSION") };
-    assert_eq!(description.version.trim_end_matches("+local"), number);
+    assert_eq!(description.version.split('+').next(), Some(number));
     assert_eq!(added, cfg!(feature = "v2"));
     if added {
         let mut client = Client::new();
