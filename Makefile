@@ -28,7 +28,7 @@ test-build:       ## the same with the crash points and defects that tests injec
 	@$(MAKE) --no-print-directory build features='$(faults)'
 
 production: setup ## the program with all optimisations: target/package/production/quorate
-	$(call say,compiling Quorate with all optimisations (half an hour the first time))
+	$(call say,compiling Quorate with all optimisations (twenty minutes the first time))
 	@cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package
 
 package: production  ## the same as a Debian package and as a tarball, in target/package
