@@ -92,3 +92,10 @@ groups:
         annotations:
           summary: The frontends of {{ $labels.job }} have run different versions for a day
           action: Install the new version on the others, and restart them one after the other.
+      - alert: QuorateUpgradeWaits
+        expr: max by (job) (quorate_upgrade_waiting) == 1
+        for: 7d
+        labels: {severity: warning}
+        annotations:
+          summary: A level or a catalog has waited for a week in {{ $labels.job }}
+          action: Finish the upgrade with `quorate upgrade`.

@@ -22,7 +22,8 @@
 //! | [`check_digests`](health::agreement::check_digests) | compares state digests; quarantines a state that is outvoted |
 //! | [`confirm_digest_barriers`](health::digest_barriers::confirm_digest_barriers) | compares state digests at digest barriers |
 //! | [`ModuleCheck`](modules::install::ModuleCheck) | loads installed modules and acknowledges them in the log |
-//! | [`announce_epochs`](modules::epochs::announce_epochs) | registers the engine epochs that this program can run |
+//! | [`announce_release`](upgrade::announce_release) | registers the levels and the module of this program |
+//! | [`log_waiting`](upgrade::log_waiting) | logs that a level or the module of this program waits |
 //! | [`migrate`](modules::migration::migrate) | leader: migrates a module's rows, step by step |
 //! | [`run_jobs`](modules::jobs::run_jobs) | leader: runs the active module's jobs when they are due |
 //! | [`purge`](modules::purge::purge) | leader: removes the rows of a module that is no longer installed |
@@ -46,6 +47,7 @@ mod kill;
 pub mod membership;
 pub mod modules;
 pub mod service;
+pub mod upgrade;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -214,6 +216,7 @@ impl Cluster {
         command: HostCommand,
         deadline: Instant,
     ) -> Result<(Lsn, Outcome), Failure> {
+        command.check_level(self.machine().view().level())?;
         let proposer = self.inner.node.proposer();
         let proposed = proposer.propose(caller, Action::Host(command), deadline).await;
         proposed.map_err(|error| error.failure())

@@ -10,6 +10,7 @@ mod apply;
 pub mod assemble;
 mod backend;
 mod client_runtime;
+mod earlier_names;
 mod engine;
 mod enter;
 mod error;

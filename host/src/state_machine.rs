@@ -43,6 +43,7 @@ mod rows;
 mod signature;
 mod summary;
 mod view;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -55,7 +56,7 @@ use tokio::sync::watch;
 
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
-    BatchReply, Entry, Epochs, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
+    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
     StoredMembership, View, ViewError,
 };
 use crate::wasm::{CompilePriority, Module, Runtime};
@@ -333,28 +334,28 @@ impl Machine {
     }
 
     /// Compiles an installed module and keeps it in memory, so that an activation need not wait for
-    /// the compiler. Does so for the engine epoch in force, whose module it returns, and for all
-    /// newer epochs that this program can run. Blocks for seconds if the module was not compiled
+    /// the compiler. Does so for the level in force, whose module it returns, and for all
+    /// newer levels that this program can run. Blocks for seconds if the module was not compiled
     /// before.
     ///
     /// # Errors
     /// Fails if the module is not installed or cannot run on this frontend.
     pub fn load_module(&self, digest: ModuleDigest) -> Result<Arc<Module>, LoadError> {
         let published = self.shared.published.load_full();
-        let (epoch, modules) = (published.registry.epoch, &published.registry.modules);
+        let (level, modules) = (published.registry.level, &published.registry.modules);
         let manifest = &modules.get(&digest).ok_or(LoadError::Unknown(digest))?.manifest;
         let (priority, get) = (published.priority(), |key: &[u8]| published.view.get(key));
-        let module = self.shared.modules.load(manifest, epoch, priority, get)?;
-        // A change to a newer engine epoch need not wait for the compiler either.
-        for newer in self.epochs().each().filter(|newer| *newer > epoch) {
+        let module = self.shared.modules.load(manifest, level, priority, get)?;
+        // A change to a newer level need not wait for the compiler either.
+        for newer in self.levels().each().filter(|newer| *newer > level) {
             self.shared.modules.load(manifest, newer, priority, get)?;
         }
         Ok(module)
     }
 
-    /// Returns the engine epochs that this program can run.
-    pub fn epochs(&self) -> Epochs {
-        self.shared.modules.epochs()
+    /// Returns the levels that this program can run.
+    pub fn levels(&self) -> Levels {
+        self.shared.modules.levels()
     }
 
     /// Keeps those modules in memory, once loaded, that may be needed at once: the active, the
@@ -379,7 +380,7 @@ impl Machine {
     /// Fails if the module cannot be used.
     pub fn inspect_module(&self, component: &[u8]) -> Result<Arc<Module>, crate::wasm::LoadError> {
         let published = self.shared.published.load_full();
-        self.shared.modules.inspect(published.registry.epoch, component, published.priority())
+        self.shared.modules.inspect(published.registry.level, component, published.priority())
     }
 
     /// Removes the changes of all entries up to `upto` from the change feed, except those of the

@@ -11,11 +11,11 @@ mod cancel;
 mod command;
 mod consensus;
 mod entry;
-mod epoch;
 mod frontend;
 mod ids;
 mod job;
 mod latency;
+mod level;
 mod log_position;
 mod membership_change;
 mod module_command;
@@ -38,13 +38,13 @@ pub use consensus::{
     TypeConfig, Vote,
 };
 pub use entry::{Batch, BatchHeader, BatchReply, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX};
-pub use epoch::{Epoch, Epochs};
 pub use frontend::{Frontend, FrontendKind, Ports};
 pub use ids::{
     ClusterId, ConnectionId, Generation, Lsn, ModuleDigest, NodeId, RequestId, StateDigest,
 };
 pub use job::JobId;
 pub use latency::{LATENCY_BOUNDS_US, Latency, LatencyCounts};
+pub use level::{Level, Level as Epoch, Levels, Levels as Epochs};
 pub use log_position::{LogPosition, LogPositionError};
 pub use membership_change::{FRONTENDS_PER_CHANGE_MAX, MembershipChange, MoveSource};
 pub use module_command::{

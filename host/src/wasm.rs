@@ -42,6 +42,7 @@ mod overlay;
 mod priority;
 mod program;
 mod read;
+mod rules;
 mod structure;
 mod tracer;
 
@@ -49,7 +50,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::types::{Epoch, Epochs, ModuleDigest};
+use crate::types::{Level, Levels, ModuleDigest};
 
 pub use abi::{ClientSession, Request};
 pub use accounts::{AccountLookup, CallAccounts};
@@ -71,6 +72,7 @@ use compiler::start_compiler;
 use engine::Purpose;
 use limiter::ReadLimiter;
 use module::Host;
+use rules::Rules;
 
 /// The share of the processors that a compilation may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,9 +93,9 @@ pub struct RuntimeOptions {
 /// The WebAssembly engines. Cheap to clone. Loaded modules stay usable after it is dropped.
 #[derive(Clone)]
 pub struct Runtime {
-    /// The engines of each epoch. Empty if this runtime runs native modules only.
-    engines: BTreeMap<Epoch, Arc<Engines>>,
-    epochs: Epochs,
+    /// The engines, by the first level of their rules. Empty if this runtime runs native modules only.
+    engines: BTreeMap<Level, Arc<Engines>>,
+    levels: Levels,
     artefacts: Option<Arc<Path>>,
     /// The threads that compile modules with [`CompilePriority::Background`]. If `None`, the thread
     /// that loads a module compiles it.
@@ -108,10 +110,11 @@ struct Engines {
 }
 
 impl Engines {
-    fn new(options: RuntimeOptions, codegen: Codegen, epoch: Epoch) -> Result<Self, Fault> {
+    fn new(options: RuntimeOptions, codegen: Codegen, level: Level) -> Result<Self, Fault> {
         let limiter = options.read_slots.max(1);
         let host = |purpose| {
-            let host = engine::engine(purpose, codegen, epoch).and_then(Host::new);
+            let host = engine::engine(purpose, codegen, level);
+            let host = host.and_then(|engine| Host::new(engine, Rules::of(level).prices));
             host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
         };
         let (apply, read) = (host(Purpose::Apply)?, host(Purpose::Read(limiter))?);
@@ -137,42 +140,42 @@ impl Runtime {
     /// # Errors
     /// As [`new`](Self::new).
     pub fn with_codegen(options: RuntimeOptions, codegen: Codegen) -> Result<Self, Fault> {
-        Self::of_epochs(options, codegen, engine::EPOCHS)
+        Self::of_levels(options, codegen, Levels::KNOWN)
     }
 
-    /// Creates engines for the given epochs, which may include epochs that no release has.
+    /// Creates engines for the given levels, which may include levels that no release has.
     ///
     /// # Errors
     /// As [`new`](Self::new).
     #[cfg(test)]
-    pub fn with_epochs(epochs: Epochs) -> Result<Self, Fault> {
-        Self::of_epochs(RuntimeOptions { read_slots: 1 }, Codegen::Native, epochs)
+    pub fn with_levels(levels: Levels) -> Result<Self, Fault> {
+        Self::of_levels(RuntimeOptions { read_slots: 1 }, Codegen::Native, levels)
     }
 
-    fn of_epochs(options: RuntimeOptions, codegen: Codegen, epochs: Epochs) -> Result<Self, Fault> {
+    fn of_levels(options: RuntimeOptions, codegen: Codegen, levels: Levels) -> Result<Self, Fault> {
         let mut engines = BTreeMap::new();
-        for epoch in epochs.each() {
-            engines.insert(epoch, Arc::new(Engines::new(options, codegen, epoch)?));
+        for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
+            engines.insert(level, Arc::new(Engines::new(options, codegen, level)?));
         }
-        Ok(Self { engines, epochs, ..Self::without_engine() })
+        Ok(Self { engines, levels, ..Self::without_engine() })
     }
 
     /// Creates a runtime without an engine, which runs only native modules.
     pub fn without_engine() -> Self {
         Self {
             engines: BTreeMap::new(),
-            epochs: engine::EPOCHS,
+            levels: Levels::KNOWN,
             artefacts: None,
             compiler: None,
             natives: BTreeMap::new(),
         }
     }
 
-    /// Makes this runtime accept native modules in `epochs`, as another release of the program
-    /// would. Adds no engine for these epochs.
+    /// Makes this runtime accept native modules in `levels`, as another release of the program
+    /// would. Adds no engine for these levels.
     #[must_use]
-    pub fn in_epochs(mut self, epochs: Epochs) -> Self {
-        self.epochs = epochs;
+    pub fn in_levels(mut self, levels: Levels) -> Self {
+        self.levels = levels;
         self
     }
 
@@ -247,44 +250,59 @@ impl Runtime {
         self.compiler.is_some()
     }
 
-    /// Checks and compiles a component for the newest engine epoch. This takes seconds for a large
+    /// Checks and compiles a component for the newest level. This takes seconds for a large
     /// one, on all cores, so it must not run on the thread that applies the log.
     ///
     /// # Errors
     /// Returns the reason if the component cannot run here, or a fault if this frontend could not
     /// find out.
     pub fn load(&self, bytes: &[u8]) -> Result<Arc<Module>, LoadError> {
-        self.load_in(self.epochs.newest, bytes, CompilePriority::Normal)
+        self.load_in(self.levels.newest, bytes, CompilePriority::Normal)
     }
 
-    /// Returns the engine epochs that this runtime can run.
-    pub fn epochs(&self) -> Epochs {
-        self.epochs
+    /// Returns the levels that this runtime can run.
+    pub fn levels(&self) -> Levels {
+        self.levels
     }
 
-    /// Loads a module like [`load`](Self::load), for a certain engine epoch.
+    /// Returns the first level at which modules run by the same rules as at `level`. A module that
+    /// was loaded for one of these levels serves all of them.
+    pub fn rules_since(level: Level) -> Level {
+        Rules::of(level).since
+    }
+
+    /// Checks that this program knows a level.
     ///
     /// # Errors
-    /// As [`load`](Self::load). Returns a fault if this program does not know the epoch.
+    /// Returns a fault that says what to do.
+    pub fn check_level(&self, level: Level) -> Result<(), Fault> {
+        if self.levels.contain(level) {
+            return Ok(());
+        }
+        Err(Fault(format!(
+            "the cluster is at level {level}, and this program knows levels {}; start a newer \
+             release",
+            self.levels
+        )))
+    }
+
+    /// Loads a module like [`load`](Self::load), for a certain level.
+    ///
+    /// # Errors
+    /// As [`load`](Self::load). Returns a fault if this program does not know the level.
     pub fn load_in(
         &self,
-        epoch: Epoch,
+        level: Level,
         bytes: &[u8],
         pace: CompilePriority,
     ) -> Result<Arc<Module>, LoadError> {
-        if !self.epochs.contain(epoch) {
-            return Err(LoadError::Fault(Fault(format!(
-                "the cluster is in engine epoch {epoch}, and this program runs {}; start a release \
-                 that runs it",
-                self.epochs
-            ))));
-        }
+        self.check_level(level)?;
         let digest = ModuleDigest::of(bytes);
         if let Some(native) = self.natives.get(&digest) {
             native.available().map_err(LoadError::Fault)?;
             return Ok(Arc::new(Module::native(digest, Arc::clone(native))));
         }
-        let Some(engines) = self.engines.get(&epoch) else {
+        let Some(engines) = self.engines.get(&Self::rules_since(level)) else {
             return Err(LoadError::Fault(Fault("this runtime has no engine".to_owned())));
         };
         let Engines { apply, read, limiter } = &**engines;

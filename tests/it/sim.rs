@@ -69,8 +69,8 @@ fn invariants_hold_through_rollbacks_scheduled_activations_and_a_stopped_migrati
 }
 
 #[test]
-fn invariants_hold_when_a_new_engine_epoch_is_put_in_force() {
-    reach(Scenario::NewEpoch);
+fn invariants_hold_when_a_new_level_is_put_in_force() {
+    reach(Scenario::NewLevel);
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn all_invariants_hold_over_many_seeds() {
         "modules: migrations in steps",
         "modules: migrations at once",
         "modules: retired",
-        "epochs: refused",
+        "levels: refused",
         "stalls that ended",
         "leaders that stall",
         "leaders whose disk is nearly full",

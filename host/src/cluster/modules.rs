@@ -1,7 +1,6 @@
 //! The lifecycle of modules in a cluster: installation, activation, migration, jobs, and the
 //! removal of their rows.
 
-pub mod epochs;
 pub mod install;
 pub mod jobs;
 pub mod migration;

@@ -193,6 +193,15 @@ impl Service for Answering {
         if let Some(reason) = self.health().join_conflict(node, &frontend).await {
             return Err(Status::failed_precondition(reason));
         }
+        let level = self.cluster().machine().view().level();
+        if request.newest_level.max(1) < level.0 {
+            return Err(Status::failed_precondition(format!(
+                "the cluster is at level {level}, which release {} does not know; install release \
+                 {} or a newer one",
+                request.version,
+                super::VERSION
+            )));
+        }
         let newcomer = Newcomer {
             node,
             frontend: Frontend { ports, ..frontend.clone() },

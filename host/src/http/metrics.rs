@@ -203,6 +203,11 @@ impl Facts {
         text.counter("quorate_audit_dropped_total", help, self.audit_dropped);
         let low = u8::from(status.low_on_disk);
         text.gauge("quorate_low_on_disk", "1 if the disk is almost full.", low);
+        text.gauge("quorate_level", "The level in force.", self.frontend.level);
+        let (name, waiting) = ("quorate_upgrade_waiting", self.frontend.waiting);
+        text.metric(name, "gauge", "1 if this part of the program waits for `quorate upgrade`.");
+        text.value(name, &[("part", "level")], u8::from(waiting.level.is_some()));
+        text.value(name, &[("part", "catalog")], u8::from(waiting.module));
         of_stages(&self.frontend.stages, text);
         of_documents(&self.frontend.documents, text);
         of_tls(&self.frontend.tls, text);

@@ -68,6 +68,8 @@ pub struct Parts {
     pub helpers: Vec<String>,
     /// The file of the first module, which a founder installs.
     pub first_module: bytes::Bytes,
+    /// The digest of the module inside the program, if it has one.
+    pub builtin: Option<crate::types::ModuleDigest>,
     /// Sets the filter of the program's log, if that can be changed.
     pub set_log_level: Option<SetLogLevel>,
     /// The audit log.
@@ -234,6 +236,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         members: parts.members,
         helpers: parts.helpers,
         first_module: parts.first_module,
+        builtin: parts.builtin,
         set_log_level: parts.set_log_level,
         timeline,
         record,

@@ -76,6 +76,8 @@ impl FrontendServices for LocalServices {
             report: self.report.borrow().clone(),
             documents: self.health.documents().counts(),
             tls: self.tls.status(),
+            level: cluster.machine().view().level(),
+            waiting: crate::cluster::upgrade::Waiting::of(&cluster.machine().view()),
         }
     }
 

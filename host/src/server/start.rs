@@ -113,6 +113,7 @@ impl Frontend {
         let limits = ConnectionLimits::of_process(clients.handle());
         let listeners = Listeners::bind(config).await?;
         let first_module = first_module(&options).await?;
+        let builtin = Some(crate::types::ModuleDigest::of(&options.default_module));
         warn_of_exposure(config, &tls);
         Disk::new(config).check_start(config)?;
         let pid_file = pid_file(config)?;
@@ -146,6 +147,7 @@ impl Frontend {
             members: directory.members()?,
             helpers: options.helpers.clone(),
             first_module,
+            builtin,
             set_log_level: options.set_log_level.clone(),
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),

@@ -33,12 +33,12 @@ use crate::cluster::membership::founding::Founding;
 use crate::cluster::membership::keeper::keep_membership;
 use crate::cluster::membership::standing::{Expulsion, RemovalWatch};
 use crate::cluster::membership::subscription::Subscription;
-use crate::cluster::modules::epochs::announce_epochs;
 use crate::cluster::modules::install::ModuleCheck;
 use crate::cluster::modules::jobs::run_jobs;
 use crate::cluster::modules::migration::migrate;
 use crate::cluster::modules::purge::purge;
 use crate::cluster::modules::schedule::run_schedule;
+use crate::cluster::upgrade::{announce_release, log_waiting};
 use crate::cluster::{Cluster, Health};
 use crate::raft::Timing;
 use crate::session::Sessions;
@@ -62,6 +62,7 @@ pub(super) struct TaskParts {
     pub members: Vec<(NodeId, String)>,
     pub helpers: Vec<String>,
     pub first_module: Bytes,
+    pub builtin: Option<crate::types::ModuleDigest>,
     pub set_log_level: Option<SetLogLevel>,
     pub timeline: Arc<CommitTimeline>,
     pub record: Arc<AddressRecord>,
@@ -99,7 +100,8 @@ impl Tasks {
         tasks.add_loop("digests", check_digests(health.clone()));
         tasks.add_loop("digest-barriers", confirm_digest_barriers(health.clone()));
         tasks.add_loop("modules", ModuleCheck::new(cluster.clone()).run());
-        tasks.add_loop("epochs", announce_epochs(cluster.clone()));
+        tasks.add_loop("release", announce_release(cluster.clone(), parts.builtin));
+        tasks.add_loop("waiting", log_waiting(cluster.clone()));
         tasks.add_loop("migration", migrate(cluster.clone()));
         tasks.add_loop("jobs", run_jobs(cluster.clone()));
         tasks.add_loop("purge", purge(cluster.clone()));

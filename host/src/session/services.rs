@@ -197,6 +197,10 @@ pub struct FrontendStatus {
     pub documents: DocumentCounts,
     /// The state of certificates.
     pub tls: TlsStatus,
+    /// The level in force.
+    pub level: crate::types::Level,
+    /// The parts of this program that are not in force yet.
+    pub waiting: crate::cluster::upgrade::Waiting,
 }
 
 impl FrontendStatus {

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 
-use super::keys;
+use super::{keys, words};
 use crate::types::{Pages, Range, View, ViewError};
 
 /// Rows and bytes that are read at once from each state.
@@ -65,7 +65,7 @@ pub fn compare(
             if in_other.is_some() {
                 other = others.next().transpose()?;
             }
-            if in_one == in_other {
+            if in_one == in_other || differ_in_words(&in_one, &in_other) {
                 compared.equal += 1;
             } else {
                 compared.different += 1;
@@ -78,6 +78,13 @@ pub fn compare(
         }
     }
     Ok(compared)
+}
+
+/// Returns whether two rows are equal but for the words of a refusal.
+fn differ_in_words(one: &Option<(Bytes, Bytes)>, other: &Option<(Bytes, Bytes)>) -> bool {
+    let [one, other] =
+        [one, other].map(|row| row.as_ref().and_then(|(key, row)| words::row_without(key, row)));
+    one.is_some() && one == other
 }
 
 #[cfg(test)]

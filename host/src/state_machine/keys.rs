@@ -7,7 +7,7 @@
 //! | `00 02`                                 | membership and the log id that set it          |
 //! | `00 03`                                 | cluster id and generation                      |
 //! | `00 04`                                 | node id that was assigned last                 |
-//! | `00 05`                                 | engine epoch in force, if one was ever set     |
+//! | `00 05`                                 | level in force, if it was ever raised          |
 //! | `01 node:8`                             | a registered frontend                          |
 //! | `02 00 digest:32`                       | manifest of an installed module                |
 //! | `02 01 digest:32 node:8`                | a frontend's acknowledgement of a module       |
@@ -15,6 +15,7 @@
 //! | `02 03 digest:32`                       | progress of a module's unfinished upload       |
 //! | `02 04 digest:32`                       | LSN at which a module was retired              |
 //! | `02 05 digest:32`                       | signature of a module's file                   |
+//! | `02 06 digest:32`                       | release whose program contains a module        |
 //! | `03 00 lsn:8 number:4`                  | an attempt to activate a module                |
 //! | `03 01`                                 | the active module                              |
 //! | `03 02 name`                            | schema version of the module's store           |
@@ -26,7 +27,7 @@
 //! | `06 slot:4`                             | LSN and state digest, in a ring buffer         |
 //! | `07 lsn:8`                              | a recovery after a lost majority               |
 //! | `08 node:8`                             | a frontend's join nonce                        |
-//! | `09 node:8`                             | engine epochs that a frontend can run          |
+//! | `09 node:8`                             | levels that a frontend knows                   |
 //! | `0a 00 length name due:8 lsn:8 key`     | a job of a module, sorted by due time          |
 //! | `0a 01 length name key`                 | id of the job with that key                    |
 //! | `0b 00`                                 | number given last to a user, role or token     |
@@ -54,7 +55,7 @@ pub const POSITION: Bytes = Bytes::from_static(&[0x00, 1]);
 pub const MEMBERSHIP: Bytes = Bytes::from_static(&[0x00, 2]);
 pub const CLUSTER: Bytes = Bytes::from_static(&[0x00, 3]);
 pub const NEWEST_NODE: Bytes = Bytes::from_static(&[0x00, 4]);
-pub const EPOCH: Bytes = Bytes::from_static(&[0x00, 5]);
+pub const LEVEL: Bytes = Bytes::from_static(&[0x00, 5]);
 pub const FRONTENDS: &[u8] = &[0x01];
 pub const MANIFESTS: &[u8] = &[0x02, 0];
 pub const ACKNOWLEDGEMENTS: &[u8] = &[0x02, 1];
@@ -62,6 +63,7 @@ pub const CHUNKS: &[u8] = &[0x02, 2];
 pub const UPLOADS: &[u8] = &[0x02, 3];
 pub const RETIRED: &[u8] = &[0x02, 4];
 pub const SIGNATURES: &[u8] = &[0x02, 5];
+pub const SHIPPED: &[u8] = &[0x02, 6];
 pub const HISTORY: &[u8] = &[0x03, 0];
 pub const ACTIVE: Bytes = Bytes::from_static(&[0x03, 1]);
 pub const SCHEMAS: &[u8] = &[0x03, 2];
@@ -73,7 +75,7 @@ pub const REQUESTS: &[u8] = &[0x05];
 pub const DIGESTS: &[u8] = &[0x06];
 pub const RECOVERIES: &[u8] = &[0x07];
 pub const JOIN_NONCES: &[u8] = &[0x08];
-pub const EPOCHS: &[u8] = &[0x09];
+pub const LEVELS: &[u8] = &[0x09];
 const JOBS: &[u8] = &[0x0a, 0];
 const JOBS_BY_KEY: &[u8] = &[0x0a, 1];
 pub const NEWEST_ACCOUNT: Bytes = Bytes::from_static(&[0x0b, 0]);
@@ -98,8 +100,8 @@ pub fn join_token(node: NodeId) -> Bytes {
     join(JOIN_TOKENS, &[&node.0.to_be_bytes()])
 }
 
-pub fn epochs(node: NodeId) -> Bytes {
-    join(EPOCHS, &[&node.0.to_be_bytes()])
+pub fn levels(node: NodeId) -> Bytes {
+    join(LEVELS, &[&node.0.to_be_bytes()])
 }
 
 pub fn manifest(module: ModuleDigest) -> Bytes {
@@ -120,6 +122,10 @@ pub fn upload(module: ModuleDigest) -> Bytes {
 
 pub fn retired(module: ModuleDigest) -> Bytes {
     join(RETIRED, &[&module.0])
+}
+
+pub fn shipped(digest: ModuleDigest) -> Bytes {
+    join(SHIPPED, &[&digest.0])
 }
 
 pub fn signature(module: ModuleDigest) -> Bytes {
@@ -203,7 +209,7 @@ pub fn name(key: &[u8]) -> String {
         [0x00, 2, ..] => "membership",
         [0x00, 3, ..] => "cluster",
         [0x00, 4, ..] => "newest frontend",
-        [0x00, 5, ..] => "engine epoch",
+        [0x00, 5, ..] => "level",
         [0x01, ..] => "frontend",
         [0x02, 0, ..] => "module",
         [0x02, 1, ..] => "acknowledgement",
@@ -211,6 +217,7 @@ pub fn name(key: &[u8]) -> String {
         [0x02, 3, ..] => "upload of a module",
         [0x02, 4, ..] => "retirement of a module",
         [0x02, 5, ..] => "signature of a module",
+        [0x02, 6, ..] => "release of a module",
         [0x03, 0, ..] => "activation",
         [0x03, 1, ..] => "active module",
         [0x03, 2, ..] => "schema of a module",
@@ -222,7 +229,7 @@ pub fn name(key: &[u8]) -> String {
         [0x06, ..] => "digest",
         [0x07, ..] => "recovery",
         [0x08, ..] => "join nonce of a frontend",
-        [0x09, ..] => "engine epochs of a frontend",
+        [0x09, ..] => "levels of a frontend",
         [0x0a, ..] => "job of a module",
         [0x0b, 0, ..] => "newest account",
         [0x0b, 1, ..] => "user",

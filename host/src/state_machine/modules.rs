@@ -14,8 +14,8 @@ use parking_lot::Mutex;
 
 use super::keys;
 use super::rows;
-use crate::types::{Epoch, Epochs, ModuleDigest, ModuleManifest, ViewError};
-use crate::wasm::{CompilePriority, Module, Runtime};
+use crate::types::{Level, Levels, ModuleDigest, ModuleManifest, ViewError};
+use crate::wasm::{CompilePriority, Fault, Module, Runtime};
 
 /// Maximum number of compiled modules in memory. If there are more, the least recently used one is
 /// dropped, and compiled again when it is needed. Modules that [`keep`](Modules::keep) names are
@@ -60,13 +60,13 @@ pub struct Modules {
 #[derive(Default)]
 struct Ready {
     /// The compiled modules, each with the value of the counter `time` at its last use.
-    modules: BTreeMap<(Epoch, ModuleDigest), (u64, Arc<Module>)>,
+    modules: BTreeMap<(Level, ModuleDigest), (u64, Arc<Module>)>,
     time: u64,
     /// The modules that are never dropped.
     kept: BTreeSet<ModuleDigest>,
     /// Modules that are being compiled for the thread that applies the log. A reason is present if
     /// the last attempt failed.
-    compiling: BTreeMap<(Epoch, ModuleDigest), Option<String>>,
+    compiling: BTreeMap<(Level, ModuleDigest), Option<String>>,
 }
 
 impl Modules {
@@ -75,9 +75,14 @@ impl Modules {
         Self { runtime, ready: Arc::default() }
     }
 
-    /// Returns the engine epochs that this program can run.
-    pub fn epochs(&self) -> Epochs {
-        self.runtime.epochs()
+    /// Returns the levels that this program can run.
+    pub fn levels(&self) -> Levels {
+        self.runtime.levels()
+    }
+
+    /// Checks that this program knows a level.
+    pub fn check_level(&self, level: Level) -> Result<(), Fault> {
+        self.runtime.check_level(level)
     }
 
     /// Returns a module, ready to run. Blocks for seconds if it has to be compiled. `get` reads the
@@ -85,17 +90,17 @@ impl Modules {
     pub fn load(
         &self,
         manifest: &ModuleManifest,
-        epoch: Epoch,
+        level: Level,
         priority: CompilePriority,
         get: impl Fn(&[u8]) -> Result<Option<Bytes>, ViewError>,
     ) -> Result<Arc<Module>, LoadError> {
-        let ready = self.ready.lock().find((epoch, manifest.digest));
+        let ready = self.ready.lock().find((level, manifest.digest));
         let module = match ready {
             Some(module) => module,
             // Compile without the lock, because other threads need the ready modules.
-            None => self.inspect(epoch, &file(manifest, get)?, priority)?,
+            None => self.inspect(level, &file(manifest, get)?, priority)?,
         };
-        as_described(module, manifest)
+        usable(module, manifest, level)
     }
 
     /// Returns a module to the thread that applies the log. If the runtime compiles in separate
@@ -104,19 +109,19 @@ impl Modules {
     pub fn load_to_apply(
         &self,
         manifest: &ModuleManifest,
-        epoch: Epoch,
+        level: Level,
         get: impl Fn(&[u8]) -> Result<Option<Bytes>, ViewError>,
     ) -> Result<Arc<Module>, LoadError> {
         if !self.runtime.compiles_aside() {
-            return self.load(manifest, epoch, CompilePriority::Background, get);
+            return self.load(manifest, level, CompilePriority::Background, get);
         }
         let digest = manifest.digest;
-        let wanted = (epoch, digest);
+        let wanted = (level, digest);
         {
             let mut ready = self.ready.lock();
             if let Some(module) = ready.find(wanted) {
                 drop(ready);
-                return as_described(module, manifest);
+                return usable(module, manifest, level);
             }
             match ready.compiling.get_mut(&wanted) {
                 None => {
@@ -150,7 +155,7 @@ impl Modules {
         Err(LoadError::NotReady(digest))
     }
 
-    fn compile_aside(&self, wanted: (Epoch, ModuleDigest), bytes: &[u8]) {
+    fn compile_aside(&self, wanted: (Level, ModuleDigest), bytes: &[u8]) {
         let failed = self.inspect(wanted.0, bytes, CompilePriority::Background).err();
         let mut ready = self.ready.lock();
         match failed {
@@ -173,20 +178,27 @@ impl Modules {
     /// again.
     pub fn inspect(
         &self,
-        epoch: Epoch,
+        level: Level,
         file: &[u8],
         priority: CompilePriority,
     ) -> Result<Arc<Module>, crate::wasm::LoadError> {
         // A panic of the compiler must not end this thread before it has reported the failure.
-        let load = AssertUnwindSafe(|| self.runtime.load_in(epoch, file, priority));
+        let load = AssertUnwindSafe(|| self.runtime.load_in(level, file, priority));
         let loaded = catch_unwind(load).unwrap_or(Err(crate::wasm::LoadError::Defect));
         let module = loaded?;
-        self.ready.lock().insert((epoch, module.digest()), Arc::clone(&module));
+        self.ready.lock().insert((level, module.digest()), Arc::clone(&module));
+        module.check_level(level)?;
         Ok(module)
     }
 }
 
-fn as_described(module: Arc<Module>, manifest: &ModuleManifest) -> Result<Arc<Module>, LoadError> {
+/// Checks that a module is the one of its manifest, and that the level has its interfaces.
+fn usable(
+    module: Arc<Module>,
+    manifest: &ModuleManifest,
+    level: Level,
+) -> Result<Arc<Module>, LoadError> {
+    module.check_level(level)?;
     if *module.packed_description() == manifest.description {
         Ok(module)
     } else {
@@ -195,16 +207,16 @@ fn as_described(module: Arc<Module>, manifest: &ModuleManifest) -> Result<Arc<Mo
 }
 
 impl Ready {
-    fn find(&mut self, wanted: (Epoch, ModuleDigest)) -> Option<Arc<Module>> {
+    fn find(&mut self, (level, digest): (Level, ModuleDigest)) -> Option<Arc<Module>> {
         self.time += 1;
-        let (used, module) = self.modules.get_mut(&wanted)?;
+        let (used, module) = self.modules.get_mut(&(Runtime::rules_since(level), digest))?;
         *used = self.time;
         Some(Arc::clone(module))
     }
 
-    fn insert(&mut self, which: (Epoch, ModuleDigest), module: Arc<Module>) {
+    fn insert(&mut self, (level, digest): (Level, ModuleDigest), module: Arc<Module>) {
         self.time += 1;
-        self.modules.insert(which, (self.time, module));
+        self.modules.insert((Runtime::rules_since(level), digest), (self.time, module));
         while self.modules.len() > READY_MAX {
             let loose = self.modules.iter().filter(|((_, digest), _)| !self.kept.contains(digest));
             let oldest = loose.min_by_key(|(_, (used, _))| *used).map(|(which, _)| *which);

@@ -4,15 +4,18 @@
 //! command, and the writes of the entry in key order. It does not cover rows that follow from
 //! these: the outcomes kept for repeated requests, the position itself and the ring of digests.
 //! Entries without commands also advance the chain. So two frontends have equal digests only if
-//! they have applied the same number of entries, all with the same effects.
+//! they have applied the same number of entries, all with the same effects. From the second level
+//! on, the words of the host's refusals do not count (`words`).
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Writer, codec};
 
 use super::keys;
 use super::rows;
+use super::words;
 use crate::types::{
-    ClusterId, LogId, Lsn, Outcome, RaftType, StateDigest, View, ViewError, Writes, size_of_writes,
+    ClusterId, Level, LogId, Lsn, Outcome, RaftType, StateDigest, View, ViewError, Writes,
+    size_of_writes,
 };
 use crate::wasm::Event;
 
@@ -66,37 +69,64 @@ fn slot(lsn: Lsn) -> Bytes {
     keys::digest(u32::try_from(slot).expect("below a 32-bit number"))
 }
 
+/// Who has worded the refusal of a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Author {
+    /// The active module, whose words are the same on all frontends.
+    Module,
+    /// This release of the host or, for a repeated command, an earlier one.
+    Host,
+}
+
 /// The bytes of one entry that its digest covers.
-pub struct DigestInput(Writer);
+pub struct DigestInput {
+    out: Writer,
+    covers_words: bool,
+}
 
 impl DigestInput {
     /// Begins the input for the digest of entry `lsn`. `previous` is the digest of the previous
-    /// entry.
-    pub fn new(previous: StateDigest, lsn: Lsn) -> Self {
+    /// entry, and `level` was in force after it.
+    pub fn new(previous: StateDigest, lsn: Lsn, level: Level) -> Self {
         let mut out = Writer::with_capacity(1024);
         (previous, lsn).encode(&mut out);
-        Self(out)
+        Self { out, covers_words: level < Level::SECOND }
     }
 
     /// Adds the outcome and the events of a command.
-    pub fn command(&mut self, at: Lsn, outcome: &Outcome, events: &[Event]) {
-        at.encode(&mut self.0);
-        outcome.encode(&mut self.0);
-        events.encode(&mut self.0);
+    pub fn command(&mut self, at: Lsn, outcome: &Outcome, author: Author, events: &[Event]) {
+        at.encode(&mut self.out);
+        if self.covers_words || author == Author::Module {
+            outcome.encode(&mut self.out);
+        } else {
+            words::outcome_without(outcome).encode(&mut self.out);
+        }
+        events.encode(&mut self.out);
     }
 
     /// Returns the number of bytes so far.
     pub fn size(&self) -> usize {
-        self.0.len()
+        self.out.len()
     }
 
     /// Adds the writes of the entry and returns its digest.
     pub fn finish(self, writes: &Writes) -> StateDigest {
         /// The maximum size of the lengths of a key and its value, and of the number of rows.
         const LENGTHS_BYTES: usize = 16;
-        let Self(mut out) = self;
+        let Self { mut out, covers_words } = self;
         out.reserve(size_of_writes(writes, LENGTHS_BYTES) + LENGTHS_BYTES);
-        writes.encode(&mut out);
+        let plain = |(key, row): (&Bytes, &Option<Bytes>)| {
+            Some((key.clone(), Some(words::row_without(key, row.as_ref()?)?)))
+        };
+        let changed: Vec<_> =
+            if covers_words { Vec::new() } else { writes.iter().filter_map(plain).collect() };
+        if changed.is_empty() {
+            writes.encode(&mut out);
+        } else {
+            let mut writes = writes.clone();
+            writes.extend(changed);
+            writes.encode(&mut out);
+        }
         StateDigest(*blake3::hash(&out.finish()).as_bytes())
     }
 }

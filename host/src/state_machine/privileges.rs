@@ -66,6 +66,7 @@ pub fn needed(command: &HostCommand) -> Access {
         | HostCommand::AnnounceFrontend { .. }
         | HostCommand::AnnounceEpochs { .. }
         | HostCommand::AcknowledgeModule { .. }
+        | HostCommand::MarkShipped { .. }
         | HostCommand::ModuleCommand(
             ModuleCommand::RunScheduled { .. } | ModuleCommand::PurgeStep { .. },
         )
@@ -111,7 +112,7 @@ mod tests {
     use quorate_wire::errors;
 
     use super::*;
-    use crate::types::{Epoch, NodeId, Ports};
+    use crate::types::{Level, NodeId, Ports};
 
     fn set(names: &[&str]) -> HostCommand {
         HostCommand::Set(names.iter().map(|name| ((*name).to_owned(), String::new())).collect())
@@ -164,7 +165,7 @@ mod tests {
         let announced =
             HostCommand::AnnounceFrontend { node: NodeId(1), ports, version: String::new() };
         assert_eq!(needed(&announced), Access::Host);
-        let change = HostCommand::ChangeEpoch { from: Epoch(1), to: Epoch(2) };
+        let change = HostCommand::ChangeEpoch { from: Level(1), to: Level(2) };
         assert_eq!(needed(&change), Access::All(&[SystemPrivilege::Node]));
     }
 }

@@ -5,7 +5,7 @@
 //! change goes through `apply::host`, which also writes the row. [`Registry::load`] reads the same
 //! rows, so a restarted frontend decides as the others do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use super::modules::{LoadError, Modules};
 use super::rows;
 use super::signature::Signed;
 use crate::types::{
-    ActivationRequest, ActivationTime, ClusterId, Epoch, Epochs, Frontend, Generation, JobId, Lsn,
+    ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, JobId, Level, Levels, Lsn,
     ModuleDigest, ModuleManifest, NodeId, Outcome, RaftType, Range, StoredMembership, View,
     ViewError, format_time,
 };
@@ -38,10 +38,10 @@ pub struct Registry {
     pub join_nonces: BTreeMap<NodeId, u64>,
     /// The tokens with which registered frontends may join.
     pub join_tokens: BTreeMap<NodeId, JoinToken>,
-    /// The engine epoch in force: the version of the rules by which modules run.
-    pub epoch: Epoch,
-    /// The engine epochs that frontends have announced.
-    pub epochs: BTreeMap<NodeId, Epochs>,
+    /// The level in force.
+    pub level: Level,
+    /// The levels that frontends have announced.
+    pub levels: BTreeMap<NodeId, Levels>,
     /// The highest id ever given to a frontend. Ids are never reused.
     pub newest_node: NodeId,
     pub modules: BTreeMap<ModuleDigest, Installed>,
@@ -50,6 +50,9 @@ pub struct Registry {
     /// activation.
     pub schemas: BTreeMap<String, u32>,
     pub active: Option<Active>,
+    /// The module with which the cluster was founded, while the history has it. Applying never
+    /// reads it.
+    pub first_module: Option<ModuleDigest>,
     /// The migration of the active module's store. `None` if all rows have the module's schema.
     pub migration: Option<Migration>,
     /// The scheduled activation.
@@ -94,6 +97,8 @@ pub struct Installed {
     pub signed: Option<Signed>,
     /// The LSN at which the module was retired, if it was.
     pub retired: Option<Lsn>,
+    /// The release whose program contains the module, if a frontend has recorded one.
+    pub shipped: Option<String>,
 }
 
 /// A scheduled activation.
@@ -189,6 +194,11 @@ codec!(struct Activation {
 });
 
 impl Activation {
+    /// Returns the module, if the attempt made it the first active one of the cluster.
+    pub fn first_module(&self) -> Option<ModuleDigest> {
+        (self.has_switched() && self.from.is_none()).then_some(self.to)
+    }
+
     /// Returns whether the attempt made another module active.
     pub fn has_switched(&self) -> bool {
         matches!(self.outcome, Outcome::Applied(_)) && self.from != Some(self.to)
@@ -204,13 +214,14 @@ impl Registry {
             frontends: rows::map(view, keys::FRONTENDS, rows::node)?,
             join_nonces: rows::map(view, keys::JOIN_NONCES, rows::node)?,
             join_tokens: rows::map(view, keys::JOIN_TOKENS, rows::node)?,
-            epoch: rows::find(view, &keys::EPOCH)?.unwrap_or_default(),
-            epochs: rows::map(view, keys::EPOCHS, rows::node)?,
+            level: rows::find(view, &keys::LEVEL)?.unwrap_or_default(),
+            levels: rows::map(view, keys::LEVELS, rows::node)?,
             newest_node: rows::find(view, &keys::NEWEST_NODE)?.unwrap_or_default(),
             modules: read_modules(view)?,
             uploads: rows::map(view, keys::UPLOADS, rows::module)?,
             schemas: rows::map(view, keys::SCHEMAS, rows::name)?,
             active: None,
+            first_module: Activation::load_all(view)?.iter().find_map(Activation::first_module),
             migration: rows::find(view, &keys::MIGRATION)?,
             scheduled: rows::find(view, &keys::SCHEDULED)?,
             purge: rows::find(view, &keys::PURGE)?,
@@ -218,14 +229,15 @@ impl Registry {
             settings: rows::map(view, keys::SETTINGS, rows::name)?,
             accounts: Arc::new(Accounts::load(view)?),
         };
+        modules.check_level(tables.level).map_err(crate::wasm::LoadError::Fault)?;
         if let Some((digest, schema, since)) = rows::find(view, &keys::ACTIVE)? {
             let installed = tables.modules.get(&digest).ok_or(LoadError::Unknown(digest))?;
             let (manifest, get) = (&installed.manifest, |key: &[u8]| view.get(key));
             let module = match wait {
                 Wait::ForCompiler => {
-                    modules.load(manifest, tables.epoch, CompilePriority::Normal, get)?
+                    modules.load(manifest, tables.level, CompilePriority::Normal, get)?
                 }
-                Wait::Not => modules.load_to_apply(manifest, tables.epoch, get)?,
+                Wait::Not => modules.load_to_apply(manifest, tables.level, get)?,
             };
             let name = &installed.description.name;
             let scan = |range: Range<'_>, rows| view.scan(range, rows, usize::MAX);
@@ -245,10 +257,18 @@ impl Registry {
         )
     }
 
-    /// Returns the engine epochs that a frontend has announced. If it has announced none, returns
-    /// only the first epoch.
-    pub fn epochs_of(&self, node: NodeId) -> Epochs {
-        self.epochs.get(&node).copied().unwrap_or(Epochs::FIRST)
+    /// Returns the levels that a frontend has announced. If it has announced none, returns
+    /// only the first level.
+    pub fn levels_of(&self, node: NodeId) -> Levels {
+        self.levels.get(&node).copied().unwrap_or(Levels::FIRST)
+    }
+
+    /// Returns the frontends, also observers, that have joined and do not know a level.
+    pub fn lacking(&self, level: Level) -> Vec<NodeId> {
+        let joined = self.frontends.iter().filter(|(_, frontend)| frontend.has_joined());
+        let mut nodes: BTreeSet<NodeId> = joined.map(|(node, _)| *node).collect();
+        nodes.extend(self.membership.membership().voter_ids());
+        nodes.into_iter().filter(|node| !self.levels_of(*node).contain(level)).collect()
     }
 }
 
@@ -256,7 +276,7 @@ impl Installed {
     /// Returns a module without acknowledgements.
     pub fn new(manifest: ModuleManifest, description: Arc<Description>) -> Self {
         let acknowledgements = BTreeMap::new();
-        Self { manifest, description, acknowledgements, signed: None, retired: None }
+        Self { manifest, description, acknowledgements, signed: None, retired: None, shipped: None }
     }
 }
 
@@ -305,12 +325,14 @@ fn read_modules(view: &dyn View) -> Result<BTreeMap<ModuleDigest, Installed>, Vi
     let manifests = rows::map(view, keys::MANIFESTS, rows::module)?;
     let mut retired = rows::map(view, keys::RETIRED, rows::module)?;
     let mut signed = rows::map(view, keys::SIGNATURES, rows::module)?;
+    let mut shipped = rows::map(view, keys::SHIPPED, rows::module)?;
     for (digest, manifest) in manifests {
         let ModuleManifest { description, .. } = &manifest;
         let description = rows::unpack(&keys::manifest(digest), description)?;
         let mut installed = Installed::new(manifest, Arc::new(description));
         installed.retired = retired.remove(&digest);
         installed.signed = signed.remove(&digest);
+        installed.shipped = shipped.remove(&digest);
         modules.insert(digest, installed);
     }
     let read_key = |key: &mut Reader<'_>| Ok((rows::module(key)?, rows::node(key)?));

@@ -16,8 +16,8 @@ use super::recovery::Recovery;
 use super::registry::{Activation, Active, Installed, Migration, Purge, Registry, Scheduled};
 use super::signature::Signed;
 use crate::types::{
-    ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Epoch, Epochs, Frontend, Generation,
-    JobId, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
+    ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level,
+    Levels, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
     ViewError,
 };
 use crate::wasm::{CallAccounts, EntryContext, ReadCall};
@@ -225,15 +225,35 @@ impl MachineView {
         jobs::list(self.store(), &active.module.description().name, rows_max)
     }
 
-    /// Returns the engine epoch in force.
-    pub fn epoch(&self) -> Epoch {
-        self.published.registry.epoch
+    /// Returns the level in force.
+    pub fn level(&self) -> Level {
+        self.published.registry.level
     }
 
-    /// Returns the engine epochs that a frontend has announced. If it has announced none, returns
-    /// only the first epoch.
-    pub fn epochs_of(&self, node: NodeId) -> Epochs {
-        self.published.registry.epochs_of(node)
+    /// Returns the levels that a frontend has announced. If it has announced none, returns
+    /// only the first level.
+    pub fn levels_of(&self, node: NodeId) -> Levels {
+        self.published.registry.levels_of(node)
+    }
+
+    /// Returns the frontends, also observers, that have joined and do not know a level.
+    pub fn lacking(&self, level: Level) -> Vec<NodeId> {
+        self.published.registry.lacking(level)
+    }
+
+    /// Returns the release whose program contains a module, if a frontend has recorded one.
+    pub fn shipped_with(&self, digest: ModuleDigest) -> Option<&str> {
+        self.published.registry.modules.get(&digest)?.shipped.as_deref()
+    }
+
+    /// Returns the description of an installed or retired module.
+    pub fn description(&self, digest: ModuleDigest) -> Option<&quorate_wire::Description> {
+        Some(&self.published.registry.modules.get(&digest)?.description)
+    }
+
+    /// Returns the module with which the cluster was founded, while the history has it.
+    pub fn first_module(&self) -> Option<ModuleDigest> {
+        self.published.registry.first_module
     }
 
     /// Returns the scheduled activation, if there is one.

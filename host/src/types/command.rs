@@ -1,14 +1,14 @@
 //! Commands, as they are proposed and logged, with their request id and caller.
 
 use bytes::Bytes;
-use quorate_wire::{codec, versioned};
+use quorate_wire::{Failure, codec, errors, versioned};
 
 use super::account::AccountCommand;
 use super::caller::Caller;
-use super::epoch::{Epoch, Epochs};
 use super::frontend::{Frontend, Ports};
 use super::ids::{ClusterId, Generation, Lsn, ModuleDigest, NodeId, RequestId};
 use super::job::JobId;
+use super::level::{Level, Levels};
 use super::membership_change::MembershipChange;
 use super::module_command::ModuleCommand;
 
@@ -95,20 +95,19 @@ pub enum HostCommand {
         /// The version of its program.
         version: String,
     },
-    /// Registers which engine epochs a frontend can run. An engine epoch is a version of the rules
-    /// by which modules run: see [`Epoch`].
+    /// Registers which [`Level`]s a frontend knows. Release 0.1.0 calls them engine epochs.
     AnnounceEpochs {
         /// The id of the frontend.
         node: NodeId,
-        /// The epochs that it can run.
-        epochs: Epochs,
+        /// The levels that it knows.
+        epochs: Levels,
     },
-    /// Changes the engine epoch in force.
+    /// Raises the level in force.
     ChangeEpoch {
-        /// The epoch that must be in force before the change.
-        from: Epoch,
-        /// The new epoch.
-        to: Epoch,
+        /// The level that must be in force before the change.
+        from: Level,
+        /// The new level.
+        to: Level,
     },
     /// Sets replicated settings, all of them or none. The reply contains the number of changed
     /// settings.
@@ -154,6 +153,13 @@ pub enum HostCommand {
     RunJob(JobId),
     /// Changes users, roles, tokens or privileges on the cluster.
     Account(AccountCommand),
+    /// Records that an installed module is the one inside the program of a release.
+    MarkShipped {
+        /// The digest of the module.
+        digest: ModuleDigest,
+        /// The version of the program.
+        release: String,
+    },
 }
 codec!(enum HostCommand {
     0 = Found { cluster, generation, frontend },
@@ -170,7 +176,30 @@ codec!(enum HostCommand {
     11 = MigrateStep { since, step },
     12 = RunJob(job),
     13 = Account(command),
+    14 = MarkShipped { digest, release },
 });
+
+impl HostCommand {
+    /// Checks that the command exists at the level in force. A frontend of an older release stops
+    /// applying at a command that it does not know, so nobody may propose it earlier.
+    ///
+    /// # Errors
+    /// Names the level that the command needs.
+    pub fn check_level(&self, in_force: Level) -> Result<(), Failure> {
+        let needed = match self {
+            Self::MarkShipped { .. } => Level::SECOND,
+            _ => Level::FIRST,
+        };
+        if needed <= in_force {
+            return Ok(());
+        }
+        let message = format!(
+            "the command needs level {needed}, and the cluster is at level {in_force}; run \
+             `quorate upgrade` first"
+        );
+        Err(Failure::of(errors::OTHER, message))
+    }
+}
 
 /// Describes an installed module: digest, size, and the description that the module returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -192,7 +221,7 @@ mod tests {
     use crate::types::FrontendKind;
 
     /// Returns one command of each kind, in the order of their tags.
-    fn host_commands() -> [HostCommand; 14] {
+    fn host_commands() -> [HostCommand; 15] {
         let frontend = Frontend::new(FrontendKind::Follower, "h", 9010);
         let digest = ModuleDigest([7; 32]);
         let manifest =
@@ -212,8 +241,8 @@ mod tests {
                 ports: Ports { query: 1, rpc: 2, http: 3 },
                 version: "1".into(),
             },
-            HostCommand::AnnounceEpochs { node, epochs: Epochs::FIRST },
-            HostCommand::ChangeEpoch { from: Epoch(1), to: Epoch(2) },
+            HostCommand::AnnounceEpochs { node, epochs: Levels::FIRST },
+            HostCommand::ChangeEpoch { from: Level(1), to: Level(2) },
             HostCommand::Set(vec![("k".into(), "v".into()), ("l".into(), String::new())]),
             HostCommand::PutModuleChunk { digest, index: 1, bytes: Bytes::from_static(b"x") },
             HostCommand::InstallModule { manifest, signature: Some("s".into()) },
@@ -226,6 +255,7 @@ mod tests {
                 key: Bytes::from_static(b"k"),
             }),
             HostCommand::Account(AccountCommand::DropToken { id: 7 }),
+            HostCommand::MarkShipped { digest, release: "1".into() },
         ]
     }
 

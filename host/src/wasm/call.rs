@@ -11,6 +11,7 @@ use super::accounts::CallAccounts;
 use super::call_error::{Fault, ImportError};
 use super::engine::{MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::overlay::Overlay;
+use super::rules::Prices;
 use super::tracer::Tracer;
 use crate::types::{Caller, Lsn};
 
@@ -115,6 +116,8 @@ pub(super) struct Call {
     pub prefix: Bytes,
     /// True if the engine counts fuel.
     pub metered: bool,
+    /// The fuel for imports. [`Program::start`](super::program::Program::start) sets it.
+    pub prices: Prices,
     pub memory: MemoryLimit,
     /// The name and version of the module, for the local log.
     pub module: Arc<str>,
@@ -137,6 +140,7 @@ impl Call {
             trace_lines: 0,
             prefix,
             metered,
+            prices: Prices::FIRST,
             memory: MemoryLimit { bytes: limits.memory_bytes.min(MEMORY_BYTES_MAX), held_bytes: 0 },
             module,
             scratch: Vec::new(),

@@ -3,26 +3,20 @@
 //! The word *outcome* marks the settings that can change the outcome of a command. They must be the
 //! same on all frontends, so they are constants: none is read from a configuration or detected on
 //! the machine. If a marked value changes, or a new wasmtime release computes differently, a replay
-//! of old log entries gives other outcomes. Such a change needs a new engine epoch in [`EPOCHS`].
+//! of old log entries gives other outcomes. Such a change needs a new level: see `rules`.
 //!
 //! There are two engines. Each has its own pool of instances, so that queries cannot take the
 //! instances that apply needs. A module is compiled for both: the code for apply counts fuel, and
 //! the code for reads checks a deadline.
 
 use wasmtime::{
-    Config, Enabled, Engine, InstanceAllocationStrategy, OperatorCost, OptLevel,
-    PoolingAllocationConfig, RegallocAlgorithm, Strategy, VariableOperatorCost,
-    WasmBacktraceDetails,
+    Config, Enabled, Engine, InstanceAllocationStrategy, OptLevel, PoolingAllocationConfig,
+    RegallocAlgorithm, Strategy, WasmBacktraceDetails,
 };
 
+use super::rules::Rules;
 use crate::config::ModuleEngine;
-use crate::types::{Epoch, Epochs};
-
-/// The engine epochs that this release can run. A release that changes a value marked *outcome*
-/// adds an epoch and keeps the settings of earlier epochs, for clusters that have not moved to the
-/// new one yet. It drops an old epoch only when no cluster can be in it any more. A test fixes the
-/// costs of each epoch.
-pub(super) const EPOCHS: Epochs = Epochs::FIRST;
+use crate::types::Level;
 
 /// The maximum linear memory that a module can be granted. *Outcome*: the layout of the pool
 /// depends on it.
@@ -113,18 +107,18 @@ impl From<ModuleEngine> for Codegen {
 }
 
 /// Creates an engine with all settings.
-pub(super) fn engine(purpose: Purpose, codegen: Codegen, epoch: Epoch) -> wasmtime::Result<Engine> {
+pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmtime::Result<Engine> {
     let mut config = Config::new();
 
     // All frontends get the same machine code.
-    let (target, level) = match codegen {
+    let (target, optimisation) = match codegen {
         Codegen::Native => (TARGET, OptLevel::Speed),
         Codegen::Unoptimised => (TARGET, OptLevel::None),
         Codegen::Interpreted => (INTERPRETER, OptLevel::Speed),
     };
     config.target(target)?;
     config.strategy(Strategy::Cranelift);
-    config.cranelift_opt_level(level);
+    config.cranelift_opt_level(optimisation);
     config.cranelift_regalloc_algorithm(RegallocAlgorithm::Backtracking);
     config.parallel_compilation(true);
 
@@ -137,7 +131,7 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, epoch: Epoch) -> wasmti
     match purpose {
         Purpose::Apply => {
             config.consume_fuel(true);
-            config.operator_cost(operator_cost(epoch));
+            config.operator_cost(Rules::of(level).instructions());
             // Time must not decide an outcome.
             config.epoch_interruption(false);
         }
@@ -194,29 +188,6 @@ fn features(config: &mut Config) {
     config.wasm_bulk_memory(true);
     config.wasm_multi_value(true);
     config.wasm_extended_const(true);
-}
-
-/// Returns the fuel for each instruction. *Outcome*. As by default in this wasmtime release, an
-/// instruction costs one unit, or none if it generates no code. Instructions that move many bytes
-/// cost more.
-fn operator_cost(epoch: Epoch) -> OperatorCost {
-    // So far there is only one epoch. Tests have a second one, in which some instructions cost
-    // more.
-    if cfg!(test) && epoch > Epoch::FIRST {
-        return OperatorCost { LocalGet: 255, I32Const: 255, ..OperatorCost::new() };
-    }
-    let variable = VariableOperatorCost {
-        memory_copy_per_byte: 1,
-        memory_fill_per_byte: 1,
-        memory_init_per_byte: 1,
-        memory_grow_per_page: 255,
-        table_copy_per_element: 1,
-        table_fill_per_element: 1,
-        table_init_per_element: 1,
-        table_grow_per_element: 1,
-        ..VariableOperatorCost::new()
-    };
-    OperatorCost { variable, ..OperatorCost::new() }
 }
 
 fn pool(instances: u32) -> PoolingAllocationConfig {

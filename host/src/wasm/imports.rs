@@ -18,6 +18,7 @@ use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
 use super::call_error::ImportError;
 use super::overlay::successor;
+use super::rules::Prices;
 use super::tracer::{Data, Datum, SHOWN_PAIRS_MAX};
 use crate::types::{Pairs, Range, Scan};
 
@@ -53,26 +54,6 @@ const WRITTEN_BYTES_MAX: u64 = 64 << 20;
 /// dropped. These limits change no outcome.
 const TRACE_LINES_MAX: u32 = 64;
 const TRACE_LINE_BYTES_MAX: usize = 1 << 10;
-
-// The fuel for imports. *Outcome*. A module's own code uses about two million units in a
-// millisecond. The prices are what the host uses at the same rate while the state is in memory,
-// rounded up. So the fuel of a command bounds its time. Deleted rows that a scan passes have no
-// price, because their number can differ between frontends. The overlay passes few of them.
-
-/// The fuel for each call of an imported function.
-const CALL_FUEL: u64 = 400;
-/// The fuel for finding a key, or the first row of a range.
-const SEEK_FUEL: u64 = 6_000;
-/// The fuel for each row that a scan reads.
-const ROW_FUEL: u64 = 600;
-/// The fuel for each row that is written or deleted, and for each event. It goes through the
-/// overlay, the digest and the log of the database.
-const WRITE_FUEL: u64 = 4_000;
-/// The fuel for each change of a job. A job has two rows (see `state_machine::jobs`), and those of
-/// an earlier job with the same key are removed.
-const JOB_FUEL: u64 = SEEK_FUEL + 4 * WRITE_FUEL;
-/// The fuel for each byte that is read or written.
-const BYTE_FUEL: u64 = 1;
 
 /// The allowed interfaces and their functions.
 const ALLOWED: [(&str, &[&str]); 7] = [
@@ -165,7 +146,11 @@ fn get(mut cx: Cx<'_>, (key,): (List,)) -> wasmtime::Result<(Option<Vec<u8>>,)> 
     full.extend_from_slice(bounded(&cx, &key, KEY_BYTES_MAX, "a key")?);
     let value = cx.data().space.get(&full).map_err(ImportError::from)?;
     cx.data_mut().scratch = full;
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, key.len() + value.as_ref().map_or(0, Bytes::len))?;
+    charge(
+        &mut cx,
+        |price| price.call + price.seek,
+        key.len() + value.as_ref().map_or(0, Bytes::len),
+    )?;
     given(&cx, || vec![("value", Datum::optional(value.as_deref()))]);
     // Moves the bytes without a copy if nothing else refers to them, as is the case for bytes that
     // a read-only call gets from storage.
@@ -179,7 +164,7 @@ fn get_many(mut cx: Cx<'_>, (keys,): (List,)) -> wasmtime::Result<(Vec<u8>,)> {
     let asked = unpack_keys(&keys)
         .map_err(|_| ImportError::Breach("the keys of a get-many are not packed"))?;
     // The fuel for the keys is charged before the work is done.
-    charge(&mut cx, CALL_FUEL + asked.len() as u64 * SEEK_FUEL, keys.len())?;
+    charge(&mut cx, |price| price.call + asked.len() as u64 * price.seek, keys.len())?;
     let mut out = Writer::new();
     for key in &asked {
         if key.len() > KEY_BYTES_MAX {
@@ -192,7 +177,7 @@ fn get_many(mut cx: Cx<'_>, (keys,): (List,)) -> wasmtime::Result<(Vec<u8>,)> {
             return Err(ImportError::Limit("the values of a get-many").into());
         }
     }
-    charge(&mut cx, 0, out.len())?;
+    charge(&mut cx, |_| 0, out.len())?;
     let values = out.finish();
     given(&cx, || vec![("values", Datum::bytes(&values))]);
     Ok((values,))
@@ -203,7 +188,7 @@ fn put(mut cx: Cx<'_>, (key, value): (List, List)) -> wasmtime::Result<()> {
     cx.data().may_write()?;
     let key = full_key(&cx, &key, KEY_BYTES_MAX)?;
     let value = Bytes::copy_from_slice(bounded(&cx, &value, VALUE_BYTES_MAX, "a value")?);
-    charge(&mut cx, CALL_FUEL + WRITE_FUEL, key.len() + value.len())?;
+    charge(&mut cx, |price| price.call + price.write, key.len() + value.len())?;
     cx.data_mut().space.put(key, value);
     check_written(&cx)?;
     given(&cx, Vec::new);
@@ -214,7 +199,7 @@ fn delete(mut cx: Cx<'_>, (key,): (List,)) -> wasmtime::Result<()> {
     asked(&cx, "delete", |cx| vec![("key", shown(cx, &key))]);
     cx.data().may_write()?;
     let key = full_key(&cx, &key, KEY_BYTES_MAX)?;
-    charge(&mut cx, CALL_FUEL + WRITE_FUEL, key.len())?;
+    charge(&mut cx, |price| price.call + price.write, key.len())?;
     cx.data_mut().space.delete(key);
     check_written(&cx)?;
     given(&cx, Vec::new);
@@ -231,13 +216,13 @@ fn delete_range(
     });
     cx.data().may_write()?;
     let (low, high) = bounds(&cx, &low, &high)?;
-    charge(&mut cx, CALL_FUEL, low.len() + high.len())?;
+    charge(&mut cx, |price| price.call, low.len() + high.len())?;
     let (mut rows, mut next) = (0, Some(low));
     while let Some(low) = next.take_if(|_| rows < u64::from(max_rows)) {
         let left = usize::try_from(u64::from(max_rows) - rows).unwrap_or(usize::MAX);
         let step = cx.data_mut().space.delete_step(&low, &high, left).map_err(ImportError::from)?;
         (rows, next) = (rows + step.rows, step.next);
-        charge(&mut cx, SEEK_FUEL + step.rows * (ROW_FUEL + WRITE_FUEL), step.bytes)?;
+        charge(&mut cx, |price| price.seek + step.rows * (price.row + price.write), step.bytes)?;
         check_written(&cx)?;
     }
     let own = cx.data().prefix.len();
@@ -273,8 +258,12 @@ fn scan(
     }
     let last = pairs.last().filter(|_| !done).map(|(key, _)| &key[own..]);
     let next = last.map(|key| if reverse { key.to_vec() } else { successor(key).into() });
-    let price = CALL_FUEL + SEEK_FUEL + pairs.len() as u64 * ROW_FUEL;
-    charge(&mut cx, price, low.len() + high.len() + bytes)?;
+    let rows = pairs.len() as u64;
+    charge(
+        &mut cx,
+        |price| price.call + price.seek + rows * price.row,
+        low.len() + high.len() + bytes,
+    )?;
     given(&cx, || page(&pairs, own, next.as_deref()));
     Ok((StorePage { pairs: out.finish(), next },))
 }
@@ -284,7 +273,7 @@ fn current(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Context,)> {
     let context = Context::from(&cx.data().context);
     let caller = &context.caller;
     let caller_bytes = caller.name.len() + size_of_val(&caller.roles[..]);
-    charge(&mut cx, CALL_FUEL, caller_bytes)?;
+    charge(&mut cx, |price| price.call, caller_bytes)?;
     given(&cx, || vec![("lsn", Datum::Number(context.lsn))]);
     Ok((context,))
 }
@@ -292,7 +281,7 @@ fn current(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Context,)> {
 fn seed(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Vec<u8>,)> {
     asked(&cx, "seed", |_| Vec::new());
     let seed = cx.data().context.seed.to_vec();
-    charge(&mut cx, CALL_FUEL, seed.len())?;
+    charge(&mut cx, |price| price.call, seed.len())?;
     given(&cx, || vec![("seed", Datum::bytes(&seed))]);
     Ok((seed,))
 }
@@ -314,7 +303,7 @@ fn emit(mut cx: Cx<'_>, (topic, key, body): (WasmStr, List, List)) -> wasmtime::
         key: Bytes::copy_from_slice(key.as_le_slice(&cx)),
         body: Bytes::copy_from_slice(body.as_le_slice(&cx)),
     };
-    charge(&mut cx, CALL_FUEL + WRITE_FUEL, bytes)?;
+    charge(&mut cx, |price| price.call + price.write, bytes)?;
     let call = cx.data_mut();
     call.event_bytes += bytes;
     call.effects.events.push(event);
@@ -352,7 +341,7 @@ fn change_job(
         JobChange::Put { key, payload, .. } => key.len() + payload.len(),
         JobChange::Delete(key) => key.len(),
     };
-    charge(cx, CALL_FUEL + JOB_FUEL, bytes)?;
+    charge(cx, |price| price.call + price.job, bytes)?;
     cx.data_mut().effects.jobs.push(change);
     given(cx, Vec::new);
     Ok(())
@@ -369,7 +358,7 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
         let text = text.to_str(cx).map_or(Datum::Absent, |text| Datum::bytes(text.as_bytes()));
         vec![("text", text)]
     });
-    charge(&mut cx, CALL_FUEL, TRACE_LINE_BYTES_MAX)?;
+    charge(&mut cx, |price| price.call, TRACE_LINE_BYTES_MAX)?;
     given(&cx, Vec::new);
     let lines = &mut cx.data_mut().trace_lines;
     *lines = lines.saturating_add(1);
@@ -445,13 +434,18 @@ fn check_written(cx: &Cx<'_>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Takes `price` units of fuel for work of the host, and [`BYTE_FUEL`] for each byte that it read
+/// Takes the fuel for `work` of the host, and the price of each byte that it read
 /// or wrote. Ends the call if too little fuel is left. Does nothing on the read engine.
-fn charge(cx: &mut Cx<'_>, price: u64, bytes: usize) -> wasmtime::Result<()> {
+fn charge(
+    cx: &mut Cx<'_>,
+    work: impl FnOnce(&Prices) -> u64,
+    bytes: usize,
+) -> wasmtime::Result<()> {
     if !cx.data().metered {
         return Ok(());
     }
-    let left = cx.get_fuel()?.checked_sub(price + bytes as u64 * BYTE_FUEL);
+    let prices = &cx.data().prices;
+    let left = cx.get_fuel()?.checked_sub(work(prices) + bytes as u64 * prices.byte);
     cx.set_fuel(left.unwrap_or(0))?;
     if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
 }

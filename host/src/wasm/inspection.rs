@@ -35,7 +35,7 @@ impl Runtime {
     /// Fails if the file is not a valid component.
     pub fn inspect(&self, bytes: &[u8]) -> Result<Inspection, LoadError> {
         check_preamble(bytes)?;
-        let engines = self.engines.get(&self.epochs.newest);
+        let engines = self.engines.get(&Self::rules_since(self.levels.newest));
         let engines = engines.ok_or_else(|| Fault("this runtime has no engine".to_owned()))?;
         let engine = &engines.apply.engine;
         let component = Component::new(engine, bytes)

@@ -162,7 +162,7 @@ impl Drop for ReadLimiter {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::types::Epoch;
+    use crate::types::Level;
     use crate::wasm::engine::{Codegen, Purpose, engine};
 
     fn after(time: Duration) -> CallEnd {
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn a_call_waits_for_a_slot_until_its_deadline() {
         let limiter =
-            ReadLimiter::new(1, engine(Purpose::Read(1), Codegen::Native, Epoch::FIRST).unwrap())
+            ReadLimiter::new(1, engine(Purpose::Read(1), Codegen::Native, Level::FIRST).unwrap())
                 .unwrap();
         let far = after(Duration::from_secs(60));
         let held = limiter.take(&far, false).unwrap();
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_call_that_cannot_end_does_not_stop_the_other_tasks_of_its_runtime() {
-        let engine = engine(Purpose::Read(1), Codegen::Native, Epoch::FIRST).unwrap();
+        let engine = engine(Purpose::Read(1), Codegen::Native, Level::FIRST).unwrap();
         let limiter = ReadLimiter::new(1, engine).unwrap();
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
@@ -210,7 +210,7 @@ mod tests {
 
     #[test]
     fn other_calls_leave_slots_for_evaluations() {
-        let engine = engine(Purpose::Read(8), Codegen::Native, Epoch::FIRST).unwrap();
+        let engine = engine(Purpose::Read(8), Codegen::Native, Level::FIRST).unwrap();
         let limiter = ReadLimiter::new(8, engine).unwrap();
         let soon = || after(Duration::from_millis(20));
         let scans: Vec<_> = std::iter::from_fn(|| limiter.take(&soon(), false)).collect();

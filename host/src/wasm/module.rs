@@ -19,8 +19,9 @@ use super::limiter::ReadLimiter;
 use super::native::Native;
 use super::overlay::Overlay;
 use super::program::{CallEnd, Program, RunningInstance, START_FUEL, START_FUEL_USED_MAX};
+use super::rules::Prices;
 use super::structure;
-use crate::types::{Caller, Lsn, ModuleDigest};
+use crate::types::{Caller, Level, Lsn, ModuleDigest};
 
 /// The maximum size of a component file, in bytes.
 pub const MODULE_BYTES_MAX: usize = 16 << 20;
@@ -53,6 +54,17 @@ pub enum LoadError {
     /// An import or export is missing, or its type differs from the interface.
     #[error("it does not fit the interface of modules: {0}")]
     Interface(String),
+    /// The module has an interface that the level of the cluster lacks.
+    #[error(
+        "it needs level {needed}, and the cluster is at level {in_force}; run `quorate upgrade` \
+         first"
+    )]
+    Level {
+        /// The lowest level that has the interfaces of the module.
+        needed: Level,
+        /// The level of the cluster.
+        in_force: Level,
+    },
     /// `describe` failed, or its answers differ.
     #[error("describe: {0}")]
     Describe(String),
@@ -84,6 +96,8 @@ pub struct Module {
     digest: ModuleDigest,
     description: Description,
     packed: Bytes,
+    /// The lowest level that has the interfaces of the module.
+    level: Level,
     pub(super) name: Arc<str>,
     pub(super) code: Code,
 }
@@ -107,12 +121,13 @@ pub(super) struct Compiled {
 pub(super) struct Host {
     pub engine: Engine,
     pub linker: Linker<Call>,
+    pub prices: Prices,
 }
 
 impl Host {
-    pub fn new(engine: Engine) -> wasmtime::Result<Self> {
+    pub fn new(engine: Engine, prices: Prices) -> wasmtime::Result<Self> {
         let linker = imports::linker(&engine)?;
-        Ok(Self { engine, linker })
+        Ok(Self { engine, linker, prices })
     }
 }
 
@@ -132,12 +147,24 @@ impl Module {
         &self.packed
     }
 
+    /// Checks that a cluster at level `in_force` may use the module. Below the module's level, a
+    /// frontend may go back to a release that cannot run it.
+    ///
+    /// # Errors
+    /// Names the level that the module needs.
+    pub fn check_level(&self, in_force: Level) -> Result<(), LoadError> {
+        if self.level > in_force {
+            return Err(LoadError::Level { needed: self.level, in_force });
+        }
+        Ok(())
+    }
+
     /// Creates a module from native code.
     pub(super) fn native(digest: ModuleDigest, native: Arc<dyn Native>) -> Self {
         let description = native.describe();
         let packed = description.pack().into();
         let name = full_name(&description);
-        Self { digest, description, packed, name, code: Code::Native(native) }
+        Self { digest, description, packed, level: Level::FIRST, name, code: Code::Native(native) }
     }
 
     /// Returns the compiled component.
@@ -168,7 +195,7 @@ impl Module {
                 forbidden if forbidden.is_empty() => {}
                 forbidden => return Err(LoadError::Forbidden(forbidden)),
             }
-            Program::new(&host.linker, &component)
+            Program::new(host, &component)
                 .map_err(|error| LoadError::Interface(format!("{error:#}")))
         };
 
@@ -212,7 +239,7 @@ impl Module {
         let limiter = Arc::clone(limiter);
         let code =
             Code::Component(Box::new(Compiled { apply, read, limiter, idle: Mutex::default() }));
-        Ok(Self { digest, description, packed: packed.into(), name, code })
+        Ok(Self { digest, description, packed: packed.into(), level: Level::FIRST, name, code })
     }
 }
 

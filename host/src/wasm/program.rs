@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 use wasmtime::component::{
-    Component, ComponentExportIndex, ComponentNamedList, Instance, InstancePre, Lift, Linker,
-    Lower, TypedFunc,
+    Component, ComponentExportIndex, ComponentNamedList, Instance, InstancePre, Lift, Lower,
+    TypedFunc,
 };
 use wasmtime::{Store, UpdateDeadline};
 
@@ -16,6 +16,8 @@ use super::abi::{
 use super::call::Call;
 use super::call_error::ImportError;
 use super::engine::MEMORY_BYTES_MAX;
+use super::module::Host;
+use super::rules::Prices;
 use crate::types::Cancel;
 
 /// The interface that a module exports.
@@ -47,6 +49,7 @@ type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>
 /// A module compiled for one engine, with resolved imports.
 pub(super) struct Program {
     pre: InstancePre<Call>,
+    prices: Prices,
     pub exports: Exports,
 }
 
@@ -119,8 +122,8 @@ fn end_at(store: &mut Store<Call>, end: CallEnd) {
 
 impl Program {
     /// Resolves the imports and finds the exports. The error names the missing or mistyped item.
-    pub fn new(linker: &Linker<Call>, component: &Component) -> wasmtime::Result<Self> {
-        let pre = linker.instantiate_pre(component)?;
+    pub fn new(host: &Host, component: &Component) -> wasmtime::Result<Self> {
+        let pre = host.linker.instantiate_pre(component)?;
         let machine = component
             .get_export_index(None, MACHINE)
             .ok_or_else(|| wasmtime::Error::msg(format!("it does not export {MACHINE}")))?;
@@ -142,13 +145,13 @@ impl Program {
         };
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
-        Ok(Self { pre, exports })
+        Ok(Self { pre, prices: host.prices, exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
     /// engine, which counts fuel instead.
     pub fn start(&self, call: Call, end: Option<CallEnd>) -> wasmtime::Result<RunningInstance> {
-        let mut store = Store::new(self.pre.engine(), call);
+        let mut store = Store::new(self.pre.engine(), Call { prices: self.prices, ..call });
         store.limiter(|call| &mut call.memory);
         store.set_hostcall_fuel(HANDED_BYTES_MAX);
         match end {

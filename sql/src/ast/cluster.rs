@@ -53,8 +53,8 @@ pub enum ClusterStatement {
     TakeOverWarehouse(String),
     /// `ALTER SYSTEM CREATE IMAGE`: the frontend that serves the client takes a Raft snapshot.
     CreateImage,
-    /// `ALTER SYSTEM SET ENGINE EPOCH n`: changes the version of the rules by which the WebAssembly
-    /// engine runs modules.
+    /// `ALTER SYSTEM SET LEVEL n`, also written `SET ENGINE EPOCH n`: raises the level, which says
+    /// which commands, rows and rules are in force.
     SetEngineEpoch(u32),
     /// `SHOW FRONTENDS`.
     ShowFrontends,

@@ -52,14 +52,12 @@ impl Parser<'_> {
         if self.accept_words(&["CREATE", "IMAGE"]) {
             return Ok(ClusterStatement::CreateImage);
         }
-        if self.accept_words(&["SET", "ENGINE", "EPOCH"]) {
-            return Ok(ClusterStatement::SetEngineEpoch(
-                self.integer_in("engine epoch", 0..=u32::MAX)?,
-            ));
+        if self.accept_words(&["SET", "LEVEL"]) || self.accept_words(&["SET", "ENGINE", "EPOCH"]) {
+            return Ok(ClusterStatement::SetEngineEpoch(self.integer_in("level", 0..=u32::MAX)?));
         }
         Err(self.expected(
             "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE or SET \
-             ENGINE EPOCH",
+             LEVEL",
         ))
     }
 

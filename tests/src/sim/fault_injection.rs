@@ -51,7 +51,7 @@ async fn spoil(cluster: &Cluster, context: &Context) {
 }
 
 /// Injects the defect [`Mutation::SkippedActivation`]: replaces entries that activate a module or
-/// change the engine epoch by blank ones.
+/// change the level by blank ones.
 pub(super) fn without_activations(entries: &[Entry]) -> Vec<Entry> {
     let mut entries = entries.to_vec();
     for entry in &mut entries {

@@ -299,6 +299,7 @@ impl SimulatedHost {
             members: self.disk.members.lock().clone(),
             helpers: helpers.clone(),
             first_module: self.launch.first_module.clone(),
+            builtin: Some(quorate::types::ModuleDigest::of(&self.launch.first_module)),
             set_log_level: None,
             audit: Audit::off(),
             decorator: Arc::clone(&observer) as Arc<dyn Decorator>,

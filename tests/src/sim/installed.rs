@@ -1,18 +1,17 @@
 //! The modules that a simulated machine (host) can run. That depends on the release of its program,
-//! which knows certain engine epochs, and on the versions of the module that it has.
+//! which knows certain levels, and on the versions of the module that it has.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use quorate::types::{Epoch, Epochs, ModuleDigest};
+use quorate::types::{Level, Levels, ModuleDigest};
 use quorate::wasm::{Fault, Runtime};
 
 use super::release::Release;
 
-/// The engine epoch, a version of the engine's rules, that only the newer release of the program
-/// knows.
-pub(super) const NEWER: Epoch = Epoch(2);
+/// The level that only the newer release of the program knows.
+pub(super) const NEWER: Level = Level::NEWEST;
 
 /// The installed programs and modules of one host. They outlive its processes.
 #[derive(Default)]
@@ -30,7 +29,7 @@ struct State {
 }
 
 struct Process {
-    epochs: Epochs,
+    levels: Levels,
     /// Versions of the module that the process has loaded. It may keep them in memory after the
     /// host lost them.
     loaded: BTreeSet<ModuleDigest>,
@@ -40,10 +39,10 @@ impl InstalledReleases {
     /// Records a new process and returns its runtime for modules.
     pub fn begin(self: &Arc<Self>) -> Runtime {
         let mut state = self.0.lock();
-        let newest = if state.is_newer { NEWER } else { Epoch::FIRST };
-        let epochs = Epochs { oldest: Epoch::FIRST, newest };
-        state.process = Some(Process { epochs, loaded: BTreeSet::new() });
-        Release::runtime(self).in_epochs(epochs)
+        let newest = if state.is_newer { NEWER } else { Level::FIRST };
+        let levels = Levels { oldest: Level::FIRST, newest };
+        state.process = Some(Process { levels, loaded: BTreeSet::new() });
+        Release::runtime(self).in_levels(levels)
     }
 
     /// Loads a version of the module for the running process.
@@ -62,14 +61,14 @@ impl InstalledReleases {
         Ok(())
     }
 
-    /// Returns whether the running process may run a module in an engine epoch: it has loaded the
-    /// module, and its program knows the epoch. True if no process was started yet.
-    pub fn provides(&self, digest: ModuleDigest, epoch: Epoch) -> bool {
+    /// Returns whether the running process may run a module in a level: it has loaded the
+    /// module, and its program knows the level. True if no process was started yet.
+    pub fn provides(&self, digest: ModuleDigest, level: Level) -> bool {
         let state = self.0.lock();
         state
             .process
             .as_ref()
-            .is_none_or(|process| process.epochs.contain(epoch) && process.loaded.contains(&digest))
+            .is_none_or(|process| process.levels.contain(level) && process.loaded.contains(&digest))
     }
 
     /// Makes the host unable to load a version of the module until a given time, in milliseconds.
@@ -102,8 +101,8 @@ impl InstalledReleases {
         self.0.lock().is_newer = newer;
     }
 
-    /// Returns the engine epochs that the running process knows.
-    pub fn epochs(&self) -> Epochs {
-        self.0.lock().process.as_ref().map_or(Epochs::FIRST, |process| process.epochs)
+    /// Returns the levels that the running process knows.
+    pub fn levels(&self) -> Levels {
+        self.0.lock().process.as_ref().map_or(Levels::FIRST, |process| process.levels)
     }
 }

@@ -1,4 +1,4 @@
-//! A model of modules and engine epochs, computed from the committed log independently of the
+//! A model of modules and levels, computed from the committed log independently of the
 //! system: the active module, the scheduled activation, and each frontend's acknowledgements.
 //!
 //! The ledger takes from the outcomes which commands were applied and which were refused. It
@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::types::{
-    AckPolicy, ActivationRequest, ActivationTime, Epoch, Epochs, HostCommand, Lsn, ModuleCommand,
+    AckPolicy, ActivationRequest, ActivationTime, HostCommand, Level, Levels, Lsn, ModuleCommand,
     ModuleDigest, NodeId, Outcome,
 };
 use quorate_wire::{Body, Codec, Reply};
@@ -44,20 +44,20 @@ struct Scheduled {
     order: ActivationRequest,
 }
 
-/// The history of modules and engine epochs, as far as the log was read.
+/// The history of modules and levels, as far as the log was read.
 #[derive(Default)]
 pub(super) struct Ledger {
     /// By LSN of each activation, the module that it activated.
     active: BTreeMap<Lsn, ModuleDigest>,
-    /// By LSN of each change of the engine epoch, the new epoch.
-    epochs: BTreeMap<Lsn, Epoch>,
+    /// By LSN of each change of the level, the new level.
+    levels: BTreeMap<Lsn, Level>,
     /// By LSN of each change, the pending activation, or `None` if there is none from then on.
     scheduled: BTreeMap<Lsn, Option<Scheduled>>,
     /// By module and frontend, the newest answer: true if the frontend can run the module, false if
     /// it refused it.
     said: BTreeMap<ModuleDigest, BTreeMap<NodeId, bool>>,
-    /// By frontend, the engine epochs that it has announced.
-    can: BTreeMap<NodeId, Epochs>,
+    /// By frontend, the levels that it has announced.
+    can: BTreeMap<NodeId, Levels>,
     /// Names of events that the report counts.
     pub news: Vec<&'static str>,
 }
@@ -72,9 +72,9 @@ impl Ledger {
         newest(&self.active, lsn)
     }
 
-    /// Returns the engine epoch in force as of an LSN.
-    pub fn epoch_at(&self, lsn: Lsn) -> Epoch {
-        newest(&self.epochs, lsn).unwrap_or_default()
+    /// Returns the level in force as of an LSN.
+    pub fn level_at(&self, lsn: Lsn) -> Level {
+        newest(&self.levels, lsn).unwrap_or_default()
     }
 
     /// Returns the LSN of the entry that scheduled the pending activation, as of an LSN.
@@ -160,10 +160,10 @@ impl Ledger {
             HostCommand::AcknowledgeModule { node, digest, refusal } => {
                 self.said.entry(*digest).or_default().insert(*node, refusal.is_none());
             }
-            HostCommand::AnnounceEpochs { node, epochs } => {
-                self.can.insert(*node, *epochs);
+            HostCommand::AnnounceEpochs { node, epochs: levels } => {
+                self.can.insert(*node, *levels);
             }
-            HostCommand::ChangeEpoch { from, to } => self.change_epoch(lsn, *from, *to, voters)?,
+            HostCommand::ChangeEpoch { from, to } => self.change_level(lsn, *from, *to, voters)?,
             _ => {}
         }
         Ok(())
@@ -240,24 +240,24 @@ impl Ledger {
         ))
     }
 
-    fn change_epoch(
+    fn change_level(
         &mut self,
         lsn: Lsn,
-        from: Epoch,
-        to: Epoch,
+        from: Level,
+        to: Level,
         voters: &Electorate,
     ) -> Result<(), String> {
-        let able = |node: &NodeId| self.can.get(node).copied().unwrap_or(Epochs::FIRST).contain(to);
-        if self.epoch_at(lsn) != from || to <= from || !voters.iter().flatten().all(able) {
+        let able = |node: &NodeId| self.can.get(node).copied().unwrap_or(Levels::FIRST).contain(to);
+        if self.level_at(lsn) != from || to <= from || !voters.iter().flatten().all(able) {
             return Err(format!(
-                "engine epoch {to} was put in force after {from}, against the rules; voters \
-                 {voters:?}, supported epochs {:?}",
+                "level {to} was put in force after {from}, against the rules; voters \
+                 {voters:?}, supported levels {:?}",
                 self.can
             ));
         }
-        self.news.push("epochs: put in force");
+        self.news.push("levels: put in force");
         self.said.clear();
-        self.epochs.insert(lsn, to);
+        self.levels.insert(lsn, to);
         Ok(())
     }
 }

@@ -28,7 +28,7 @@ pub(super) struct Model {
     keys: BTreeMap<Bytes, Vec<Version>>,
     /// By value, the LSNs that wrote it. Each write has a unique value.
     written: BTreeMap<Bytes, Vec<Lsn>>,
-    /// Modules and engine epochs.
+    /// Modules and levels.
     pub ledger: Ledger,
     /// Iceberg tables.
     pub tables: Tables,

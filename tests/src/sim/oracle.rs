@@ -11,7 +11,7 @@
 //! | a leader has all entries committed before its term, and the votes of a majority | its first step as leader |
 //! | voters change by legal steps and on request; a dropped frontend stays out | each membership |
 //! | an id is assigned once and never moves to a second disk | registry, start |
-//! | all states at one LSN have the same module, migration progress and engine epoch | each application, each start |
+//! | all states at one LSN have the same module, migration progress and level | each application, each start |
 //!
 //! Majorities are counted by the membership in the log of the frontend that is checked. A joint
 //! membership needs a majority of its old and of its new voters.

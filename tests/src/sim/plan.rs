@@ -90,7 +90,7 @@ pub(super) struct Plan {
     /// Rate at which hosts lose a version of the module, in millionths per millisecond.
     pub loss_rate: u64,
     /// Rate at which hosts switch between the older and the newer release of the program, which
-    /// know different engine epochs, in millionths per millisecond.
+    /// know different levels, in millionths per millisecond.
     pub release_rate: u64,
     /// Number of clients.
     pub clients: u64,

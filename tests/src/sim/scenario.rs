@@ -17,8 +17,9 @@ const CHANGE_RATE: u64 = 1_200;
 pub enum Scenario {
     /// Modules are rolled back, activated at an LSN and at a time, and a migration stops.
     ModuleChanges,
-    /// All hosts get the newer release, and its engine epoch is put in force.
-    NewEpoch,
+    /// All hosts get the newer release, and its level is put in force.
+    #[value(alias = "new-epoch")]
+    NewLevel,
     /// The disk of the leader hangs, and another frontend must lead.
     HangingDisk,
     /// An observer reaches only another observer, and must get the log from it.
@@ -37,7 +38,7 @@ impl Scenario {
                 "modules: activated at their time",
                 "modules: migrations that stopped",
             ],
-            Self::NewEpoch => &["epochs: put in force"],
+            Self::NewLevel => &["levels: put in force"],
             Self::HangingDisk => &["leaders whose disk hangs"],
             Self::ChainedObservers => {
                 &["observers that reach only another observer", "feeds from another observer"]
@@ -56,7 +57,7 @@ impl Scenario {
         let changes = |plan| Plan { change_rate: CHANGE_RATE, spares: 4, ..plan };
         match self {
             Self::ModuleChanges => swaps(plan),
-            Self::NewEpoch => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
+            Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
             Self::HangingDisk => plan,
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::Moves => Plan { moves: true, ..changes(plan) },

@@ -95,10 +95,10 @@ impl Host {
         }
     }
 
-    /// Returns whether `why` names the engine epoch as the reason for a stall, and the program of
-    /// this host really does not know the newer epoch.
+    /// Returns whether `why` names the level as the reason for a stall, and the program of
+    /// this host really does not know the newer level.
     pub(super) fn is_too_old(&self, why: &str) -> bool {
-        why.contains("engine epoch") && !self.installed.epochs().contain(NEWER)
+        why.contains("this program knows levels") && !self.installed.levels().contain(NEWER)
     }
 }
 
@@ -112,7 +112,7 @@ impl World {
                 continue;
             }
             self.hosts[at].installed.install(true);
-            let is_newer = self.hosts[at].installed.epochs().contain(NEWER);
+            let is_newer = self.hosts[at].installed.levels().contain(NEWER);
             if self.hosts[at].process.is_some() && !is_newer {
                 self.crash(at, "the newer release is started", false);
             }

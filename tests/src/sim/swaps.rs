@@ -1,9 +1,9 @@
 //! A simulated publisher who installs, activates, rolls back and retires versions of the module and
-//! changes the engine epoch, while faults happen and members change.
+//! changes the level, while faults happen and members change.
 //!
 //! He sends one request at a time, through any frontend. Some requests must be refused: the version
 //! is not installed, is active already, was not acknowledged by all voters or has a schema that
-//! does not fit, or some voter cannot run the engine epoch.
+//! does not fit, or some voter cannot run the level.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -51,7 +51,7 @@ pub(super) enum Swap {
     RollBack,
     Cancel,
     Retire(Release),
-    SetEpoch,
+    SetLevel,
 }
 
 /// The time at which an activation takes effect.
@@ -96,9 +96,9 @@ fn waits_for_time(running: &Running) -> bool {
     running.cluster.machine().view().scheduled().is_some_and(|it| it.time_us.is_some())
 }
 
-/// Chooses a request. `lost` are the versions that a host lacks. With `epochs`, it may change the
-/// engine epoch.
-fn choose(dice: &Dice, running: &Running, lost: &[Release], epochs: bool) -> Swap {
+/// Chooses a request. `lost` are the versions that a host lacks. With `levels`, it may change the
+/// level.
+fn choose(dice: &Dice, running: &Running, lost: &[Release], levels: bool) -> Swap {
     let view = running.cluster.machine().view();
     let known = view.modules();
     let state = |it: &Release| {
@@ -127,13 +127,13 @@ fn choose(dice: &Dice, running: &Running, lost: &[Release], epochs: bool) -> Swa
             Time::Now
         }
     };
-    match dice.below(if epochs { 36 } else { 24 }) {
+    match dice.below(if levels { 36 } else { 24 }) {
         0..=7 => Swap::Install(choose(&unknown)),
         8..=16 => Swap::Activate(choose(&wanted), time()),
         17..=20 => Swap::RollBack,
         21 => Swap::Cancel,
         22..=23 => Swap::Retire(choose(&idle)),
-        _ => Swap::SetEpoch,
+        _ => Swap::SetLevel,
     }
 }
 
@@ -159,7 +159,7 @@ fn ask(world: &mut World, running: &Running, swap: Swap) {
         Swap::RollBack => execute(running, "ROLLBACK MODULE".to_owned()),
         Swap::Cancel => execute(running, "CANCEL MODULE ACTIVATION".to_owned()),
         Swap::Retire(release) => execute(running, format!("RETIRE MODULE '{}'", release.name())),
-        Swap::SetEpoch => execute(running, format!("ALTER SYSTEM SET ENGINE EPOCH {NEWER}")),
+        Swap::SetLevel => execute(running, format!("ALTER SYSTEM SET LEVEL {NEWER}")),
     };
     world.context.count("modules: asked for");
     world.context.say(&format!("the publisher asks: {swap:?}"));
@@ -193,8 +193,8 @@ pub(super) fn tend(world: &mut World) {
         (Swap::RollBack, Ok(())) => "modules: rolled back",
         (Swap::Cancel, Ok(())) => "modules: cancelled",
         (Swap::Retire(_), Ok(())) => "modules: retired",
-        (Swap::SetEpoch, Err(failure)) if !is_unknown(failure) => "epochs: refused",
-        (Swap::SetEpoch, _) => "epochs: asked for",
+        (Swap::SetLevel, Err(failure)) if !is_unknown(failure) => "levels: refused",
+        (Swap::SetLevel, _) => "levels: asked for",
         (_, Err(failure)) if !is_unknown(failure) => "modules: refused",
         (_, Err(_)) => "modules: outcome unknown",
     });
@@ -212,13 +212,13 @@ fn close(world: &mut World) {
 
 impl World {
     /// Returns whether each member has acknowledged or refused each module and announced its engine
-    /// epochs, no activation is scheduled for a time, and no migration is running (it may have
+    /// levels, no activation is scheduled for a time, and no migration is running (it may have
     /// stopped).
     pub(super) fn modules_are_settled(&self) -> bool {
         let all = self.members();
         let node = |at: &usize| {
             let own = self.hosts[*at].disk.identity()?;
-            Some((own.node, self.hosts[*at].installed.epochs()))
+            Some((own.node, self.hosts[*at].installed.levels()))
         };
         let members: Vec<_> = all.iter().filter_map(node).collect();
         let settled = |at: usize| {
@@ -229,7 +229,7 @@ impl World {
                 let is_gone = matches!(module.state, ModuleState::Retired(_));
                 is_gone || members.iter().all(|(node, _)| says(node))
             });
-            let announced = members.iter().all(|(node, epochs)| view.epochs_of(*node) == *epochs);
+            let announced = members.iter().all(|(node, levels)| view.levels_of(*node) == *levels);
             let waits = view.scheduled().is_some_and(|it| it.time_us.is_some());
             let rests = !goes_on && !waits && view.active().is_some();
             (said && announced && rests).then_some(())
@@ -237,15 +237,15 @@ impl World {
         self.publisher.pending.is_idle() && all.into_iter().all(|at| settled(at).is_some())
     }
 
-    /// Adds the leader's view of modules and engine epochs to the trace.
+    /// Adds the leader's view of modules and levels to the trace.
     pub(super) fn explain_modules(&self) {
         let Some(running) = self.leader().and_then(|(leader, _)| self.running(leader)) else {
             return;
         };
         let view = running.cluster.machine().view();
-        let epochs = view.frontends().into_iter().map(|(node, _)| (node, view.epochs_of(node)));
-        let epochs: Vec<_> = epochs.collect();
-        self.context.say(&format!("engine epoch {}, of {epochs:?}", view.epoch()));
+        let levels = view.frontends().into_iter().map(|(node, _)| (node, view.levels_of(node)));
+        let levels: Vec<_> = levels.collect();
+        self.context.say(&format!("level {}, of {levels:?}", view.level()));
         for module in view.modules() {
             let said: Vec<_> = module.acknowledgements.iter().map(|(node, _)| *node).collect();
             let (version, state) = (&module.description.version, module.state);

@@ -118,6 +118,8 @@ impl World {
         let network = Network::new(Arc::clone(&context));
         let host = |at| Host { is_used: at < plan.hosts, ..Host::default() };
         let hosts: Vec<_> = (0..plan.hosts + plan.spares).map(host).collect();
+        // A plan with releases begins with the older one, at the first level.
+        hosts.iter().for_each(|host| host.installed.install(plan.release_rate == 0));
         let disks = hosts.iter().map(|host| (host.disk.clone(), Arc::clone(&host.installed)));
         let oracle = Arc::new(Mutex::new(Oracle::new(Arc::clone(&context), disks)));
         network.set_oracle(Arc::clone(&oracle));

@@ -10,7 +10,9 @@ use crate::cluster::Health;
 use crate::cluster::health::commits::CommitAges;
 use crate::cluster::health::problems::{Progress, Rules, problems};
 use crate::cluster::health::status::Asked;
+use crate::cluster::upgrade::Waiting;
 use crate::proto::cluster::StatusResponse;
+use crate::state_machine::MachineView;
 use crate::types::{FrontendKind, NodeId, StateDigest, format_time};
 
 /// The 16 columns of StarRocks in its order, two columns of its older layout, then Quorate's own.
@@ -18,7 +20,7 @@ use crate::types::{FrontendKind, NodeId, StateDigest, format_time};
 const COLUMNS: &str = "Name, IP, EditLogPort, HttpPort, QueryPort, RpcPort, Role, ClusterId, Join, \
                        Alive, ReplayedJournalId, LastHeartbeat, IsHelper, ErrMsg, StartTime, \
                        Version, HostName, IsMaster, Term, AppliedLsn, LagLsn, LagMs, StateDigest, \
-                       Module, Upstream, NodeId";
+                       Module, Upstream, NodeId, Level, NewestLevel, Upgrade";
 /// The columns with points in time, here in UTC. The session converts them to its time zone.
 const TIMES: [&str; 2] = ["LastHeartbeat", "StartTime"];
 
@@ -67,7 +69,7 @@ impl Health {
     }
 
     fn row(&self, one: &Asked, report: &ClusterReport<'_>) -> Vec<Value> {
-        let frontend = &one.frontend;
+        let (frontend, view) = (&one.frontend, self.cluster().machine().view());
         let leads = report.leader == Some(one.node);
         let role = if leads { "LEADER" } else { frontend.kind.name() };
         let flag = |value: bool| Value::from(if value { "true" } else { "false" });
@@ -107,6 +109,9 @@ impl Health {
             alive(&|status| status.module.clone()),
             alive(&|status| status.upstream.clone()),
             text(&one.node),
+            text(&view.level()),
+            text(&view.levels_of(one.node).newest),
+            upgrade(one.node, &view).into(),
         ]
     }
 }
@@ -139,6 +144,15 @@ impl ClusterReport<'_> {
         };
         let age_us = i64::try_from(age.as_micros()).unwrap_or(i64::MAX);
         Some(format_time(self.now_us.saturating_sub(age_us)))
+    }
+}
+
+/// Returns what an upgrade to this program still needs, in the row of a frontend.
+fn upgrade(node: NodeId, view: &MachineView) -> Option<String> {
+    let waiting = Waiting::of(view);
+    match waiting.level.filter(|level| view.lacking(*level).contains(&node)) {
+        Some(level) => Some(format!("level {level} waits for a newer release on this frontend")),
+        None => waiting.text(),
     }
 }
 

@@ -225,6 +225,7 @@ fn request(frontend: &Frontend, environment: &Environment) -> JoinRequest {
         rpc_port: u32::from(frontend.ports.rpc),
         http_port: u32::from(frontend.ports.http),
         version: VERSION.to_owned(),
+        newest_level: crate::types::Level::NEWEST.0,
         machine: environment.machine_id.clone(),
         clock_us: 0,
         join_nonce: 0,

@@ -1,5 +1,5 @@
-//! Founds a cluster: initialises the log with this frontend as the only voter, registers it, and
-//! installs and activates the first module.
+//! Founds a cluster: initialises the log with this frontend as the only voter, registers it, raises
+//! the level to the highest, and installs and activates the first module.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::membership::bootstrap::FOUNDER;
 use crate::cluster::modules::install;
-use crate::cluster::{COMMAND_TIMEOUT, Cluster};
+use crate::cluster::{COMMAND_TIMEOUT, Cluster, upgrade};
 use crate::storage::Identity;
 use crate::types::{ActivationRequest, Caller, HostCommand, ModuleCommand, ModuleDigest};
 
@@ -54,7 +54,10 @@ impl Founding {
                 (true, true) => return,
                 _ if !is_current => Ok(()),
                 (false, _) => self.register().await,
-                (true, false) => self.activate_module().await,
+                (true, false) => match self.raise_level().await {
+                    Ok(()) => self.activate_module().await,
+                    failed => failed,
+                },
             };
             match step {
                 Err(failure) if errors::UNUSABLE_MODULE.is(&failure) => {
@@ -73,6 +76,20 @@ impl Founding {
         let frontend = self.cluster.frontend().clone();
         let found = HostCommand::Found { cluster, generation, frontend };
         self.cluster.propose(found).await.map(drop)
+    }
+
+    /// Raises the level to the highest of this program, unless another frontend has joined
+    /// meanwhile that lacks it.
+    async fn raise_level(&self) -> Result<(), Failure> {
+        if let Some(announcement) = upgrade::unannounced(&self.cluster, None) {
+            self.cluster.propose(announcement).await?;
+        }
+        let machine = self.cluster.machine();
+        let (from, to) = (machine.view().level(), machine.levels().newest);
+        if from < to && machine.view().lacking(to).is_empty() {
+            self.cluster.propose(HostCommand::ChangeEpoch { from, to }).await?;
+        }
+        Ok(())
     }
 
     async fn activate_module(&self) -> Result<(), Failure> {

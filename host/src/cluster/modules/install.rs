@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::Cluster;
 use crate::cluster::changes::next_entry;
 use crate::state_machine::{LoadError, MachineView, ModuleState, ModuleStatus};
-use crate::types::{Caller, Epoch, HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId};
+use crate::types::{Caller, HostCommand, Level, Lsn, ModuleDigest, ModuleManifest, NodeId};
 use crate::wasm;
 
 /// Bytes of a module's file per log entry.
@@ -51,7 +51,7 @@ pub struct Installed {
 /// The modules that this process has tried to load.
 #[derive(Default)]
 struct Tried {
-    modules: BTreeSet<(Epoch, ModuleDigest)>,
+    modules: BTreeSet<(Level, ModuleDigest)>,
     /// Modules that this frontend could not load because of its own fault, or whose result it could
     /// not write to the log. Holds the pause before the next attempt. These modules are tried last.
     faulty: BTreeMap<ModuleDigest, Duration>,
@@ -72,7 +72,7 @@ impl Tried {
         let rank = |module: &ModuleStatus| {
             let digest = module.manifest.digest;
             let is_silent = said(module, mine).is_none();
-            if !is_silent && self.modules.contains(&(view.epoch(), digest)) {
+            if !is_silent && self.modules.contains(&(view.level(), digest)) {
                 None
             } else if self.faulty.contains_key(&digest) {
                 Some(3)
@@ -244,7 +244,7 @@ impl ModuleCheck {
                 sleep(pause).await;
             }
             match self.acknowledge(&module).await {
-                Ok(epoch) => drop(self.tried.modules.insert((epoch, digest))),
+                Ok(level) => drop(self.tried.modules.insert((level, digest))),
                 Err(pause) => drop(self.tried.faulty.insert(digest, pause)),
             }
         }
@@ -277,11 +277,11 @@ impl ModuleCheck {
         }
     }
 
-    /// Loads a module and records the result in the log. Returns the epoch in which it was tried,
+    /// Loads a module and records the result in the log. Returns the level in which it was tried,
     /// or the pause before the next attempt.
-    async fn acknowledge(&mut self, module: &ModuleStatus) -> Result<Epoch, Duration> {
+    async fn acknowledge(&mut self, module: &ModuleStatus) -> Result<Level, Duration> {
         let (machine, digest) = (self.cluster.machine().clone(), module.manifest.digest);
-        let (node, epoch) = (self.cluster.identity().node, machine.view().epoch());
+        let (node, level) = (self.cluster.identity().node, machine.view().level());
         let tried = self.cluster.blocking(move || machine.load_module(digest)).await;
         let refusal = match tried {
             Ok(Ok(_)) => None,
@@ -300,7 +300,7 @@ impl ModuleCheck {
         let known = view.modules().into_iter().find(|known| known.manifest.digest == digest);
         drop(view);
         if known.is_none_or(|known| said(&known, node) == Some(&refusal)) {
-            return Ok(epoch);
+            return Ok(level);
         }
         let command = HostCommand::AcknowledgeModule { node, digest, refusal };
         if let Err(failure) = self.cluster.propose(command).await {
@@ -308,6 +308,6 @@ impl ModuleCheck {
             tracing::debug!("cannot acknowledge module {digest}, trying again: {failure}");
             return Err(LOOK_INTERVAL);
         }
-        Ok(epoch)
+        Ok(level)
     }
 }

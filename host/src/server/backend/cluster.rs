@@ -4,8 +4,9 @@ use quorate_sql::{ClusterStatement, KillTarget, SystemPrivilege};
 use quorate_wire::{Body, Failure, Reply, Rows, errors};
 
 use super::{Services, permission};
+use crate::cluster::upgrade::raise_level;
 use crate::session::{Answer, StatementContext};
-use crate::types::{Epoch, HostCommand};
+use crate::types::Level;
 
 impl Services {
     pub(super) async fn run_cluster(
@@ -36,11 +37,10 @@ impl Services {
                 self.show_config(&context, filter.as_ref()).await
             }
             ClusterStatement::SetConfig(properties) => self.set_config(&context, properties).await,
-            ClusterStatement::SetEngineEpoch(epoch) => {
+            ClusterStatement::SetEngineEpoch(level) => {
                 self.barrier.wait(&context).await?;
-                let from = self.cluster.machine().view().epoch();
-                let command = HostCommand::ChangeEpoch { from, to: Epoch(epoch) };
-                let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
+                let (caller, deadline) = (&context.caller, context.deadline);
+                let lsn = raise_level(&self.cluster, caller, Level(level), deadline).await?;
                 Ok(Answer::new(Reply::done(), lsn.0))
             }
             ClusterStatement::TakeOverWarehouse(folder) => {

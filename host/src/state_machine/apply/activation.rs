@@ -86,6 +86,7 @@ impl Host<'_> {
         let activation =
             Activation { lsn, index, time_us, caller, from, to, schema_from, schema_to, outcome };
         self.put(keys::activation(lsn, index), activation.pack());
+        self.registry.first_module = self.registry.first_module.or(activation.first_module());
         self.shorten_history()
     }
 
@@ -167,12 +168,12 @@ impl Host<'_> {
     /// yet: the run is then tried again. Before the first activation, waits for the compiler
     /// instead, because this delays nothing else.
     fn ready(&self, target: &Installed) -> Result<Arc<Module>, Fault> {
-        let (manifest, epoch) = (&target.manifest, self.registry.epoch);
+        let (manifest, level) = (&target.manifest, self.registry.level);
         let get = |key: &[u8]| self.overlay.get(key);
         let module = if self.registry.active.is_some() {
-            self.modules.load_to_apply(manifest, epoch, get)
+            self.modules.load_to_apply(manifest, level, get)
         } else {
-            self.modules.load(manifest, epoch, CompilePriority::Normal, get)
+            self.modules.load(manifest, level, CompilePriority::Normal, get)
         };
         module.map_err(|error| Fault(error.to_string()))
     }

@@ -10,7 +10,7 @@ use super::observer::CommandResult;
 use super::{Run, jobs};
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::keys;
-use crate::state_machine::position::{DigestInput, Position, seed};
+use crate::state_machine::position::{Author, DigestInput, Position, seed};
 use crate::state_machine::privileges::check_module;
 use crate::state_machine::registry::SCHEDULED_INDEX;
 use crate::state_machine::requests::Admission;
@@ -23,6 +23,20 @@ use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tr
 /// The running instance of the active module. A command of the host ends it, because it may
 /// activate another module.
 type Guest = Option<EntryRun>;
+
+/// The end of a command.
+struct Ended {
+    outcome: Outcome,
+    author: Author,
+    events: Vec<Event>,
+}
+
+impl Ended {
+    /// Returns the end of a command that did not run.
+    fn unrun(outcome: Outcome) -> Self {
+        Self { outcome, author: Author::Host, events: Vec::new() }
+    }
+}
 
 impl Run<'_> {
     /// Applies an entry to the overlay and the tables. Skips an entry that was applied before.
@@ -49,7 +63,7 @@ impl Run<'_> {
             self.overlay.put(keys::MEMBERSHIP, RaftType(stored.clone()).pack().into());
             Arc::make_mut(&mut self.registry).membership = stored;
         }
-        let mut trail = DigestInput::new(self.position.digest, lsn);
+        let mut trail = DigestInput::new(self.position.digest, lsn, self.registry.level);
         let outcomes = match batch {
             Some((header, commands)) => self.batch(entry.log_id, &header, &commands, &mut trail)?,
             None => Vec::new(),
@@ -95,9 +109,9 @@ impl Run<'_> {
         }
         let mut outcomes = Vec::with_capacity(commands.len());
         for (index, packed) in (0u32..).zip(commands) {
-            let (at, outcome, events) = self.command(log_id, header, index, packed, &mut guest)?;
-            trail.command(at, &outcome, &events);
-            outcomes.push((at, outcome));
+            let (at, ended) = self.command(log_id, header, index, packed, &mut guest)?;
+            trail.command(at, &ended.outcome, ended.author, &ended.events);
+            outcomes.push((at, ended.outcome));
         }
         self.guests.last = guest;
         Ok(outcomes)
@@ -111,9 +125,9 @@ impl Run<'_> {
         index: u32,
         packed: &Bytes,
         guest: &mut Guest,
-    ) -> Result<(Lsn, Outcome, Vec<Event>), Fault> {
+    ) -> Result<(Lsn, Ended), Fault> {
         let lsn = Lsn(log_id.index);
-        let rejected = |rejection| Ok((lsn, Outcome::Rejected(rejection), Vec::new()));
+        let rejected = |rejection| Ok((lsn, Ended::unrun(Outcome::Rejected(rejection))));
         let command = match Command::unpack_shared(packed) {
             Ok(command) => command,
             // A newer frontend may be able to run this command. If this one rejected it, their
@@ -124,18 +138,18 @@ impl Run<'_> {
         let Command { request, floor, caller, action } = command;
         match self.requests.admit(request, floor) {
             Admission::Run => {}
-            Admission::Repeated(at, outcome) => return Ok((at, outcome, Vec::new())),
+            Admission::Repeated(at, outcome) => return Ok((at, Ended::unrun(outcome))),
             Admission::Stale => return rejected(Rejection::Stale),
         }
-        let (outcome, events) = match self.registry.accounts.admit(&caller) {
+        let ended = match self.registry.accounts.admit(&caller) {
             Ok(caller) => {
                 let context = self.context(header, lsn, index, caller);
                 self.dispatch(log_id.leader_id.node_id, context, action, guest)?
             }
-            Err(refusal) => (Outcome::Refused(refusal), Vec::new()),
+            Err(refusal) => Ended::unrun(Outcome::Refused(refusal)),
         };
-        self.requests.remember(request, lsn, &outcome);
-        Ok((lsn, outcome, events))
+        self.requests.remember(request, lsn, &ended.outcome);
+        Ok((lsn, ended))
     }
 
     /// Runs a command of the active module or of the host. A savepoint separates its writes from
@@ -146,13 +160,13 @@ impl Run<'_> {
         context: EntryContext,
         action: Action,
         guest: &mut Guest,
-    ) -> Result<(Outcome, Vec<Event>), Fault> {
+    ) -> Result<Ended, Fault> {
         let (lsn, index) = (context.lsn, context.index);
         for observer in &mut self.observers {
             observer.begin_command(&context, &action, &self.registry);
         }
         self.overlay.savepoint();
-        let (outcome, events) = match action {
+        let ended = match action {
             Action::Module { digest, payload } => self.module(context, digest, &payload, guest)?,
             Action::Host(command) => {
                 // This command may activate another module.
@@ -161,13 +175,13 @@ impl Run<'_> {
             }
         };
         let (overlay, registry) = (&self.overlay, &*self.registry);
-        let result =
-            CommandResult { lsn, index, outcome: &outcome, events: &events, overlay, registry };
+        let Ended { outcome, events, .. } = &ended;
+        let result = CommandResult { lsn, index, outcome, events, overlay, registry };
         for observer in &mut self.observers {
             observer.end_command(&result)?;
         }
         self.overlay.commit();
-        Ok((outcome, events))
+        Ok(ended)
     }
 
     /// Returns the LSN of the entry that scheduled an activation, if the activation takes effect
@@ -196,7 +210,7 @@ impl Run<'_> {
         leader: NodeId,
         context: &EntryContext,
         command: HostCommand,
-    ) -> Result<(Outcome, Vec<Event>), Fault> {
+    ) -> Result<Ended, Fault> {
         let mut host = Host {
             registry: Arc::make_mut(&mut self.registry),
             overlay: &mut self.overlay,
@@ -207,7 +221,7 @@ impl Run<'_> {
             events: Vec::new(),
         };
         let outcome = host.run(command)?;
-        Ok((outcome, host.events))
+        Ok(Ended { outcome, author: Author::Host, events: host.events })
     }
 
     fn module(
@@ -216,15 +230,15 @@ impl Run<'_> {
         digest: ModuleDigest,
         payload: &[u8],
         guest: &mut Guest,
-    ) -> Result<(Outcome, Vec<Event>), Fault> {
-        let rejected = |rejection| Ok((Outcome::Rejected(rejection), Vec::new()));
+    ) -> Result<Ended, Fault> {
+        let rejected = |rejection| Ok(Ended::unrun(Outcome::Rejected(rejection)));
         let Some(active) = &self.registry.active else { return rejected(Rejection::NoModule) };
         if active.digest != digest {
             return rejected(Rejection::ModuleChanged);
         }
         let (accounts, description) = (&self.registry.accounts, active.module.description());
         if let Err(refusal) = check_module(accounts, &context.caller, description) {
-            return Ok((Outcome::Refused(refusal), Vec::new()));
+            return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
         let run = guest.get_or_insert_with(|| {
             let ready = self.guests.next.take().filter(|_| self.tracer.is_none());
@@ -237,7 +251,7 @@ impl Run<'_> {
             let registry = Arc::make_mut(&mut self.registry);
             jobs::change(registry, &mut self.overlay, effects.jobs, at)?;
         }
-        Ok((outcome, effects.events))
+        Ok(Ended { outcome, author: Author::Module, events: effects.events })
     }
 }
 

@@ -98,8 +98,8 @@ impl Host<'_> {
             self.overlay.delete(keys::join_nonce(node));
         }
         self.drop_join_token(node);
-        if self.registry.epochs.remove(&node).is_some() {
-            self.overlay.delete(keys::epochs(node));
+        if self.registry.levels.remove(&node).is_some() {
+            self.overlay.delete(keys::levels(node));
         }
         for (digest, module) in &mut self.registry.modules {
             if module.acknowledgements.remove(&node).is_some() {

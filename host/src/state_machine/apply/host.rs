@@ -36,7 +36,8 @@ pub enum Halt {
 impl Host<'_> {
     /// Runs a command, if its caller may do so.
     pub fn run(&mut self, command: HostCommand) -> Result<Outcome, Fault> {
-        if let Err(refused) = self.check_caller(&command) {
+        let exists = command.check_level(self.registry.level);
+        if let Err(refused) = exists.and_then(|()| self.check_caller(&command)) {
             return Ok(Outcome::Refused(refused));
         }
         let ended = match command {
@@ -50,8 +51,10 @@ impl Host<'_> {
             HostCommand::AnnounceFrontend { node, ports, version } => {
                 self.announce_frontend(node, ports, version)
             }
-            HostCommand::AnnounceEpochs { node, epochs } => self.announce_epochs(node, epochs),
-            HostCommand::ChangeEpoch { from, to } => self.change_epoch(from, to),
+            HostCommand::AnnounceEpochs { node, epochs: levels } => {
+                self.announce_levels(node, levels)
+            }
+            HostCommand::ChangeEpoch { from, to } => self.raise_level(from, to),
             HostCommand::Set(settings) => self.set_all(settings),
             HostCommand::PutModuleChunk { digest, index, bytes } => {
                 self.put_chunk(digest, index, bytes)
@@ -64,6 +67,7 @@ impl Host<'_> {
             HostCommand::MigrateStep { since, step } => return self.migrate_step(since, step),
             HostCommand::RunJob(id) => return self.run_job(&id),
             HostCommand::Account(command) => self.change_accounts(command),
+            HostCommand::MarkShipped { digest, release } => self.mark_shipped(digest, release),
         };
         outcome(ended)
     }
@@ -107,8 +111,8 @@ impl From<ViewError> for Halt {
 
 /// Refuses a command with the general error code.
 ///
-/// State digests cover the message: releases with different texts diverge when they refuse a
-/// command.
+/// At the first level, state digests cover the message, so it must keep its words there. At higher
+/// levels they cover only the code (`state_machine::words`).
 pub fn refuse(message: impl Into<String>) -> Halt {
     refuse_with(errors::OTHER, message)
 }
@@ -118,7 +122,7 @@ pub fn refuse_change(message: impl Into<String>) -> Halt {
     refuse_with(errors::INVALID_REQUEST, message)
 }
 
-/// Refuses a command with the given error code. The state digest covers the message.
+/// Refuses a command with the given error code. See [`refuse`] for the message.
 pub fn refuse_with(code: ErrorCode, message: impl Into<String>) -> Halt {
     Halt::Refused(Failure::of(code, message))
 }

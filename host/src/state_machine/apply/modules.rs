@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_wire::{Codec, Description, errors};
 
+use super::frontends::check_version;
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
 use crate::state_machine::modules::read_chunks;
@@ -124,7 +125,9 @@ impl Host<'_> {
         if let Some(signed) = &signed {
             self.put(keys::signature(digest), signed.pack());
         }
-        let installed = Installed { signed, ..Installed::new(manifest, Arc::new(description)) };
+        let shipped = self.registry.modules.get(&digest).and_then(|known| known.shipped.clone());
+        let installed =
+            Installed { signed, shipped, ..Installed::new(manifest, Arc::new(description)) };
         self.registry.modules.insert(digest, installed);
         Ok(1)
     }
@@ -153,6 +156,19 @@ impl Host<'_> {
         Ok(1)
     }
 
+    /// Records that an installed module came with the program of a release.
+    pub fn mark_shipped(&mut self, digest: ModuleDigest, release: String) -> Result<u64, Halt> {
+        check_version(&release)?;
+        if self.registry.installed(digest).map_err(Halt::Refused)?.shipped.is_some() {
+            return Ok(0);
+        }
+        self.put(keys::shipped(digest), release.pack());
+        if let Some(module) = self.registry.modules.get_mut(&digest) {
+            module.shipped = Some(release);
+        }
+        Ok(1)
+    }
+
     pub fn forget_acknowledgements(&mut self, digest: ModuleDigest) {
         let Some(module) = self.registry.modules.get_mut(&digest) else { return };
         for (node, _) in std::mem::take(&mut module.acknowledgements) {
@@ -172,7 +188,9 @@ impl Host<'_> {
         for (_, digest) in &retired[..retired.len() - RETIRED_MAX] {
             let rows = [keys::manifest(*digest), keys::retired(*digest), keys::signature(*digest)];
             rows.into_iter().for_each(|key| self.overlay.delete(key));
-            self.registry.modules.remove(digest);
+            if self.registry.modules.remove(digest).is_some_and(|gone| gone.shipped.is_some()) {
+                self.overlay.delete(keys::shipped(*digest));
+            }
         }
     }
 

@@ -159,8 +159,8 @@ impl Shadow {
     ) -> Result<Self, LoadError> {
         let modules = Modules::new(runtime);
         let view = state.view();
-        let epoch = rows::find(&*view, &keys::EPOCH)?.unwrap_or_default();
-        let module = modules.inspect(epoch, file, CompilePriority::Background)?;
+        let level = rows::find(&*view, &keys::LEVEL)?.unwrap_or_default();
+        let module = modules.inspect(level, file, CompilePriority::Background)?;
         let description = Arc::new(module.description().clone());
         let manifest = ModuleManifest {
             digest: module.digest(),
@@ -169,7 +169,7 @@ impl Shadow {
         };
         let target = Installed::new(manifest, description);
         let mut registry = Registry {
-            epoch,
+            level,
             migration: rows::find(&*view, &keys::MIGRATION)?,
             accounts: Arc::new(Accounts::load(&*view)?),
             active,

@@ -93,15 +93,18 @@ pub fn describe_command(
                 "due": format_time(due_us.cast_signed()),
             }),
         ),
-        HostCommand::AnnounceEpochs { node, epochs } => (
+        HostCommand::AnnounceEpochs { node, epochs: levels } => (
             "announce_epochs",
             json!({
-                "frontend": known(*node, registry), "oldest": epochs.oldest.0,
-                "newest": epochs.newest.0,
+                "frontend": known(*node, registry), "oldest": levels.oldest.0,
+                "newest": levels.newest.0,
             }),
         ),
         HostCommand::ChangeEpoch { from, to } => {
             ("change_epoch", json!({ "from": from.0, "to": to.0 }))
+        }
+        HostCommand::MarkShipped { digest, release } => {
+            ("mark_shipped", json!({ "digest": digest.to_string(), "release": release }))
         }
         HostCommand::Set(settings) => {
             let settings =

@@ -6,7 +6,7 @@ use quorate_wire::{Description, Failure, Finding, HttpAnswer, Reply};
 
 use super::support::*;
 use crate::state_machine::modules::{LoadError, Modules, READY_MAX};
-use crate::types::Epoch;
+use crate::types::Level;
 use crate::wasm::{
     self, ClientSession, CompilePriority, Document, EntryContext, Evaluation, Native, NativeStore,
     Page, Request, Runtime,
@@ -19,11 +19,11 @@ fn what_is_likely_to_be_active_soon_stays_ready_however_many_others_are_used() {
     let guests: Vec<_> = (0..=READY_MAX).map(name).collect();
     modules.keep([guests[0].digest()].into());
     for guest in &guests {
-        modules.inspect(Epoch::default(), &guest.bytes, CompilePriority::Normal).unwrap();
+        modules.inspect(Level::default(), &guest.bytes, CompilePriority::Normal).unwrap();
     }
     let at_once = |guest: &Guest| {
         let get = |_: &[u8]| Ok(Some(guest.bytes.clone()));
-        modules.load_to_apply(&guest.manifest, Epoch::default(), get)
+        modules.load_to_apply(&guest.manifest, Level::default(), get)
     };
     assert!(matches!(at_once(&guests[1]), Err(LoadError::NotReady(_))));
     assert!(at_once(&guests[0]).is_ok());
@@ -75,6 +75,6 @@ impl Native for Panics {
 fn a_defect_of_the_compiler_is_told_to_whoever_waits_for_the_module() {
     let runtime = Runtime::without_engine().with_native(b"a module", Arc::new(Panics));
     let modules = Modules::new(runtime);
-    let loaded = modules.inspect(Epoch::default(), b"a module", CompilePriority::Normal);
+    let loaded = modules.inspect(Level::default(), b"a module", CompilePriority::Normal);
     assert_eq!(loaded.err(), Some(wasm::LoadError::Defect));
 }

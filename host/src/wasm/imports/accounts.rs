@@ -2,7 +2,7 @@
 
 use wasmtime::component::{LinkerInstance, WasmStr};
 
-use super::{CALL_FUEL, Cx, SEEK_FUEL, asked, charge, given};
+use super::{Cx, asked, charge, given};
 use crate::wasm::call::Call;
 use crate::wasm::tracer::Datum;
 
@@ -21,7 +21,7 @@ fn find_user(mut cx: Cx<'_>, (name, host): (WasmStr, WasmStr)) -> wasmtime::Resu
         let (name, host) = (name.to_str(&cx)?, host.to_str(&cx)?);
         (cx.data().context.accounts.find_user(&name, &host), name.len() + host.len())
     };
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, bytes)?;
+    charge(&mut cx, |price| price.call + price.seek, bytes)?;
     given(&cx, || vec![("user", user.map_or(Datum::Absent, Datum::Number))]);
     Ok((user,))
 }
@@ -33,7 +33,7 @@ fn find_role(mut cx: Cx<'_>, (name,): (WasmStr,)) -> wasmtime::Result<(Option<u6
         let name = name.to_str(&cx)?;
         (cx.data().context.accounts.find_role(&name), name.len())
     };
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, bytes)?;
+    charge(&mut cx, |price| price.call + price.seek, bytes)?;
     given(&cx, || vec![("role", role.map_or(Datum::Absent, Datum::Number))]);
     Ok((role,))
 }
@@ -42,7 +42,7 @@ fn name_of(mut cx: Cx<'_>, (id,): (u64,)) -> wasmtime::Result<(Option<String>,)>
     asked(&cx, "name-of", |_| vec![("id", Datum::Number(id))]);
     cx.data().may_read()?;
     let name = cx.data().context.accounts.name_of(id);
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, name.as_ref().map_or(0, String::len))?;
+    charge(&mut cx, |price| price.call + price.seek, name.as_ref().map_or(0, String::len))?;
     given(&cx, || vec![("name", Datum::optional(name.as_deref().map(str::as_bytes)))]);
     Ok((name,))
 }
@@ -54,7 +54,7 @@ fn may(mut cx: Cx<'_>, (privilege,): (WasmStr,)) -> wasmtime::Result<(bool,)> {
         let (context, privilege) = (&cx.data().context, privilege.to_str(&cx)?);
         (context.accounts.may(&context.caller, &privilege), privilege.len())
     };
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, bytes)?;
+    charge(&mut cx, |price| price.call + price.seek, bytes)?;
     given(&cx, || vec![("may", Datum::Flag(may))]);
     Ok((may,))
 }
@@ -64,7 +64,7 @@ fn inactive_roles(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Vec<String>,)> {
     cx.data().may_read()?;
     let context = &cx.data().context;
     let roles = context.accounts.inactive_roles(&context.caller);
-    charge(&mut cx, CALL_FUEL + SEEK_FUEL, roles.iter().map(String::len).sum())?;
+    charge(&mut cx, |price| price.call + price.seek, roles.iter().map(String::len).sum())?;
     given(&cx, || vec![("roles", Datum::bytes(roles.join(", ").as_bytes()))]);
     Ok((roles,))
 }

@@ -8,7 +8,7 @@ use quorate_wire::Limits;
 use wasmtime::Store;
 use wasmtime::component::{Component, ComponentNamedList, Lift, Lower};
 
-use crate::types::{Caller, Epoch, Rejection};
+use crate::types::{Caller, Level, Rejection};
 use crate::wasm::call::{Call, Mode};
 use crate::wasm::call_error::CallError;
 use crate::wasm::engine::{Codegen, Purpose, engine};
@@ -107,7 +107,7 @@ where
     P: ComponentNamedList + Lower,
     R: ComponentNamedList + Lift,
 {
-    let engine = engine(Purpose::Apply, Codegen::Native, Epoch::FIRST).unwrap();
+    let engine = engine(Purpose::Apply, Codegen::Native, Level::FIRST).unwrap();
     let component = Component::new(&engine, wat::parse_str(PROXY).unwrap()).unwrap();
     let call = Call::new("proxy".into(), Bytes::new(), &Limits::default(), true);
     let mut store = Store::new(&engine, call);

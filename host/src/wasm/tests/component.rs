@@ -5,7 +5,7 @@
 use wasmtime::Store;
 use wasmtime::component::{Component, Linker};
 
-use crate::types::{Epoch, Rejection};
+use crate::types::{Level, Rejection};
 use crate::wasm::LoadError;
 use crate::wasm::call_error::CallError;
 use crate::wasm::engine::{Codegen, Purpose, engine};
@@ -86,7 +86,7 @@ const MISTAKES: &str = r#"(component
 
 #[test]
 fn mistakes_with_the_component_model_end_the_command_and_are_no_fault_of_the_frontend() {
-    let engine = engine(Purpose::Apply, Codegen::Native, Epoch::FIRST).unwrap();
+    let engine = engine(Purpose::Apply, Codegen::Native, Level::FIRST).unwrap();
     let component = Component::new(&engine, wat::parse_str(MISTAKES).unwrap()).unwrap();
     for export in ["wrong-type", "unknown-handle", "own-export"] {
         let mut store = Store::new(&engine, ());

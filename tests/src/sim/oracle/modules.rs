@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use quorate::state_machine::{MachineView, Migration};
-use quorate::types::{Epoch, Lsn, ModuleDigest};
+use quorate::types::{Level, Lsn, ModuleDigest};
 
 use super::Oracle;
 use crate::sim::ledger::Ledger;
@@ -16,7 +16,7 @@ struct Stand {
     since: Lsn,
     schema: u32,
     migration: Option<Migration>,
-    epoch: Epoch,
+    level: Level,
     /// LSN of the entry that scheduled the pending activation.
     scheduled: Option<Lsn>,
 }
@@ -60,17 +60,17 @@ impl Modules {
             since: active.since,
             schema: active.schema,
             migration: view.migration().cloned(),
-            epoch: view.epoch(),
+            level: view.level(),
             scheduled: view.scheduled().map(|scheduled| scheduled.since),
         });
         let ready = view.active().map(|active| active.module.digest());
         if stand.as_ref().map(|stand| stand.digest) != active || ready != active {
             return Err(format!("runs {ready:?} with {stand:?}, but the log activated {active:?}"));
         }
-        let (epoch, scheduled) = (ledger.epoch_at(view.lsn()), ledger.scheduled_at(view.lsn()));
-        let agrees = |it: &Stand| it.epoch == epoch && it.scheduled == scheduled;
+        let (level, scheduled) = (ledger.level_at(view.lsn()), ledger.scheduled_at(view.lsn()));
+        let agrees = |it: &Stand| it.level == level && it.scheduled == scheduled;
         if stand.as_ref().is_some_and(|stand| !agrees(stand)) {
-            return Err(format!("has {stand:?}; expected epoch {epoch}, scheduled {scheduled:?}"));
+            return Err(format!("has {stand:?}; expected level {level}, scheduled {scheduled:?}"));
         }
         if let Some(first) = self.stands.get(&view.lsn()) {
             if *first != stand {
@@ -100,13 +100,13 @@ impl Oracle {
         let came = std::mem::take(&mut self.model.ledger.news);
         came.into_iter().chain(news).for_each(|what| self.context.count(what));
         if let Some(active) = view.active()
-            && !self.installed[host].provides(active.digest, view.epoch())
+            && !self.installed[host].provides(active.digest, view.level())
         {
             self.context.violate(format!(
-                "module at LSN {}: host {host} cannot run {} in engine epoch {}",
+                "module at LSN {}: host {host} cannot run {} in level {}",
                 view.lsn(),
                 active.digest,
-                view.epoch()
+                view.level()
             ));
         }
     }

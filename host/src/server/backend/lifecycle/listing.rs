@@ -3,6 +3,7 @@
 use quorate_wire::{Column, ColumnType, Failure, Rows, Value};
 
 use super::unreadable;
+use crate::cluster::upgrade::{Waiting, release_of};
 use crate::state_machine::{
     Activation, MachineView, Migration, ModuleState, ModuleStatus, Scheduled,
 };
@@ -22,6 +23,8 @@ pub(in crate::server) fn modules(view: &MachineView) -> Rows {
         Column::text("Digest"),
         Column::text("Migration"),
         Column::text("Scheduled"),
+        Column::text("ShippedWith"),
+        Column::text("Upgrade"),
     ];
     let rows = view.modules().into_iter().map(|module| {
         let nodes = |refused: bool| {
@@ -41,6 +44,8 @@ pub(in crate::server) fn modules(view: &MachineView) -> Rows {
             module.manifest.digest.to_string().into(),
             view.migration().filter(|_| module.active_since.is_some()).map(progress).into(),
             scheduled(view, &module).map(Scheduled::due).into(),
+            release_of(view, module.manifest.digest).map(str::to_owned).into(),
+            module.active_since.and_then(|_| Waiting::of(view).text()).into(),
         ]
     });
     Rows { columns, rows: rows.collect() }
@@ -136,7 +141,9 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
     rows.add_some("Migration", migration.map(progress));
     rows.add("FuelPerCommand", description.limits.fuel);
     rows.add("MemoryBytes", description.limits.memory_bytes);
-    rows.add("EngineEpoch", view.epoch());
+    rows.add_some("ShippedWith", release_of(view, module.manifest.digest));
+    rows.add("Level", view.level());
+    rows.add("EngineEpoch", view.level());
     rows.add("SignedBy", view.signed_by(module));
     for (node, refusal) in &module.acknowledgements {
         rows.add("Acknowledged", said(view, *node, refusal.as_deref()));

@@ -1,39 +1,38 @@
-//! Commands for engine epochs: which epochs a frontend can run, and the change to a newer epoch.
+//! Commands for levels: which levels a frontend knows, and the step to a higher one.
 //!
-//! A new release of the program can bring a wasm engine that computes different results. It also
-//! contains the old engine. Frontends are therefore upgraded one by one while the old epoch stays
-//! in force, and each announces which epochs it can run. One entry changes the epoch. It is refused
-//! until every voter can run the new epoch.
+//! A new release of the program also knows the levels of earlier ones. Frontends are therefore
+//! upgraded one by one while the old level stays in force, and each announces its levels. One entry
+//! raises the level. The messages here keep the words of release 0.1.0: see [`refuse`].
 
 use quorate_wire::Codec;
 
 use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::registry::Active;
-use crate::types::{Epoch, Epochs, NodeId};
+use crate::types::{Level, Levels, NodeId};
 use crate::wasm::Fault;
 
 impl Host<'_> {
-    /// Records which epochs a frontend can run.
-    pub fn announce_epochs(&mut self, node: NodeId, epochs: Epochs) -> Result<u64, Halt> {
+    /// Records which levels a frontend knows.
+    pub fn announce_levels(&mut self, node: NodeId, epochs: Levels) -> Result<u64, Halt> {
         if !self.registry.frontends.contains_key(&node) {
             return Err(refuse(format!("frontend {node} is not registered")));
         }
         if epochs.oldest > epochs.newest {
             return Err(refuse(format!("{epochs} is not a valid range of engine epochs")));
         }
-        if self.registry.epochs_of(node) == epochs {
+        if self.registry.levels_of(node) == epochs {
             return Ok(0);
         }
-        self.put(keys::epochs(node), epochs.pack());
-        self.registry.epochs.insert(node, epochs);
+        self.put(keys::levels(node), epochs.pack());
+        self.registry.levels.insert(node, epochs);
         Ok(1)
     }
 
-    /// Puts epoch `to` in force, from the next command on, and removes the acknowledgements of all
-    /// modules. Refused unless `from` is in force, `to` is higher, and every voter can run `to`.
-    pub fn change_epoch(&mut self, from: Epoch, to: Epoch) -> Result<u64, Halt> {
-        let now = self.registry.epoch;
+    /// Puts level `to` in force, from the next command on, and removes the acknowledgements of all
+    /// modules. Refused unless `from` is in force, `to` is higher, and all frontends know `to`.
+    pub fn raise_level(&mut self, from: Level, to: Level) -> Result<u64, Halt> {
+        let now = self.registry.level;
         if now != from {
             return Err(refuse(format!("engine epoch {now} is in force, not {from}")));
         }
@@ -42,9 +41,14 @@ impl Host<'_> {
                 "engine epoch {now} is in force already, and only a higher one can follow, not {to}"
             )));
         }
-        let voters = self.registry.membership.membership().voter_ids();
-        let unable = voters.filter(|node| !self.registry.epochs_of(*node).contain(to));
-        let unable: Vec<String> = unable.map(|node| node.to_string()).collect();
+        // The first level counts voters only. The frontend that proposes has checked the others.
+        let unable: Vec<NodeId> = if now == Level::FIRST {
+            let voters = self.registry.membership.membership().voter_ids();
+            voters.filter(|node| !self.registry.levels_of(*node).contain(to)).collect()
+        } else {
+            self.registry.lacking(to)
+        };
+        let unable: Vec<String> = unable.iter().map(NodeId::to_string).collect();
         if !unable.is_empty() {
             return Err(refuse(format!(
                 "frontends {} cannot run engine epoch {to}; start a newer release of the program \
@@ -52,6 +56,7 @@ impl Host<'_> {
                 unable.join(", ")
             )));
         }
+        self.modules.check_level(to)?;
         if let Some(active) = self.registry.active.clone() {
             let target = self.registry.installed(active.digest).map_err(Halt::Refused)?;
             let module =
@@ -59,12 +64,12 @@ impl Host<'_> {
             let module = module.map_err(|error| Fault(error.to_string()))?;
             self.registry.active = Some(Active { module, ..active });
         }
-        // Acknowledgements were given for the old epoch only. The active module already runs in the
+        // Acknowledgements were given for the old level only. The active module already runs at the
         // new one.
         let modules: Vec<_> = self.registry.modules.keys().copied().collect();
         modules.into_iter().for_each(|digest| self.forget_acknowledgements(digest));
-        self.put(keys::EPOCH, to.pack());
-        self.registry.epoch = to;
+        self.put(keys::LEVEL, to.pack());
+        self.registry.level = to;
         Ok(1)
     }
 }
