@@ -7,13 +7,16 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_tests::{Ended, Frontend, binary, files, modules};
+use quorate::cluster::VERSION;
+use quorate_tests::{Ended, Frontend, binary, eventually, files};
 use serde_json::Value;
 
 /// The folder that the stored locations of tables name.
 const HOME: &str = "/tmp/quorate-release-49c0d13";
 /// The port in the stored address of the frontend.
 const EDIT_LOG_PORT: &str = "62900";
+/// The catalog of the release.
+const OWN_CATALOG: &str = "catalog@1.0.0";
 /// The fields of HTTP answers that `expected.txt` lists.
 const FIELDS: [&str; 8] = [
     "current-snapshot-id",
@@ -56,6 +59,8 @@ fn section(name: &str) -> Vec<(String, Vec<String>)> {
 /// A frontend of this program, with a fresh copy of the release's warehouse.
 struct Release {
     frontend: Frontend,
+    /// The catalog that takes the place of the release's own in requests.
+    catalog: String,
     /// Keeps other tests, also those of other clones, away from the folder and the port.
     _lock: File,
 }
@@ -72,7 +77,7 @@ impl Release {
         frontend.configure("edit_log_port", EDIT_LOG_PORT);
         frontend.log_in("root", &password("root"));
         unpack("warehouse.tar.xz");
-        Self { frontend, _lock: lock }
+        Self { frontend, catalog: OWN_CATALOG.to_owned(), _lock: lock }
     }
 
     fn with_data_directory() -> Self {
@@ -106,6 +111,7 @@ impl Release {
         match request.splitn(3, ' ').collect::<Vec<_>>()[..] {
             ["sql", user, statements] => self.sql(user, statements),
             ["http", user, path] => self.http(user, path),
+            ["activate", OWN_CATALOG] => self.activate(&self.catalog),
             ["activate", module] => self.activate(module),
             ["quorate", ..] => {
                 let ended = self.quorate(&request.split(' ').skip(1).collect::<Vec<_>>());
@@ -199,14 +205,66 @@ fn the_backup_of_a_release_is_restored_and_gives_its_answers() {
     release.assert_answers(&["read", "backup", "write"]);
 }
 
-/// A cluster keeps its catalog when the program changes, so the other tests run the stored one. The
-/// last requests here go back to it, and it reads what the present one has written.
+impl Release {
+    /// Returns a column of `SHOW MODULES` for the active module.
+    fn active(&self, column: &str) -> String {
+        let query = format!("SELECT {column} FROM quorate.modules WHERE State = 'ACTIVE'");
+        self.sql("root", &query).concat()
+    }
+
+    /// Returns the metrics that say whether a level and a catalog wait.
+    fn waiting(&self) -> [Option<f64>; 2] {
+        let metric = |part| format!("quorate_upgrade_waiting{{part=\"{part}\"}}");
+        ["level", "catalog"].map(|part| self.frontend.metric(&metric(part)))
+    }
+
+    fn level(&self) -> String {
+        self.frontend.mariadb().ok("SHOW FRONTENDS").column("Level").concat()
+    }
+}
+
 #[test]
-fn the_present_catalog_gives_the_same_answers_on_the_rows_of_a_release() {
+fn an_upgrade_brings_level_and_catalog_and_the_answers_stay() {
     let mut release = Release::with_data_directory();
     release.frontend.start_and_wait();
-    release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
-    let present = format!("catalog@{}", xtask::CATALOG.version());
-    release.frontend.mariadb().ok(&format!("ACTIVATE MODULE '{present}'"));
+    release.quorate(&["upgrade", "--plan"]).expect(0, &[]);
+    assert_eq!((release.level(), release.active("ShippedWith")), ("1".into(), "0.1.0".into()));
+    assert_ne!(release.active("Upgrade"), "NULL");
+    assert_eq!(release.waiting(), [Some(1.0); 2]);
+
+    release.quorate(&["upgrade"]).expect(0, &[]);
+    assert_eq!(release.level(), quorate::types::Level::NEWEST.to_string());
+    eventually("the catalog's release", || {
+        (release.active("ShippedWith") == VERSION).then_some(())
+    });
+    assert_eq!((release.active("Upgrade"), release.waiting()), ("NULL".into(), [Some(0.0); 2]));
+    let since = release.active("ActiveSinceLsn");
+    release.quorate(&["upgrade"]).expect(0, &[]);
+    assert_eq!(release.active("ActiveSinceLsn"), since);
+
+    release.catalog = format!("catalog@{}", release.active("Version"));
+    assert_ne!(release.catalog, OWN_CATALOG);
     release.assert_answers(&["read", "data", "write"]);
+    release.frontend.kill();
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+}
+
+#[test]
+fn an_upgrade_replaces_a_module_of_the_operator_only_when_it_is_told_to() {
+    let mut release = Release::with_data_directory();
+    release.frontend.start_and_wait();
+    release.activate("lease@0.1.0");
+    release.quorate(&["upgrade"]).expect(0, &[]);
+    assert_eq!((release.level(), release.active("Name")), ("2".into(), "lease".into()));
+
+    // Clients of the other module would notice, so the first attempt only installs the catalog.
+    release.quorate(&["upgrade", "--replace-catalog"]).expect(1, &[]);
+    assert_eq!(release.active("Name"), "lease");
+    let own = "SELECT Version FROM quorate.modules WHERE Name = 'catalog' AND Version <> '1.0.0'";
+    let own = release.sql("root", own).concat();
+    let plan = release.sql("root", &format!("EXPLAIN ACTIVATE MODULE 'catalog@{own}'"));
+    let token = plan.iter().find_map(|line| line.strip_prefix("Token\t")).expect("it breaks");
+    release.quorate(&["upgrade", "--replace-catalog", "--breaking", token]).expect(0, &[]);
+    assert_eq!(release.active("Version"), own);
+    release.assert_answers(&["read"]);
 }

@@ -34,6 +34,7 @@ mod subscribe;
 mod systemd;
 mod table;
 mod token;
+mod upgrade;
 mod verify;
 
 use std::num::NonZero;
@@ -90,6 +91,8 @@ enum Command {
     Subscribe(subscribe::Arguments),
     /// Create, list and revoke tokens with which programs log in
     Token(token::Arguments),
+    /// Finish an upgrade: raise the level and activate the catalog of this program
+    Upgrade(upgrade::Arguments),
     /// Replay the log of a stopped frontend and compare the state digests
     Verify(verify::Arguments),
 }
@@ -167,6 +170,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Sql(arguments) => sql::run(arguments).boxed_local(),
         Command::Subscribe(arguments) => subscribe::run(arguments).boxed_local(),
         Command::Token(arguments) => token::run(arguments).boxed_local(),
+        Command::Upgrade(arguments) => upgrade::run(arguments).boxed_local(),
         Command::Verify(arguments) => verify::run(arguments).boxed_local(),
     }
 }

@@ -1,7 +1,7 @@
 //! `quorate module`: creates, checks, installs and activates modules.
 
-mod activate;
-mod check;
+pub mod activate;
+pub mod check;
 mod inspect;
 mod new;
 mod pack;
@@ -13,13 +13,13 @@ use anyhow::{Context, anyhow};
 use clap::{Args, Subcommand};
 use quorate::proto::client::InstallModuleRequest;
 
-use super::client::{Endpoints, execute, message, rows};
+use super::client::{Client, Endpoints, execute, message, rows};
 use super::{Exit, table};
 
 /// Number of bytes of a module's file in one message of an upload.
 const PART_BYTES: usize = 512 << 10;
 /// Time limit for one statement.
-const TIMEOUT: Duration = Duration::from_secs(120);
+pub const TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Args)]
 pub struct Arguments {
@@ -118,7 +118,17 @@ async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -
     let beside = PathBuf::from(format!("{}.minisig", file.display()));
     let signature = signature.or(Some(&*beside).filter(|path| path.exists()));
     let signature = signature.map(read_signature).transpose()?;
-    let mut client = endpoints.connect().await?;
+    let module = upload(&mut endpoints.connect().await?, &component, signature).await?;
+    table::print_error(&format!("next: quorate module activate {module}"));
+    Ok(())
+}
+
+/// Installs a module and prints the answers of the frontends. Returns its name and version.
+pub async fn upload(
+    client: &mut Client,
+    component: &[u8],
+    signature: Option<String>,
+) -> Result<String, Exit> {
     let mut parts: Vec<_> = component
         .chunks(PART_BYTES)
         .map(|part| InstallModuleRequest { part: part.to_vec().into(), signature: None })
@@ -142,11 +152,10 @@ async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -
         };
         table::print(&format!("{} {word}", one.frontend))?;
     }
-    table::print_error(&format!("next: quorate module activate {name}@{version}"));
-    Ok(())
+    Ok(format!("{name}@{version}"))
 }
 
-fn read_signature(file: &Path) -> Result<String, Exit> {
+pub fn read_signature(file: &Path) -> Result<String, Exit> {
     let text = String::from_utf8(read(file)?);
     text.map_err(|_| Exit::usage(anyhow!("{} is not a minisign signature", file.display())))
 }

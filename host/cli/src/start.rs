@@ -17,7 +17,7 @@ use super::signals::StopSignals;
 use super::{Exit, allocator, exit, log, table};
 
 /// The catalog module, with which a new cluster starts.
-static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
+pub static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
 
 #[derive(Args)]
 pub struct Arguments {

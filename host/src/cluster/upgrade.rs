@@ -3,6 +3,7 @@
 //! Each frontend registers both. They wait until an operator puts them in force, because afterwards
 //! the old program cannot be put back.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::time::Duration;
 
@@ -39,10 +40,7 @@ impl Waiting {
     /// Compares a state with this program.
     pub fn of(view: &MachineView) -> Self {
         let Some(active) = view.active() else { return Self::default() };
-        let is_earlier = |release| match (Version::parse(release), Version::parse(VERSION)) {
-            (Ok(release), Ok(own)) => release < own,
-            _ => false,
-        };
+        let is_earlier = |release| compare_release(release).is_some_and(Ordering::is_lt);
         Self {
             level: (view.level() < Level::NEWEST).then_some(Level::NEWEST),
             module: release_of(view, active.digest).is_some_and(is_earlier),
@@ -66,6 +64,11 @@ impl fmt::Display for Waiting {
         }
         f.write_str("; run `quorate upgrade`")
     }
+}
+
+/// Compares a release with that of this program. Returns `None` if it is no version.
+pub fn compare_release(release: &str) -> Option<Ordering> {
+    Some(Version::parse(release).ok()?.cmp(&Version::parse(VERSION).ok()?))
 }
 
 /// Returns the release with whose program a module came, or `None` if somebody else built it.

@@ -85,3 +85,59 @@ fn first_instructions() -> OperatorCost {
     };
     OperatorCost { variable, ..OperatorCost::new() }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use wasmtime::{Instance, Module, Store};
+
+    use super::*;
+    use crate::wasm::engine::{Codegen, Purpose, engine};
+
+    /// One function for each way in which wasmtime counts fuel.
+    const KINDS: &str = r#"(module
+        (type $none (func))
+        (memory 1) (table 4 funcref) (global $g (mut i32) (i32.const 0))
+        (data $bytes "0123456789") (elem $functions func $leaf $leaf) (elem (i32.const 0) $leaf)
+        (func $leaf)
+        (func (export "branches") (local $n i32)
+            (loop $again
+                (block $odd (block $even (br_table $even $odd (i32.and (local.get $n) (i32.const 1))))
+                    (if (local.get $n) (then nop) (else (global.set $g (i32.const 1)))))
+                (br_if $again (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1)))
+                    (i32.const 10)))))
+        (func (export "calls") (call $leaf) (call_indirect (type $none) (i32.const 0)) return)
+        (func (export "numbers")
+            (i64.store (i32.const 0) (i64.div_u (i64.load (i32.const 8)) (i64.const 3)))
+            (f64.store (i32.const 0) (f64.sqrt (f64.convert_i32_s (i32.const 2))))
+            (v128.store (i32.const 0) (i8x16.popcnt (v128.load (i32.const 16)))))
+        (func (export "memory")
+            (memory.fill (i32.const 0) (i32.const 1) (i32.const 1000))
+            (memory.copy (i32.const 2000) (i32.const 0) (i32.const 300))
+            (memory.init $bytes (i32.const 0) (i32.const 0) (i32.const 10))
+            (drop (memory.grow (i32.const 2))))
+        (func (export "tables")
+            (drop (table.grow (ref.null func) (i32.const 20)))
+            (table.fill (i32.const 4) (ref.func $leaf) (i32.const 9))
+            (table.copy (i32.const 14) (i32.const 4) (i32.const 5))
+            (table.init $functions (i32.const 1) (i32.const 0) (i32.const 2))))"#;
+
+    #[test]
+    fn wasmtime_counts_the_fuel_of_each_kind_of_instruction_as_in_release_0_1_0() {
+        const FUEL: u64 = 1 << 30;
+        for level in [Level::FIRST, Level::SECOND] {
+            let engine = engine(Purpose::Apply, Codegen::Native, level).unwrap();
+            let module = Module::new(&engine, wat::parse_str(KINDS).unwrap()).unwrap();
+            let mut store = Store::new(&engine, ());
+            store.set_fuel(FUEL).unwrap();
+            let instance = Instance::new(&mut store, &module, &[]).unwrap();
+            let used = ["branches", "calls", "numbers", "memory", "tables"].map(|name| {
+                store.set_fuel(FUEL).unwrap();
+                let function = instance.get_typed_func::<(), ()>(&mut store, name).unwrap();
+                function.call(&mut store, ()).unwrap();
+                FUEL - store.get_fuel().unwrap()
+            });
+            assert_eq!(used, [0; 5], "see \"A new wasmtime\" in docs/formats.md");
+        }
+    }
+}

@@ -124,7 +124,7 @@ fn from(plan: &Rows) -> String {
 }
 
 /// Prints the progress of a stepped migration until it ends.
-async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
+pub async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
     let mut shown = None;
     loop {
         let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 
-use crate::client::{Endpoints, rows};
+use crate::client::{Client, Endpoints, rows};
 use crate::{Exit, table};
 
 /// Severity of a finding because of which the module should not be activated.
@@ -25,10 +25,19 @@ pub struct Arguments {
 
 pub async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let Arguments { module, limit, timeout } = arguments;
+    check(&mut endpoints.connect().await?, module, *limit, Duration::from_secs(*timeout)).await
+}
+
+/// Prints the findings about an installed module, and fails if one of them is an error.
+pub async fn check(
+    client: &mut Client,
+    module: &str,
+    limit: Option<u64>,
+    timeout: Duration,
+) -> Result<(), Exit> {
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
     let statement = format!("CHECK MODULE {}{limit}", quorate_sql::quote_string(module));
-    let mut client = endpoints.connect().await?;
-    let found = rows(&mut client, &statement, Duration::from_secs(*timeout)).await?;
+    let found = rows(client, &statement, timeout).await?;
     let mut errors = 0;
     for row in &found.rows {
         let cells: Vec<String> = row.values.iter().map(table::text).collect();

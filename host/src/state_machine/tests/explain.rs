@@ -68,9 +68,8 @@ fn every_call_of_the_module_is_told_with_keys_values_and_fuel() {
     assert_eq!(entry.writes.len(), 1, "{:?}", entry.writes);
 }
 
-/// The fuel of each command in the first engine epoch. It must be the same in all releases that run
-/// this epoch.
-const EPOCH_1: [u64; 13] =
+/// The fuel of each command at the first two levels. It must be the same in all releases.
+const FIRST_FUEL: [u64; 13] =
     [4805, 6827, 7462, 11_414, 4815, 883, 853, 4786, 55, 100_000_000, 249_267, 67_391_329, 385];
 
 #[test]
@@ -87,7 +86,7 @@ fn fuel_is_the_same_to_the_unit_on_every_engine() {
     });
     assert_eq!(native.1.len(), payloads.len());
     let used: Vec<_> = native.1.iter().map(|(used, _)| *used).collect();
-    assert_eq!(used, EPOCH_1, "another release of the engine, or other settings: another epoch");
+    assert_eq!(used, FIRST_FUEL, "fuel has changed: see \"A new wasmtime\" in docs/formats.md");
     for (codegen, runs) in others {
         for ((payload, one), other) in payloads.iter().zip(&native.1).zip(&runs) {
             assert_eq!(other, one, "{payload} on {codegen:?}");

@@ -1,0 +1,182 @@
+//! `quorate upgrade`: finishes an upgrade after all frontends have got the new program.
+//!
+//! Each step is an ordinary statement, and the plan leaves out what is done. So the command can be
+//! repeated after it was interrupted.
+
+mod plan;
+
+use std::io::{IsTerminal, stdin};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use quorate::types::Level;
+use quorate_sql::quote_string;
+
+use self::plan::{Catalog, Plan};
+use crate::client::{Client, Endpoints, execute, rows};
+use crate::module::{self, TIMEOUT, activate, check};
+use crate::start::CATALOG;
+use crate::{Exit, table};
+
+/// Maximum time that frontends get to announce their levels, or to compile the catalog.
+const FRONTENDS_TIMEOUT: Duration = Duration::from_secs(300);
+/// Pause between two questions to the cluster.
+const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    endpoints: Endpoints,
+    /// Print the plan and change nothing
+    #[arg(long, visible_alias = "dry-run")]
+    plan: bool,
+    /// Do not ask on a terminal before the first change
+    #[arg(long, short)]
+    yes: bool,
+    /// Also replace an active module that did not come with a release
+    #[arg(long)]
+    replace_catalog: bool,
+    /// Confirm a breaking change with the token that the activation shows
+    #[arg(long, value_name = "TOKEN")]
+    breaking: Option<String>,
+    /// Minisign signature of the catalog, for a cluster that demands signed modules
+    #[arg(long, value_name = "FILE")]
+    signature: Option<PathBuf>,
+    /// Only write the program's catalog to a file, for example to sign it
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["plan", "replace_catalog", "signature"])]
+    write_catalog: Option<PathBuf>,
+    /// Time limit in seconds for the check of the catalog on a copy of the state
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    check_timeout: u64,
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    if let Some(file) = &arguments.write_catalog {
+        std::fs::write(file, CATALOG)
+            .with_context(|| format!("cannot write {}", file.display()))?;
+        return Ok(());
+    }
+    let signature = arguments.signature.as_deref().map(module::read_signature).transpose()?;
+    let mut client = arguments.endpoints.connect().await?;
+    let plan = Plan::read(&mut client, arguments.replace_catalog).await?;
+    table::print_table(["Property", "Value"], plan.rows())?;
+    if let Some(obstacle) = plan.obstacle() {
+        return Err(anyhow!("nothing was changed: {obstacle}").into());
+    }
+    if plan.is_empty() {
+        return Ok(table::print("there is nothing to do")?);
+    }
+    if arguments.plan {
+        return Ok(());
+    }
+    if !arguments.yes && stdin().is_terminal() && !is_confirmed()? {
+        return Err(anyhow!("nothing was changed").into());
+    }
+    if plan.level < Level::NEWEST {
+        raise_level(&mut client).await?;
+    }
+    match &plan.catalog {
+        Catalog::Present | Catalog::Kept(_) => {}
+        Catalog::Migrating { is_stopped } => {
+            if *is_stopped {
+                let module = quote_string(&plan.active.module);
+                execute(&mut client, &format!("ACTIVATE MODULE {module}"), TIMEOUT).await?;
+            }
+            activate::watch_migration(&mut client).await?;
+        }
+        Catalog::Replaced(own) => {
+            let module = format!("{}@{}", own.name, own.version);
+            let from = &plan.active.module;
+            let replaced = replace(&mut client, (from, &module), signature, &arguments).await;
+            let advice = "the level is in force, but the upgrade is not finished; remove the cause \
+                          and run `quorate upgrade` again";
+            replaced.map_err(|exit| Exit::new(exit.code, exit.error.context(advice)))?;
+        }
+    }
+    Ok(table::print("the upgrade is finished")?)
+}
+
+fn is_confirmed() -> std::io::Result<bool> {
+    table::print_error("Go on? [y/N]");
+    let mut answer = String::new();
+    stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// Raises the level. A frontend announces its levels a moment after its start.
+async fn raise_level(client: &mut Client) -> Result<(), Exit> {
+    let level = Level::NEWEST;
+    wait_for(&format!("announce level {level}"), async || {
+        let frontends = plan::frontends(client).await?;
+        let silent = frontends.into_iter().filter(|frontend| frontend.newest < level);
+        Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
+    })
+    .await?;
+    let lsn = execute(client, &format!("ALTER SYSTEM SET LEVEL {level}"), TIMEOUT).await?.lsn;
+    Ok(table::print(&format!("level {level} is in force at LSN {lsn}"))?)
+}
+
+/// Installs, checks and activates the program's catalog `to`, unless another module than `from` has
+/// become active meanwhile.
+async fn replace(
+    client: &mut Client,
+    (from, to): (&str, &str),
+    signature: Option<String>,
+    arguments: &Arguments,
+) -> Result<(), Exit> {
+    table::print_error(&format!("installing {to}"));
+    module::upload(client, CATALOG, signature).await?;
+    let mut statement = format!("ACTIVATE MODULE {} FROM {}", quote_string(to), quote_string(from));
+    if let Some(token) = &arguments.breaking {
+        statement = format!("{statement} BREAKING {}", quote_string(token));
+    }
+    let explain = format!("EXPLAIN {statement}");
+    wait_for(&format!("compile {to}"), async || {
+        let plan = rows(client, &explain, TIMEOUT).await?;
+        match plan::property(&plan, "RefusedBy") {
+            Some(refusal) => Err(anyhow!("{to} cannot run on {refusal}")),
+            None => Ok(plan::property(&plan, "MissingVoters").unwrap_or_default()),
+        }
+    })
+    .await?;
+    table::print_error(&format!("checking {to} on a copy of the state"));
+    check::check(client, to, None, Duration::from_secs(arguments.check_timeout)).await?;
+    let plan = rows(client, &explain, TIMEOUT).await?;
+    if let Some(token) = plan::property(&plan, "Token")
+        && arguments.breaking.as_ref() != Some(&token)
+    {
+        table::print_rows(&plan)?;
+        return Err(
+            anyhow!("clients will notice {to}; to accept that, add --breaking {token}").into()
+        );
+    }
+    let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
+    table::print(&format!("{to} is active at LSN {lsn}"))?;
+    activate::watch_migration(client).await
+}
+
+/// Waits until `missing` names no frontend any more. `task` is what these frontends must do.
+async fn wait_for(
+    task: &str,
+    mut missing: impl AsyncFnMut() -> anyhow::Result<String>,
+) -> anyhow::Result<()> {
+    let (deadline, mut shown) = (Instant::now() + FRONTENDS_TIMEOUT, String::new());
+    loop {
+        let names = missing().await?;
+        if names.is_empty() {
+            return Ok(());
+        }
+        anyhow::ensure!(
+            Instant::now() < deadline,
+            "{names} did not {task} within {} s; see ErrMsg in SHOW FRONTENDS",
+            FRONTENDS_TIMEOUT.as_secs()
+        );
+        if names != shown {
+            table::print_error(&format!("waiting for {names} to {task}"));
+            shown = names;
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+}

@@ -1,0 +1,243 @@
+//! Finds out what an upgrade would do, and whether it can be undone.
+
+use anyhow::Context;
+use quorate::cluster::VERSION;
+use quorate::cluster::upgrade::compare_release;
+use quorate::proto::client::Rows;
+use quorate::types::{Level, ModuleDigest};
+use quorate::wasm::{Runtime, RuntimeOptions};
+use quorate_sql::quote_string;
+use quorate_wire::Description;
+
+use crate::client::{Client, latest_rows, rows};
+use crate::module::TIMEOUT;
+use crate::start::CATALOG;
+use crate::table;
+
+/// The steps that a cluster lacks.
+pub struct Plan {
+    frontends: Vec<Frontend>,
+    /// The level in force.
+    pub level: Level,
+    pub active: Active,
+    pub catalog: Catalog,
+}
+
+/// A frontend that has joined.
+pub struct Frontend {
+    pub address: String,
+    /// The release of its program; `None` if it does not answer.
+    version: Option<String>,
+    /// The level in force, as the answering frontend knows it.
+    level: Level,
+    /// The highest level that it has announced.
+    pub newest: Level,
+}
+
+/// The active module.
+pub struct Active {
+    /// Name and version.
+    pub module: String,
+    digest: String,
+    schema: u32,
+    migrates_from: Vec<u32>,
+    /// The release that it came with, if any.
+    release: Option<String>,
+    migration: Option<String>,
+}
+
+/// What happens to the active module.
+pub enum Catalog {
+    /// It is the program's catalog.
+    Present,
+    /// It is the program's catalog, whose migration has not ended.
+    Migrating { is_stopped: bool },
+    /// It stays, for this reason.
+    Kept(String),
+    /// The program's catalog, with this description, replaces it.
+    Replaced(Description),
+}
+
+impl Plan {
+    /// Asks the cluster. With `replaces_any`, a module of the operator's own is replaced too.
+    pub async fn read(client: &mut Client, replaces_any: bool) -> anyhow::Result<Self> {
+        let frontends = frontends(client).await?;
+        let level = frontends.first().map_or(Level::FIRST, |frontend| frontend.level);
+        let active = Active::read(client).await?;
+        let is_own = active.digest == ModuleDigest::of(CATALOG).to_string();
+        let is_newer = |release: &String| compare_release(release).is_some_and(|it| it.is_gt());
+        let catalog = match (&active.release, &active.migration) {
+            // A frontend of an earlier release cannot tell where a module came from.
+            _ if frontends.iter().any(|frontend| !frontend.is_upgraded()) => {
+                Catalog::Kept("not all frontends run this program".to_owned())
+            }
+            (_, None) if is_own => Catalog::Present,
+            (_, Some(migration)) if is_own => {
+                Catalog::Migrating { is_stopped: migration.contains("stopped") }
+            }
+            (None, _) if !replaces_any => Catalog::Kept(
+                "it did not come with a release. --replace-catalog replaces it".to_owned(),
+            ),
+            (Some(release), _) if is_newer(release) && !replaces_any => {
+                Catalog::Kept(format!("it came with the newer release {release}"))
+            }
+            _ => Catalog::Replaced(own_description()?),
+        };
+        Ok(Self { frontends, level, active, catalog })
+    }
+
+    /// Returns whether the upgrade would change nothing.
+    pub fn is_empty(&self) -> bool {
+        self.level >= Level::NEWEST && matches!(self.catalog, Catalog::Present | Catalog::Kept(_))
+    }
+
+    /// Returns why the upgrade cannot begin, and what to do.
+    pub fn obstacle(&self) -> Option<String> {
+        let behind = self.frontends.iter().filter(|frontend| !frontend.is_upgraded());
+        let behind: Vec<&str> = behind.map(|frontend| frontend.address.as_str()).collect();
+        if !behind.is_empty() {
+            return Some(format!(
+                "all frontends must run release {VERSION}, as this command does; start it on {}, \
+                 or drop frontends that are gone",
+                behind.join(", ")
+            ));
+        }
+        let (Catalog::Replaced(own), active) = (&self.catalog, &self.active) else { return None };
+        if active.module == format!("{}@{}", own.name, own.version) {
+            return Some(format!(
+                "{} is another build of the same version, and a version names one content; build \
+                 the program with a higher version",
+                active.module
+            ));
+        }
+        if let Some(migration) = &active.migration {
+            return Some(format!("{} must end its migration first: {migration}", active.module));
+        }
+        let takes_rows = own.schema == active.schema || own.migrates_from.contains(&active.schema);
+        (active.has_name(own) && !takes_rows).then(|| {
+            format!(
+                "the program's catalog cannot migrate schema {} of {}",
+                active.schema, active.module
+            )
+        })
+    }
+
+    /// Returns the plan as properties and values.
+    pub fn rows(&self) -> Vec<[String; 2]> {
+        let mut rows = vec![["Release".to_owned(), VERSION.to_owned()]];
+        let mut add = |property: &str, value: String| rows.push([property.to_owned(), value]);
+        for Frontend { address, version, .. } in &self.frontends {
+            let state =
+                version.as_ref().map_or("does not answer".into(), |it| format!("runs {it}"));
+            add("Frontend", format!("{address} {state}"));
+        }
+        let (level, newest, active) = (self.level, Level::NEWEST, &self.active);
+        if level < newest {
+            add("Level", format!("rises from {level} to {newest}"));
+            add("ProgramRollback", "not possible once the level has risen; save a backup".into());
+        } else {
+            add("Level", format!("stays {level}"));
+        }
+        let module = &active.module;
+        match &self.catalog {
+            Catalog::Present => add("Catalog", format!("{module} is active already")),
+            Catalog::Migrating { .. } => add("Catalog", format!("{module} ends its migration")),
+            Catalog::Kept(reason) => add("Catalog", format!("{module} stays: {reason}")),
+            Catalog::Replaced(own) => {
+                add("Catalog", format!("{}@{} replaces {module}", own.name, own.version));
+                add("Migration", active.migration_to(own));
+                add("CatalogRollback", active.rollback_from(own));
+            }
+        }
+        rows
+    }
+}
+
+impl Frontend {
+    fn is_upgraded(&self) -> bool {
+        self.version.as_deref() == Some(VERSION)
+    }
+}
+
+/// Returns the frontends that have joined. Release 0.1.0 has no columns for levels.
+pub async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Frontend>> {
+    let found = latest_rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
+    let frontends = found.rows.iter().filter_map(|row| {
+        let cell = |column| table::cell(&found, row, column);
+        let level =
+            |column| cell(column).and_then(|it| it.parse().ok()).map_or(Level::FIRST, Level);
+        // A frontend registers its ports when it joins.
+        cell("QueryPort").filter(|port| port != "0")?;
+        Some(Frontend {
+            address: format!("{}:{}", cell("IP")?, cell("EditLogPort")?),
+            version: cell("Version"),
+            level: level("Level"),
+            newest: level("NewestLevel"),
+        })
+    });
+    Ok(frontends.collect())
+}
+
+impl Active {
+    async fn read(client: &mut Client) -> anyhow::Result<Self> {
+        let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await?;
+        let module = modules.rows.iter().find_map(|row| {
+            let cell = |column| table::cell(&modules, row, column);
+            cell("ActiveSinceLsn")?;
+            Some(format!("{}@{}", cell("Name")?, cell("Version")?))
+        });
+        let module = module.context("no module is active: the cluster is still being founded")?;
+        let shown =
+            rows(client, &format!("SHOW MODULE {}", quote_string(&module)), TIMEOUT).await?;
+        let value = |name| property(&shown, name);
+        let migrates_from = value("MigratesFrom").unwrap_or_default();
+        Ok(Self {
+            module,
+            digest: value("Digest").context("the frontend sent no digest")?,
+            schema: value("Schema").and_then(|it| it.parse().ok()).context("there is no schema")?,
+            migrates_from: migrates_from.split(", ").filter_map(|it| it.parse().ok()).collect(),
+            release: value("ShippedWith"),
+            migration: value("Migration"),
+        })
+    }
+
+    /// Returns whether both modules have one name, and thus share their rows.
+    fn has_name(&self, other: &Description) -> bool {
+        self.module.split_once('@').is_some_and(|(name, _)| name == other.name)
+    }
+
+    fn migration_to(&self, own: &Description) -> String {
+        let (from, to) = (self.schema, own.schema);
+        if !self.has_name(own) {
+            format!("the rows of {} stay stored, but clients cannot see them", self.module)
+        } else if from == to {
+            "none".to_owned()
+        } else if own.serves.contains(&from) {
+            format!("from schema {from} to {to}, step by step while clients work")
+        } else {
+            format!("from schema {from} to {to}, while all other commands wait")
+        }
+    }
+
+    fn rollback_from(&self, own: &Description) -> String {
+        let Self { module, schema, migrates_from, .. } = self;
+        if !self.has_name(own) || *schema == own.schema || migrates_from.contains(&own.schema) {
+            "possible, with `quorate module rollback`".to_owned()
+        } else {
+            format!("not possible: {module} cannot read rows of schema {}", own.schema)
+        }
+    }
+}
+
+/// Returns the first value of a property, in rows of properties and values.
+pub fn property(rows: &Rows, name: &str) -> Option<String> {
+    let is_it = |row: &&_| table::cell(rows, row, "Property").as_deref() == Some(name);
+    table::cell(rows, rows.rows.iter().find(is_it)?, "Value")
+}
+
+/// Compiles the program's catalog, which tells its version and its schemas.
+fn own_description() -> anyhow::Result<Description> {
+    table::print_error("reading the catalog of this program");
+    let module = Runtime::new(RuntimeOptions { read_slots: 1 })?.load(CATALOG)?;
+    Ok(module.description().clone())
+}
