@@ -155,7 +155,7 @@ impl MachineView {
     }
 
     fn status(&self, module: &Installed) -> ModuleStatus {
-        let Installed { manifest, description, acknowledgements, signed, retired } = module;
+        let Installed { manifest, description, acknowledgements, signed, retired, .. } = module;
         let active = self.active().filter(|active| active.digest == manifest.digest);
         let acknowledgements = acknowledgements.iter();
         ModuleStatus {
