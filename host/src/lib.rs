@@ -12,6 +12,7 @@ pub mod cluster;
 pub mod config;
 pub mod documents;
 pub mod faults;
+pub mod format2;
 pub mod grpc;
 pub mod http;
 pub mod incoming;
@@ -28,3 +29,7 @@ pub mod state_machine;
 pub mod storage;
 pub mod types;
 pub mod wasm;
+
+// Every runtime with engines passes through this function, so that the server and all tools run
+// the same modules.
+use format2::modules::adapt as adapt_runtime;

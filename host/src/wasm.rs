@@ -30,11 +30,14 @@ mod call;
 mod call_error;
 mod compiler;
 mod description;
+pub(crate) mod dialect;
 mod engine;
 mod entry;
 mod evaluation;
+mod exports;
 mod imports;
 mod inspection;
+mod interfaces;
 mod limiter;
 mod module;
 mod native;
@@ -61,6 +64,7 @@ pub use entry::{EntryRun, REPLY_BYTES_MAX};
 pub use evaluation::{Document, Evaluation, Then, Writing};
 pub use imports::{KEY_BYTES_MAX, PAGE_ROWS_MAX, VALUE_BYTES_MAX};
 pub use inspection::{Import, Inspection};
+pub use interfaces::Needs;
 pub use module::{LoadError, MODULE_BYTES_MAX, Module};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
@@ -69,6 +73,7 @@ pub use read::{Page, ReadCall};
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
 
 use compiler::start_compiler;
+use dialect::Dialect;
 use engine::Purpose;
 use limiter::ReadLimiter;
 use module::Host;
@@ -101,6 +106,7 @@ pub struct Runtime {
     /// that loads a module compiles it.
     compiler: Option<Arc<rayon::ThreadPool>>,
     natives: BTreeMap<ModuleDigest, Arc<dyn Native>>,
+    dialect: Option<&'static dyn Dialect>,
 }
 
 struct Engines {
@@ -157,7 +163,7 @@ impl Runtime {
         for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
             engines.insert(level, Arc::new(Engines::new(options, codegen, level)?));
         }
-        Ok(Self { engines, levels, ..Self::without_engine() })
+        Ok(crate::adapt_runtime(Self { engines, levels, ..Self::without_engine() }))
     }
 
     /// Creates a runtime without an engine, which runs only native modules.
@@ -168,7 +174,14 @@ impl Runtime {
             artefacts: None,
             compiler: None,
             natives: BTreeMap::new(),
+            dialect: None,
         }
+    }
+
+    /// Makes this runtime accept the modules of a dialect, too.
+    pub(crate) fn with_dialect(mut self, dialect: &'static dyn Dialect) -> Self {
+        self.dialect = Some(dialect);
+        self
     }
 
     /// Makes this runtime accept native modules in `levels`, as another release of the program
@@ -307,7 +320,8 @@ impl Runtime {
         };
         let Engines { apply, read, limiter } = &**engines;
         let artefacts = self.artefacts.as_deref();
-        let load = || Module::load(apply, read, limiter, bytes, artefacts).map(Arc::new);
+        let load =
+            || Module::load(apply, read, limiter, bytes, artefacts, self.dialect).map(Arc::new);
         match &self.compiler {
             Some(compiler) if pace == CompilePriority::Background => compiler.install(load),
             _ => load(),

@@ -85,7 +85,7 @@ pub(super) struct Writing {
 
 #[derive(ComponentType, Lift)]
 #[component(variant)]
-pub(super) enum NextStep {
+pub(crate) enum NextStep {
     #[component(name = "reply")]
     Reply(Vec<u8>),
     #[component(name = "command")]
@@ -110,7 +110,7 @@ impl<'a> From<&'a quorate_wire::RelationName> for RelationName<'a> {
 
 #[derive(ComponentType, Lift)]
 #[component(record)]
-pub(super) struct RelationPage {
+pub(crate) struct RelationPage {
     pub rows: Vec<u8>,
     pub next: Option<Vec<u8>>,
 }
@@ -133,7 +133,7 @@ pub(super) struct HostFailure<'a> {
 
 #[derive(ComponentType, Lift)]
 #[component(record)]
-pub(super) struct Refusal {
+pub(crate) struct Refusal {
     code: u16,
     sqlstate: String,
     message: String,
@@ -187,6 +187,12 @@ pub(super) enum Level {
     Warn,
     #[component(name = "error")]
     Error,
+}
+
+impl From<Failure> for Refusal {
+    fn from(Failure { code, sqlstate, message }: Failure) -> Self {
+        Self { code, sqlstate, message }
+    }
 }
 
 impl From<Refusal> for Failure {

@@ -16,10 +16,11 @@ use quorate_wire::{Codec, Finding, Limits, Reply};
 use super::abi::CheckPage;
 use super::call::{Call, Effects, EntryContext, Mode};
 use super::call_error::{CallError, Fault, TrapReason};
+use super::exports::Exports;
 use super::module::{Code, Module};
 use super::native;
 use super::overlay::Overlay;
-use super::program::{Answer, Exports, RunningInstance};
+use super::program::{Answer, RunningInstance};
 use super::read::Page;
 use super::tracer::Tracer;
 use crate::types::{Outcome, Rejection};
@@ -161,7 +162,7 @@ impl EntryRun {
                 overlay,
                 Mode::Job,
                 context,
-                |live, exports| live.ask(&exports.run_job, (key, payload)),
+                |live, exports| exports.run_job(live, key, payload),
                 |()| Ok(0),
             )?,
         };
@@ -190,7 +191,7 @@ impl EntryRun {
                 overlay,
                 Mode::Migrate,
                 context,
-                |live, exports| live.ask(&exports.migrate, (from_schema, cursor)),
+                |live, exports| exports.migrate(live, from_schema, cursor),
                 |next: &Option<Vec<u8>>| {
                     let bytes = next.as_ref().map_or(0, Vec::len);
                     if bytes > CURSOR_BYTES_MAX { Err(Rejection::Limit) } else { Ok(0) }

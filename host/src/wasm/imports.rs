@@ -6,13 +6,12 @@
 //! imports charge it, at constant rates. If a call exceeds a limit or breaks a rule, it ends with
 //! an error that [`CallError`](super::call_error::CallError) can tell from a fault.
 
-mod accounts;
+pub(super) mod accounts;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};
-use wasmtime::component::types::ComponentItem;
-use wasmtime::component::{Component, Linker, LinkerInstance, WasmList, WasmStr};
-use wasmtime::{Engine, StoreContextMut, Trap};
+use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
+use wasmtime::{StoreContextMut, Trap};
 
 use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
@@ -55,80 +54,28 @@ const WRITTEN_BYTES_MAX: u64 = 64 << 20;
 const TRACE_LINES_MAX: u32 = 64;
 const TRACE_LINE_BYTES_MAX: usize = 1 << 10;
 
-/// The allowed interfaces and their functions.
-const ALLOWED: [(&str, &[&str]); 7] = [
-    ("quorate:machine/store@0.1.0", &["get", "get-many", "put", "delete", "delete-range", "scan"]),
-    ("quorate:machine/context@0.1.0", &["current", "seed"]),
-    (
-        "quorate:machine/accounts@0.1.0",
-        &["find-user", "find-role", "name-of", "may", "inactive-roles"],
-    ),
-    ("quorate:machine/events@0.1.0", &["emit"]),
-    ("quorate:machine/jobs@0.1.0", &["put", "delete"]),
-    ("quorate:machine/trace@0.1.0", &["line"]),
-    // This interface contains only types.
-    ("quorate:machine/types@0.1.0", &[]),
-];
-
-type Cx<'a> = StoreContextMut<'a, Call>;
+pub(super) type Cx<'a> = StoreContextMut<'a, Call>;
 type List = WasmList<u8>;
 
-/// Returns whether modules may import functions of the interface `name`.
-pub(super) fn is_known(name: &str) -> bool {
-    ALLOWED.iter().any(|(interface, _)| *interface == name)
-}
-
-/// Returns the names of the imports of a component that are not allowed.
-pub(super) fn forbidden(component: &Component) -> Vec<String> {
-    let named = imported(component).into_iter();
-    named.filter(|(_, allowed)| !allowed).map(|(name, _)| name).collect()
-}
-
-/// Returns all imports of a component and whether each is allowed. Functions are named by interface
-/// and name.
-pub(super) fn imported(component: &Component) -> Vec<(String, bool)> {
-    let engine = component.engine();
-    let mut imported = Vec::new();
-    for (name, import) in component.component_type().imports(engine) {
-        let allowed = ALLOWED.iter().find(|(interface, _)| *interface == name);
-        let ComponentItem::ComponentInstance(instance) = &import.ty else {
-            imported.push((name.to_owned(), false));
-            continue;
-        };
-        let items = instance.exports(engine);
-        let functions: Vec<_> = items
-            .filter(|(_, export)| !matches!(export.ty, ComponentItem::Type(_)))
-            .map(|(item, _)| item)
-            .collect();
-        match allowed {
-            Some((_, known)) => imported.extend(
-                functions.into_iter().map(|item| (format!("{name}#{item}"), known.contains(&item))),
-            ),
-            // The functions of an unknown interface need not be listed.
-            None => imported.push((name.to_owned(), false)),
-        }
-    }
-    imported
-}
-
-/// Returns a linker with all allowed imports.
-pub(super) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Call>> {
-    let mut linker = Linker::new(engine);
-    let [(store, _), (context, _), (accounts, _), (events, _), (jobs, _), (trace, _), _] = ALLOWED;
-    link_store(&mut linker.instance(store)?)?;
-    let mut to = linker.instance(context)?;
+pub(super) fn link_context(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("current", current)?;
-    to.func_wrap("seed", seed)?;
-    accounts::link(&mut linker.instance(accounts)?)?;
-    linker.instance(events)?.func_wrap("emit", emit)?;
-    let mut to = linker.instance(jobs)?;
-    to.func_wrap("put", put_job)?;
-    to.func_wrap("delete", delete_job)?;
-    linker.instance(trace)?.func_wrap("line", line)?;
-    Ok(linker)
+    to.func_wrap("seed", seed)
 }
 
-fn link_store(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
+pub(super) fn link_events(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
+    to.func_wrap("emit", emit)
+}
+
+pub(super) fn link_jobs(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
+    to.func_wrap("put", put_job)?;
+    to.func_wrap("delete", delete_job)
+}
+
+pub(super) fn link_trace(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
+    to.func_wrap("line", line)
+}
+
+pub(super) fn link_store(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("get", get)?;
     to.func_wrap("get-many", get_many)?;
     to.func_wrap("put", put)?;
@@ -206,7 +153,7 @@ fn delete(mut cx: Cx<'_>, (key,): (List,)) -> wasmtime::Result<()> {
     Ok(())
 }
 
-fn delete_range(
+pub(super) fn delete_range(
     mut cx: Cx<'_>,
     (low, high, max_rows): (List, List, u32),
 ) -> wasmtime::Result<(Deletion,)> {
@@ -268,7 +215,7 @@ fn scan(
     Ok((StorePage { pairs: out.finish(), next },))
 }
 
-fn current(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Context,)> {
+pub(super) fn current(mut cx: Cx<'_>, (): ()) -> wasmtime::Result<(Context,)> {
     asked(&cx, "current", |_| Vec::new());
     let context = Context::from(&cx.data().context);
     let caller = &context.caller;

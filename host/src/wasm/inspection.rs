@@ -4,7 +4,7 @@ use wasmtime::component::Component;
 
 use super::call_error::Fault;
 use super::module::{LoadError, check_preamble};
-use super::{Runtime, imports};
+use super::{Runtime, interfaces};
 
 /// The name of the interface of modules, without its version.
 const MACHINE: &str = "quorate:machine/machine@";
@@ -40,12 +40,14 @@ impl Runtime {
         let engine = &engines.apply.engine;
         let component = Component::new(engine, bytes)
             .map_err(|error| LoadError::Invalid(format!("{error:#}")))?;
-        let imports = imports::imported(&component).into_iter();
+        let imports = interfaces::imported(&component).into_iter();
         let types = component.component_type();
         let mut exports = types.exports(engine);
         let interface = exports.find_map(|(name, _)| name.strip_prefix(MACHINE).map(str::to_owned));
         Ok(Inspection {
-            imports: imports.map(|(name, allowed)| Import { name, allowed }).collect(),
+            imports: imports
+                .map(|item| Import { name: item.name, allowed: item.is_known })
+                .collect(),
             interface,
         })
     }

@@ -13,8 +13,9 @@ use wasmtime::component::Linker;
 use super::artefact;
 use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, Fault};
+use super::dialect::Dialect;
 use super::engine::MEMORY_BYTES_MAX;
-use super::imports;
+use super::interfaces::{self, Needs};
 use super::limiter::ReadLimiter;
 use super::native::Native;
 use super::overlay::Overlay;
@@ -54,6 +55,17 @@ pub enum LoadError {
     /// An import or export is missing, or its type differs from the interface.
     #[error("it does not fit the interface of modules: {0}")]
     Interface(String),
+    /// The module has an interface or a function of a later release.
+    #[error(
+        "it needs {release} of Quorate, for {interface}; upgrade the cluster, or build the module \
+         with the SDK of this release"
+    )]
+    TooNew {
+        /// The interface, followed by the function if only that is new.
+        interface: String,
+        /// The release, in words.
+        release: String,
+    },
     /// The module has an interface that the level of the cluster lacks.
     #[error(
         "it needs level {needed}, and the cluster is at level {in_force}; run `quorate upgrade` \
@@ -96,8 +108,7 @@ pub struct Module {
     digest: ModuleDigest,
     description: Description,
     packed: Bytes,
-    /// The lowest level that has the interfaces of the module.
-    level: Level,
+    needs: Needs,
     pub(super) name: Arc<str>,
     pub(super) code: Code,
 }
@@ -126,7 +137,7 @@ pub(super) struct Host {
 
 impl Host {
     pub fn new(engine: Engine, prices: Prices) -> wasmtime::Result<Self> {
-        let linker = imports::linker(&engine)?;
+        let linker = interfaces::linker(&engine)?;
         Ok(Self { engine, linker, prices })
     }
 }
@@ -142,9 +153,14 @@ impl Module {
         &self.description
     }
 
-    /// Returns the description as the module encoded it.
+    /// Returns the description as the log has it.
     pub fn packed_description(&self) -> &Bytes {
         &self.packed
+    }
+
+    /// Returns the level and the release that the module needs.
+    pub fn needs(&self) -> &Needs {
+        &self.needs
     }
 
     /// Checks that a cluster at level `in_force` may use the module. Below the module's level, a
@@ -153,8 +169,8 @@ impl Module {
     /// # Errors
     /// Names the level that the module needs.
     pub fn check_level(&self, in_force: Level) -> Result<(), LoadError> {
-        if self.level > in_force {
-            return Err(LoadError::Level { needed: self.level, in_force });
+        if self.needs.level > in_force {
+            return Err(LoadError::Level { needed: self.needs.level, in_force });
         }
         Ok(())
     }
@@ -164,7 +180,14 @@ impl Module {
         let description = native.describe();
         let packed = description.pack().into();
         let name = full_name(&description);
-        Self { digest, description, packed, level: Level::FIRST, name, code: Code::Native(native) }
+        Self {
+            digest,
+            description,
+            packed,
+            needs: Needs::first(),
+            name,
+            code: Code::Native(native),
+        }
     }
 
     /// Returns the compiled component.
@@ -185,21 +208,21 @@ impl Module {
         limiter: &Arc<ReadLimiter>,
         bytes: &[u8],
         artefacts: Option<&Path>,
+        dialect: Option<&'static dyn Dialect>,
     ) -> Result<Self, LoadError> {
         check_preamble(bytes)?;
         structure::check(bytes)?;
         let digest = ModuleDigest::of(bytes);
-        let compile = |host: &Host| -> Result<Program, LoadError> {
+        let compile = |host: &Host| -> Result<(Program, Needs), LoadError> {
             let component = artefact::component(&host.engine, digest, bytes, artefacts)?;
-            match imports::forbidden(&component) {
-                forbidden if forbidden.is_empty() => {}
-                forbidden => return Err(LoadError::Forbidden(forbidden)),
-            }
-            Program::new(host, &component)
-                .map_err(|error| LoadError::Interface(format!("{error:#}")))
+            let needs = interfaces::check(&component)?;
+            let program = Program::new(host, &component, dialect)
+                .map_err(|error| LoadError::Interface(format!("{error:#}")))?;
+            let of_dialect = program.exports.dialect.map(|dialect| dialect.needs());
+            Ok((program, of_dialect.filter(|it| it.level >= needs.level).unwrap_or(needs)))
         };
 
-        let apply = compile(apply)?;
+        let (apply, needs) = compile(apply)?;
         let widest = Limits { fuel: DESCRIBE_FUEL, memory_bytes: MEMORY_BYTES_MAX };
         let mut live = start(&apply, &widest, None)?;
         let left = live
@@ -209,7 +232,8 @@ impl Module {
         if START_FUEL - left > START_FUEL_USED_MAX {
             return Err(LoadError::Invalid("it uses too much fuel to start".to_owned()));
         }
-        apply.check_types(&mut live).map_err(|error| LoadError::Interface(format!("{error:#}")))?;
+        let typed = apply.exports.check_types(&mut live);
+        typed.map_err(|error| LoadError::Interface(format!("{error:#}")))?;
         let packed = describe(&apply, live, &widest, Lsn(1))?;
         if packed.len() > DESCRIPTION_BYTES_MAX {
             let message = format!("{} bytes are more than {DESCRIPTION_BYTES_MAX}", packed.len());
@@ -223,7 +247,7 @@ impl Module {
         // and on the read engine.
         let limits = description.limits;
         let again = describe(&apply, start(&apply, &limits, None)?, &limits, Lsn(2))?;
-        let read = compile(read)?;
+        let (read, _) = compile(read)?;
         let end = CallEnd::at(Instant::now() + DESCRIBE_TIMEOUT);
         let _slot = limiter
             .take(&end, true)
@@ -239,7 +263,7 @@ impl Module {
         let limiter = Arc::clone(limiter);
         let code =
             Code::Component(Box::new(Compiled { apply, read, limiter, idle: Mutex::default() }));
-        Ok(Self { digest, description, packed: packed.into(), level: Level::FIRST, name, code })
+        Ok(Self { digest, description, packed: packed.into(), needs, name, code })
     }
 }
 
@@ -295,9 +319,14 @@ fn describe(
     let context = EntryContext { lsn, time_us: lsn.0, caller, seed, ..EntryContext::default() };
     live.store.data_mut().begin(Mode::Describe, Overlay::default(), context);
     let described = live.call::<(), (Vec<u8>,)>(&program.exports.describe, ());
-    described.map(|(packed,)| packed).map_err(|error| match CallError::from(error) {
+    let (packed,) = described.map_err(|error| match CallError::from(error) {
         CallError::Rejected(_, why) => LoadError::Describe(why.to_string()),
         CallError::Deadline => LoadError::Describe("it takes too long".to_owned()),
         CallError::Fault(fault) => LoadError::Fault(fault),
-    })
+    })?;
+    // The caller refuses a description that is too long.
+    let dialect = program.exports.dialect.filter(|_| packed.len() <= DESCRIPTION_BYTES_MAX);
+    let Some(dialect) = dialect else { return Ok(packed) };
+    let converted = dialect.description(&packed).map(|description| description.pack());
+    converted.map_err(|error| LoadError::Description(error.to_string()))
 }

@@ -9,19 +9,16 @@ use wasmtime::component::{
 };
 use wasmtime::{Store, UpdateDeadline};
 
-use super::abi::{
-    CheckPage, ClientSession, Document, Evaluated, HostFailure, Refusal, RelationName,
-    RelationPage, Request,
-};
+use super::abi::{ClientSession, Document, Evaluated, Refusal, Request};
 use super::call::Call;
 use super::call_error::ImportError;
+use super::dialect::{Dialect, Imports};
 use super::engine::MEMORY_BYTES_MAX;
+use super::exports::{self, Exports};
+use super::interfaces::MACHINE;
 use super::module::Host;
 use super::rules::Prices;
 use crate::types::Cancel;
-
-/// The interface that a module exports.
-const MACHINE: &str = "quorate:machine/machine@0.1.0";
 
 /// The fuel for starting an instance: about a second. It is the same for all modules. How much of
 /// it is used differs a little between systems (memory is copied or mapped), so it must never
@@ -35,13 +32,13 @@ pub(super) const START_FUEL_USED_MAX: u64 = START_FUEL / 64;
 const HANDED_BYTES_MAX: usize = 8 * MEMORY_BYTES_MAX as usize;
 
 /// The result of an export: a value, or the module's refusal.
-pub(super) type Answer<T> = Result<T, Refusal>;
+pub(crate) type Answer<T> = Result<T, Refusal>;
 
 /// The export `apply`: from a command to its reply.
 type ApplyFunction = TypedFunc<(&'static [u8],), (Answer<Vec<u8>>,)>;
 
 /// The arguments of the export `evaluate`.
-type EvaluateArguments<'a> = (&'a ClientSession, &'a Request, &'a [Document<'a>]);
+pub(super) type EvaluateArguments<'a> = (&'a ClientSession, &'a Request, &'a [Document<'a>]);
 
 /// The export `evaluate`: from a request to the module's decision.
 type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>,)>;
@@ -51,19 +48,6 @@ pub(super) struct Program {
     pre: InstancePre<Call>,
     prices: Prices,
     pub exports: Exports,
-}
-
-/// The functions that the module exports, as indexes into the component.
-pub(super) struct Exports {
-    pub describe: ComponentExportIndex,
-    pub evaluate: ComponentExportIndex,
-    pub http_failure: ComponentExportIndex,
-    pub apply: ComponentExportIndex,
-    pub run_job: ComponentExportIndex,
-    pub relation: ComponentExportIndex,
-    pub scan: ComponentExportIndex,
-    pub migrate: ComponentExportIndex,
-    pub check: ComponentExportIndex,
 }
 
 /// A running instance.
@@ -122,30 +106,25 @@ fn end_at(store: &mut Store<Call>, end: CallEnd) {
 
 impl Program {
     /// Resolves the imports and finds the exports. The error names the missing or mistyped item.
-    pub fn new(host: &Host, component: &Component) -> wasmtime::Result<Self> {
-        let pre = host.linker.instantiate_pre(component)?;
-        let machine = component
-            .get_export_index(None, MACHINE)
-            .ok_or_else(|| wasmtime::Error::msg(format!("it does not export {MACHINE}")))?;
-        let find = |name: &str| {
-            component
-                .get_export_index(Some(&machine), name)
-                .ok_or_else(|| wasmtime::Error::msg(format!("{MACHINE} lacks {name}")))
+    pub fn new(
+        host: &Host,
+        component: &Component,
+        dialect: Option<&'static dyn Dialect>,
+    ) -> wasmtime::Result<Self> {
+        let is_exported = |name: &str| exports::find(component, MACHINE, name).is_some();
+        let dialect = dialect.filter(|dialect| dialect.recognises(&is_exported));
+        let (pre, prices) = match dialect {
+            None => (host.linker.instantiate_pre(component)?, host.prices),
+            Some(dialect) => {
+                let mut imports = Imports(host.linker.clone());
+                dialect.link(&mut imports)?;
+                (imports.0.instantiate_pre(component)?, dialect.prices())
+            }
         };
-        let exports = Exports {
-            describe: find("describe")?,
-            evaluate: find("evaluate")?,
-            http_failure: find("http-failure")?,
-            apply: find("apply")?,
-            run_job: find("run-job")?,
-            relation: find("relation")?,
-            scan: find("scan")?,
-            migrate: find("migrate")?,
-            check: find("check")?,
-        };
+        let exports = Exports::new(component, dialect)?;
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
-        Ok(Self { pre, prices: host.prices, exports })
+        Ok(Self { pre, prices, exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
@@ -160,24 +139,6 @@ impl Program {
         }
         let instance = self.pre.instantiate(&mut store)?;
         Ok(RunningInstance { store, instance, apply: None, evaluate: None, calls: 0 })
-    }
-
-    /// Checks that all exports have the types of the interface.
-    pub fn check_types(&self, live: &mut RunningInstance) -> wasmtime::Result<()> {
-        type Bytes = (&'static [u8],);
-        type Cursor = Option<&'static [u8]>;
-        type Name = RelationName<'static>;
-        let Exports { describe, evaluate, http_failure, .. } = &self.exports;
-        live.check::<(), (Vec<u8>,)>(describe, "describe")?;
-        live.check::<EvaluateArguments<'_>, (Answer<Evaluated>,)>(evaluate, "evaluate")?;
-        live.check::<(HostFailure<'static>,), (Vec<u8>,)>(http_failure, "http-failure")?;
-        let Exports { apply, run_job, relation, scan, migrate, check, .. } = &self.exports;
-        live.check::<Bytes, (Answer<Vec<u8>>,)>(apply, "apply")?;
-        live.check::<(&[u8], &[u8]), (Answer<()>,)>(run_job, "run-job")?;
-        live.check::<(Name,), (Answer<Option<Vec<u8>>>,)>(relation, "relation")?;
-        live.check::<(Name, &[u8], Cursor), (Answer<RelationPage>,)>(scan, "scan")?;
-        live.check::<(u32, Cursor), (Answer<Option<Vec<u8>>>,)>(migrate, "migrate")?;
-        live.check::<(Cursor,), (Answer<CheckPage>,)>(check, "check")
     }
 }
 
@@ -239,7 +200,18 @@ impl RunningInstance {
         function.call(&mut self.store, params)
     }
 
-    fn check<P, R>(&mut self, export: &ComponentExportIndex, name: &str) -> wasmtime::Result<()>
+    /// Returns a function of an exported interface.
+    pub fn find(
+        &mut self,
+        interface: &ComponentExportIndex,
+        name: &str,
+    ) -> wasmtime::Result<ComponentExportIndex> {
+        let found = self.instance.get_export_index(&mut self.store, Some(interface), name);
+        found.ok_or_else(|| wasmtime::Error::msg(format!("{MACHINE} lacks {name}")))
+    }
+
+    /// Checks the type of an export.
+    pub fn check<P, R>(&mut self, export: &ComponentExportIndex, name: &str) -> wasmtime::Result<()>
     where
         P: ComponentNamedList + Lower,
         R: ComponentNamedList + Lift,

@@ -20,10 +20,11 @@ use super::call_error::{CallError, ReadError};
 use super::description;
 use super::engine::MEMORY_BYTES_MAX;
 use super::evaluation::{Document, Evaluation};
+use super::exports::Exports;
 use super::module::{Code, Compiled, Module};
 use super::native;
 use super::overlay::Overlay;
-use super::program::{Answer, CallEnd, Exports, RunningInstance, thread_time};
+use super::program::{Answer, CallEnd, RunningInstance, thread_time};
 use crate::types::{Cancel, View};
 
 /// The maximum number of idle instances of a module. Further ones are dropped.
@@ -89,7 +90,7 @@ impl Module {
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
         let evaluated = self.read(call, Purpose::Evaluation, kind, |live, exports| {
-            live.evaluate(&exports.evaluate, (session, request, &documents[..]))
+            exports.evaluate(live, (session, request, &documents[..]))
         })?;
         Evaluation::of(evaluated)
     }
@@ -106,7 +107,7 @@ impl Module {
         let failure = abi::HostFailure { code: *code, sqlstate, message };
         let kind = || "http-failure".to_owned();
         let packed: Vec<u8> = self.read(call, Purpose::Failure, kind, |live, exports| {
-            live.call(&exports.http_failure, (failure,)).map(|(packed,)| Ok(packed))
+            exports.http_failure(live, failure).map(Ok)
         })?;
         HttpAnswer::unpack(&packed).map_err(unreadable)
     }
@@ -129,9 +130,8 @@ impl Module {
             return Ok(None);
         }
         let kind = || format!("relation {name}");
-        let packed: Option<Vec<u8>> = self.read(call, Purpose::Page, kind, |live, exports| {
-            live.ask(&exports.relation, (abi::RelationName::from(name),))
-        })?;
+        let packed: Option<Vec<u8>> =
+            self.read(call, Purpose::Page, kind, |live, exports| exports.relation(live, name))?;
         let Some(packed) = packed else { return Ok(None) };
         let relation = Relation::unpack(&packed).map_err(unreadable)?;
         description::check_relation(&relation).map_err(ReadError::Trap)?;
@@ -154,7 +154,7 @@ impl Module {
         let name = &relation.name;
         let kind = || format!("scan {name}");
         let page: RelationPage = self.read(call, Purpose::Page, kind, |live, exports| {
-            live.ask(&exports.scan, (abi::RelationName::from(name), &constraints[..], cursor))
+            exports.scan(live, name, &constraints, cursor)
         })?;
         let columns = relation.columns.len();
         let rows = unpack_rows(&page.rows, columns).map_err(|error| {

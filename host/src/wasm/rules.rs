@@ -23,7 +23,7 @@ pub(super) struct Rules {
 /// its time. Deleted rows that a scan passes have no price, because their number can differ between
 /// frontends. The overlay passes few of them.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Prices {
+pub(crate) struct Prices {
     /// Each call of an imported function.
     pub call: u64,
     /// Finding a key, or the first row of a range.

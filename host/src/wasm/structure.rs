@@ -15,7 +15,7 @@ use wasmparser::{
     SectionLimited,
 };
 
-use super::imports;
+use super::interfaces;
 use super::module::LoadError;
 
 /// The maximum number of functions in a component.
@@ -63,7 +63,7 @@ pub(super) fn check(component: &[u8]) -> Result<(), LoadError> {
             Payload::ComponentImportSection(names) if !is_inner => {
                 for import in names {
                     let name = import.map_err(damaged)?.name.name;
-                    if !imports::is_known(name) {
+                    if interfaces::importable(name).is_none() {
                         forbidden.push(name.to_owned());
                     }
                 }

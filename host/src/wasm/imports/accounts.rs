@@ -6,7 +6,7 @@ use super::{Cx, asked, charge, given};
 use crate::wasm::call::Call;
 use crate::wasm::tracer::Datum;
 
-pub(super) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
+pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("find-user", find_user)?;
     to.func_wrap("find-role", find_role)?;
     to.func_wrap("name-of", name_of)?;

@@ -46,13 +46,13 @@ fn each_forbidden_import_is_named() {
             (import "quorate:machine/store@0.1.0" (instance
                 (export "get" (func (param "key" (list u8)) (result (option (list u8)))))
                 (export "watch" (func))))
-            (import "quorate:machine/store@0.1.1" (instance (export "get" (func))))
+            (import "quorate:machine/store@0.0.9" (instance (export "get" (func))))
             (import "shout" (func)))"#,
     );
     let forbidden = [
         "wasi:clocks/wall-clock@0.2.0",
         "quorate:machine/store@0.1.0#watch",
-        "quorate:machine/store@0.1.1",
+        "quorate:machine/store@0.0.9",
         "shout",
     ];
     let error = error_of(&component.unwrap());

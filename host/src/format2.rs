@@ -1,0 +1,3 @@
+//! Everything about the data and the modules of commit df14fc4. No layer imports it.
+
+pub mod modules;
