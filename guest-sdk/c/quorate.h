@@ -235,6 +235,11 @@ void qr_job_delete(qr_bytes key);
 /* Writes a line to the frontend's log. `level` is one of these values. */
 enum { QR_DEBUG, QR_INFO, QR_WARN, QR_ERROR };
 void qr_trace(int level, qr_bytes text);
+/* Names a document that the host deletes after the command of this call was applied. Only
+ * `evaluate` may call this. A module that calls it needs release 0.2.0 and level 2. */
+__attribute__((import_module("quorate:documents/cleanup@0.2.0"),
+               import_name("delete-after-command")))
+void qr_delete_after_command(const uint8_t *location, uint32_t length);
 
 /* ---- functions that a module defines --------------------------------------------------------- */
 

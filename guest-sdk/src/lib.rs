@@ -86,6 +86,7 @@
 //! ```
 
 mod accounts;
+pub mod documents;
 #[cfg(target_family = "wasm")]
 #[doc(hidden)]
 pub mod glue;

@@ -74,6 +74,13 @@ pub trait ReadStore {
     /// Returns the pairs in `low <= key < high`, at most `max_rows` (1 to [`PAGE_ROWS_MAX`]) and
     /// about [`PAGE_BYTES`] per page. With `reverse`, the highest key comes first.
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page;
+
+    /// Stands for the host in [`delete_after_command`](crate::documents::delete_after_command).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_delete_after_command(&self, _location: &str) {
+        panic!("only `evaluate` can name documents to delete, on a `testing::EvaluationStore`");
+    }
 }
 
 /// Write access to the store, available in `apply`, `run_job` and `migrate`.

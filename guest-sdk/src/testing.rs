@@ -10,6 +10,7 @@
 //! under different conditions, for property tests: the same log must give the same digest.
 
 mod accounts;
+mod cleanup;
 mod documents;
 mod golden;
 mod harness;
@@ -22,6 +23,7 @@ mod tests;
 #[doc(hidden)]
 pub use accounts::NativeAccounts;
 pub use accounts::{Accounts, MemoryAccounts};
+pub use cleanup::EvaluationStore;
 pub use documents::MemoryDocuments;
 pub use golden::assert_golden;
 pub use harness::Harness;

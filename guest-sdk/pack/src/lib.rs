@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 use wit_component::{ComponentEncoder, StringEncoding};
 use wit_parser::{Resolve, SourceMap};
 
-/// The files that define the interface of modules: names and contents.
+/// The files that define the first interface of modules: names and contents.
 pub const WIT: [(&str, &str); 7] = [
     ("world.wit", include_str!("../../../wit/world.wit")),
     ("machine.wit", include_str!("../../../wit/machine.wit")),
@@ -20,7 +20,13 @@ pub const WIT: [(&str, &str); 7] = [
     ("types.wit", include_str!("../../../wit/types.wit")),
 ];
 
-const WORLD: &str = "state-machine";
+/// The packages of the interface: their files, and their world. A module imports only the functions
+/// that it calls.
+const PACKAGES: [(&[(&str, &str)], &str); 2] = [
+    (&WIT, "state-machine"),
+    (&[("cleanup.wit", include_str!("../../../wit/deps/documents/cleanup.wit"))], "imports"),
+];
+
 /// The prefix of the custom sections that describe a core module's imports and exports.
 const TYPE_SECTION: &[u8] = b"component-type";
 /// The first eight bytes of a core module.
@@ -37,16 +43,17 @@ pub fn component(core: &[u8]) -> Result<Vec<u8>> {
     ensure!(!core.starts_with(COMPONENT), "the file is already a component");
     ensure!(core.starts_with(CORE), "the file is not a WebAssembly module");
     let mut core = core.to_vec();
-    if !has_type_section(&core)? {
+    let missing = if has_type_section(&core)? { &[] } else { &PACKAGES[..] };
+    for (files, world) in missing {
         let mut resolve = Resolve::default();
         let mut sources = SourceMap::default();
-        for (name, text) in WIT {
+        for (name, text) in files.iter().copied() {
             sources.push_str(name, text);
         }
         let package = sources.parse().map_err(|(_, error)| anyhow::anyhow!("{error}"))?;
         let package =
             resolve.push_group(package).context("cannot read the interface of modules")?;
-        let world = resolve.select_world(&[package], Some(WORLD))?;
+        let world = resolve.select_world(&[package], Some(world))?;
         let text = StringEncoding::UTF8;
         wit_component::embed_component_metadata(&mut core, &resolve, world, text)?;
     }

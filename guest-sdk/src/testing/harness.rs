@@ -11,6 +11,7 @@ use quorate_wire::{
 };
 
 use super::accounts::MemoryAccounts;
+use super::cleanup::{Cleanups, EvaluationStore};
 use super::documents::MemoryDocuments;
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
@@ -57,6 +58,7 @@ pub struct Harness<M> {
     log: Log,
     /// The number of calls of `evaluate` so far. Each has another seed.
     evaluations: Cell<u64>,
+    cleanups: Cleanups,
     machine: PhantomData<M>,
 }
 
@@ -85,6 +87,7 @@ impl<M: Machine> Harness<M> {
             migrating: None,
             log: Log::new(),
             evaluations: Cell::new(0),
+            cleanups: Cleanups::default(),
             machine: PhantomData,
         }
     }
@@ -189,9 +192,10 @@ impl<M: Machine> Harness<M> {
             // Differs from the seeds of all commands.
             let native_seed = Some(super::seed(evaluations, u32::MAX));
             let context = Context { native_seed, ..self.context() };
-            match M::evaluate(&self.session, &context, &self.store, request, &documents)? {
+            let store = EvaluationStore::new(&self.store);
+            match M::evaluate(&self.session, &context, &store, request, &documents)? {
                 Evaluation::Read(wanted) => self.documents.read(wanted, &mut documents)?,
-                evaluation => return Ok(evaluation),
+                evaluation => return Ok(self.cleanups.note(store, evaluation)),
             }
             rounds += 1;
             assert!(rounds <= ROUNDS_MAX, "documents were read {rounds} times");
@@ -200,6 +204,7 @@ impl<M: Machine> Harness<M> {
 
     /// Writes documents and applies the command that follows, or returns the reply that follows. To
     /// test a race, evaluate two requests first and pass both results to this function afterwards.
+    /// After the command, deletes the [documents](crate::documents) that its evaluation has named.
     ///
     /// # Errors
     /// Returns the refusal of the machine. The documents are then deleted; claimed folders stay
@@ -212,6 +217,8 @@ impl<M: Machine> Harness<M> {
         };
         if result.is_err() {
             writing.documents.iter().for_each(|(location, _)| self.documents.remove(location));
+        } else if let Then::Command(command) = &writing.then {
+            self.cleanups.run(command, &mut self.documents);
         }
         result
     }

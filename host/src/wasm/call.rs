@@ -111,6 +111,8 @@ pub(super) struct Call {
     pub context: EntryContext,
     pub effects: Effects,
     pub event_bytes: usize,
+    /// The documents that `evaluate` wants deleted; `None` in other functions.
+    pub deletions: Option<Vec<String>>,
     pub trace_lines: u32,
     /// The prefix of all keys of the module. The module never sees it.
     pub prefix: Bytes,
@@ -137,6 +139,7 @@ impl Call {
             context: EntryContext::default(),
             effects: Effects::default(),
             event_bytes: 0,
+            deletions: None,
             trace_lines: 0,
             prefix,
             metered,

@@ -47,6 +47,9 @@ pub struct Writing {
     pub documents: Vec<(String, Bytes)>,
     /// The step after all documents are written.
     pub then: Then,
+    /// The locations of documents to delete after the command was applied. None of them is in
+    /// `documents`.
+    pub deletions: Vec<String>,
 }
 
 /// The step after documents are written.
@@ -59,11 +62,18 @@ pub enum Then {
 }
 
 impl Evaluation {
-    /// Decodes what a component has returned.
-    pub(super) fn of(evaluated: Evaluated) -> Result<Self, ReadError> {
+    /// Decodes what a component has returned, and adds the documents that it wants deleted.
+    pub(super) fn of(
+        (evaluated, mut deletions): (Evaluated, Vec<String>),
+    ) -> Result<Self, ReadError> {
         Ok(match evaluated {
             Evaluated::Reply(packed) => Self::Reply(reply(&packed)?),
-            Evaluated::Command(command) => Self::Command(command.into()),
+            Evaluated::Command(command) if deletions.is_empty() => Self::Command(command.into()),
+            Evaluated::Command(command) => {
+                let (claims, owned, documents) = Default::default();
+                let then = Then::Command(command.into());
+                Self::Write(Writing { claims, owned, documents, then, deletions })
+            }
             Evaluated::Listing(packed) => {
                 let listing = Listing::unpack(&packed).map_err(unreadable)?;
                 if listing.columns.is_empty() {
@@ -73,6 +83,7 @@ impl Evaluation {
             }
             Evaluated::Read(locations) => Self::Read(locations),
             Evaluated::Write(writing) => {
+                deletions.retain(|old| writing.documents.iter().all(|(new, _)| new != old));
                 let documents = writing.documents.into_iter();
                 Self::Write(Writing {
                     claims: writing.claims,
@@ -82,6 +93,7 @@ impl Evaluation {
                         NextStep::Reply(packed) => Then::Reply(reply(&packed)?),
                         NextStep::Command(command) => Then::Command(command.into()),
                     },
+                    deletions,
                 })
             }
         })

@@ -99,17 +99,22 @@ impl Exports {
         Guest { live, machine: &self.machine }
     }
 
-    /// Calls `evaluate`.
+    /// Calls `evaluate`. Returns its result, and the documents that it wants deleted.
     pub fn evaluate(
         &self,
         live: &mut RunningInstance,
         arguments: EvaluateArguments<'_>,
-    ) -> wasmtime::Result<Answer<Evaluated>> {
-        let Some(dialect) = self.dialect else { return live.evaluate(&self.evaluate, arguments) };
+    ) -> wasmtime::Result<Answer<(Evaluated, Vec<String>)>> {
+        let Some(dialect) = self.dialect else {
+            live.store.data_mut().deletions = Some(Vec::new());
+            let answer = live.evaluate(&self.evaluate, arguments)?;
+            let deletions = live.store.data_mut().deletions.take().unwrap_or_default();
+            return Ok(answer.map(|evaluated| (evaluated, deletions)));
+        };
         let (session, request, _) = arguments;
         Ok(dialect.evaluate(self.guest(live), session, request)?.map(|step| match step {
-            NextStep::Reply(packed) => Evaluated::Reply(packed),
-            NextStep::Command(command) => Evaluated::Command(command),
+            NextStep::Reply(packed) => (Evaluated::Reply(packed), Vec::new()),
+            NextStep::Command(command) => (Evaluated::Command(command), Vec::new()),
         }))
     }
 

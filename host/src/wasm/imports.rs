@@ -7,6 +7,7 @@
 //! an error that [`CallError`](super::call_error::CallError) can tell from a fault.
 
 pub(super) mod accounts;
+pub(super) mod cleanup;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};

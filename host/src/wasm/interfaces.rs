@@ -71,6 +71,12 @@ const INTERFACES: &[Interface] = &[
     first("quorate:machine/events@0.1.0", &["emit"], imports::link_events),
     first("quorate:machine/jobs@0.1.0", &["put", "delete"], imports::link_jobs),
     first("quorate:machine/trace@0.1.0", &["line"], imports::link_trace),
+    Interface {
+        name: "quorate:documents/cleanup@0.2.0",
+        level: Level::SECOND,
+        functions: &["delete-after-command"],
+        link: Some(imports::cleanup::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

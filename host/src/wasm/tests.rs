@@ -4,6 +4,7 @@ mod accounts;
 mod apply;
 mod attempts;
 mod component;
+mod interfaces;
 mod load;
 mod mutation;
 mod read;

@@ -12,7 +12,7 @@ use quorate::wasm::{
     NativeStore, Page,
 };
 use quorate_guest::store::PAGE_ROWS_MAX;
-use quorate_guest::testing::{Accounts, NativeAccounts};
+use quorate_guest::testing::{Accounts, EvaluationStore, NativeAccounts};
 use quorate_guest::{
     Caller, Codec, Context, DecodeError, Deletion, Document, Job, Machine, ReadStore, Request,
     Session, Then, WriteStore, Writing, store,
@@ -183,11 +183,16 @@ fn document(document: &wasm::Document) -> Document {
     Document { location: location.clone(), content: content.as_deref().map(<[u8]>::to_vec) }
 }
 
-fn writing<C>(writing: Writing<C>, pack: impl Fn(C) -> Bytes) -> wasm::Writing {
+fn writing<C>(
+    writing: Writing<C>,
+    deletions: Vec<String>,
+    pack: impl Fn(C) -> Bytes,
+) -> wasm::Writing {
     let Writing { claims, owned, documents, then } = writing;
     wasm::Writing {
         claims,
         owned,
+        deletions,
         documents: documents.into_iter().map(|(at, content)| (at, content.into())).collect(),
         then: match then {
             Then::Reply(reply) => wasm::Then::Reply(reply),
@@ -207,12 +212,17 @@ fn evaluate<M: Machine>(
     let session = Session { id: session.id, database: session.database.clone() };
     let documents: Vec<_> = documents.iter().map(document).collect();
     let pack = |command: M::Command| Bytes::from(store.full(&command.pack()));
-    Ok(match M::evaluate(&session, &context(entry), store, request, &documents)? {
+    let naming = EvaluationStore::new(store);
+    let evaluation = M::evaluate(&session, &context(entry), &naming, request, &documents)?;
+    let (evaluation, deletions) = naming.finish(evaluation);
+    Ok(match evaluation {
         quorate_guest::Evaluation::Reply(reply) => Evaluation::Reply(reply),
         quorate_guest::Evaluation::Listing(listing) => Evaluation::Listing(listing),
         quorate_guest::Evaluation::Command(command) => Evaluation::Command(pack(command)),
         quorate_guest::Evaluation::Read(locations) => Evaluation::Read(locations),
-        quorate_guest::Evaluation::Write(documents) => Evaluation::Write(writing(documents, pack)),
+        quorate_guest::Evaluation::Write(documents) => {
+            Evaluation::Write(writing(documents, deletions, pack))
+        }
     })
 }
 
