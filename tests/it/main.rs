@@ -37,6 +37,7 @@ mod membership;
 mod module_guide;
 mod module_new;
 mod observers;
+mod old_modules;
 mod outsiders;
 mod package;
 mod prove;

@@ -1,7 +1,7 @@
 //! Runs the modules that were built for commit df14fc4.
 //!
 //! Their interface has the same names and the same version as `wit/`, but other types. Replies,
-//! rows, constraints and findings are packed as today, [descriptions](description) are not. They
+//! rows, constraints and findings are packed as today, [descriptions](description()) are not. They
 //! need level 2, and check no privileges, so only users with `USE MODULE` can use them.
 //!
 //! The catalog of that commit and today's both call their rows schema 1, and cannot read each
@@ -12,6 +12,8 @@
 #![allow(unsafe_code)]
 
 mod description;
+#[cfg(test)]
+mod tests;
 
 use quorate_wire::{DecodeError, Description, Failure, errors};
 use wasmtime::component::{ComponentType, Lower, WasmList};

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use anyhow::{anyhow, bail};
 use clap::Args;
 use quorate::types::ModuleDigest;
-use quorate::wasm::{Inspection, LoadError, Runtime, RuntimeOptions};
+use quorate::wasm::{Inspection, LoadError, Needs, Runtime, RuntimeOptions};
 use quorate_wire::{Description, Relation, RelationColumn};
 use serde_json::json;
 
@@ -32,6 +32,8 @@ struct Report {
     inspection: Option<Inspection>,
     /// `None` if the module cannot be loaded.
     description: Option<Description>,
+    /// `None` if the module cannot be loaded.
+    needs: Option<Needs>,
     problems: Vec<String>,
 }
 
@@ -74,9 +76,10 @@ impl Report {
         let mut problems = Vec::new();
         let inspection = unless_refused(runtime.inspect(bytes), &mut problems)?;
         let module = unless_refused(runtime.load(bytes), &mut problems)?;
+        let needs = module.as_ref().map(|module| module.needs().clone());
         let description = module.map(|module| module.description().clone());
         let digest = ModuleDigest::of(bytes).to_string();
-        Ok(Self { size_bytes: bytes.len(), digest, inspection, description, problems })
+        Ok(Self { size_bytes: bytes.len(), digest, inspection, description, needs, problems })
     }
 
     fn print(&self) -> std::io::Result<()> {
@@ -94,6 +97,9 @@ impl Report {
         fact("Size", format!("{} bytes", self.size_bytes));
         if let Some(inspection) = &self.inspection {
             fact("Interface", or_none(inspection.interface.clone().unwrap_or_default()));
+        }
+        if let Some(Needs { level, release, interface }) = &self.needs {
+            fact("Needs", format!("release {release} and level {level}, for {interface}"));
         }
         if let Some(description) = &self.description {
             fact("Schema", description.schema.to_string());
@@ -143,6 +149,9 @@ impl Report {
             "digest": self.digest,
             "size_bytes": self.size_bytes,
             "interface": self.inspection.as_ref().and_then(|it| it.interface.as_ref()),
+            "needs": self.needs.as_ref().map(|it| {
+                json!({ "release": it.release, "level": it.level.0, "interface": it.interface })
+            }),
             "imports": imports,
             "schema": description.map(|it| it.schema),
             "migrates_from": description.map(|it| &it.migrates_from),
