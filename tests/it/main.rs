@@ -8,6 +8,7 @@ mod bench;
 mod catalog;
 mod catalog_limits;
 mod claims;
+mod cleanup;
 mod component;
 mod connections;
 mod conversation;

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
 use super::folders::{Folders, OWNER_FRESH, failed};
+use super::marker::Marker;
 use super::{DOCUMENT_BYTES_MAX, DocumentStore, Location, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
@@ -283,13 +284,29 @@ impl Documents {
     /// surely refused. Works in the background, and leaves them if the store does not answer. On
     /// this frontend, they no longer exist when this returns.
     pub fn discard(&self, locations: Vec<String>) {
+        self.delete_later(locations, false);
+    }
+
+    /// Deletes documents that a module no longer needs, as [`discard`](Self::discard) does. Leaves
+    /// markers, and all that is not in a folder of this cluster.
+    pub fn delete_needless(&self, locations: Vec<String>) {
+        self.delete_later(locations, true);
+    }
+
+    fn delete_later(&self, locations: Vec<String>, checks_owner: bool) {
         let deadline = Instant::now() + PATIENCE;
-        for location in locations {
-            let Ok(location) = Location::parse(&location) else { continue };
+        for text in locations {
+            let parsed = Location::parse(&text).ok();
+            let Some(location) = parsed.filter(|at| !(checks_owner && Marker::is_at(at))) else {
+                self.inner.counters.failed.add(1);
+                tracing::warn!("{text:?} is not deleted, because it names no document");
+                continue;
+            };
             let ended = CancellationToken::new();
             {
                 let mut discards = self.inner.discards.lock();
                 if discards.len() >= DISCARDS_MAX {
+                    self.inner.counters.failed.add(1);
                     tracing::warn!(%location, "too many documents are being deleted; this one stays");
                     continue;
                 }
@@ -299,7 +316,14 @@ impl Documents {
             let inner = Arc::clone(&self.inner);
             tokio::spawn(async move {
                 let delete = || inner.store.delete(&location);
-                let deleted = match inner.folders.of(&location, deadline).await {
+                let folder = async {
+                    let folder = inner.folders.of(&location, deadline).await?;
+                    if checks_owner {
+                        inner.folders.owned(&folder, OWNER_FRESH, deadline).await?;
+                    }
+                    Ok::<_, Failure>(folder)
+                };
+                let deleted = match folder.await {
                     Ok(folder) => folder.calls.make(deadline, delete).await,
                     Err(failure) => Err(StoreError::new(StoreErrorKind::Refused, failure.message)),
                 };

@@ -35,6 +35,12 @@ impl Marker {
         }
     }
 
+    /// Returns whether a location has the name of a marker.
+    pub fn is_at(location: &Location) -> bool {
+        let name = location.path().rsplit('/').next().unwrap_or_default();
+        name == ".quorate.json" || name.starts_with(".quorate-")
+    }
+
     /// Returns whether a marker names this owner. One that cannot be read names nobody.
     pub fn names(content: &[u8], (cluster, generation): (ClusterId, Generation)) -> bool {
         let marker = serde_json::from_slice::<Self>(content);

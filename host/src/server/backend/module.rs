@@ -108,6 +108,7 @@ impl Services {
                 Ended::Applied(reply, lsn) => {
                     let documents =
                         self.contents(&context, &request, &reply, &written.documents).await;
+                    self.documents.delete_needless(written.deletions);
                     let documents = documents
                         .and_then(|contents| contents.map_err(|at| documents::missing(&at)))
                         .map_err(|failure| documents::unanswered(&failure))?;

@@ -22,6 +22,8 @@ pub struct Written {
     pub documents: Vec<(String, Bytes)>,
     /// The locations of those that did not exist before. Only these may be deleted.
     own: Vec<String>,
+    /// The locations of older documents, which are deleted if the command is applied.
+    pub deletions: Vec<String>,
 }
 
 /// The documents that the evaluation of a request has read.
@@ -106,7 +108,7 @@ impl Services {
     pub(super) async fn write(
         &self,
         context: &StatementContext,
-        Writing { claims, owned, documents, .. }: &Writing,
+        Writing { claims, owned, documents, deletions, .. }: &Writing,
     ) -> Result<Written, Failure> {
         check_count("write", documents.len().max(claims.len()).max(owned.len()))?;
         let bytes = documents.iter().map(|(_, content)| content.len()).sum();
@@ -127,7 +129,7 @@ impl Services {
             true => Vec::new(),
             false => self.documents.write(documents.clone(), deadline).await?,
         };
-        Ok(Written { documents, own })
+        Ok(Written { documents, own, deletions: deletions.clone() })
     }
 
     /// Deletes the documents of a command that has surely changed nothing.
