@@ -11,7 +11,7 @@ use quorate_wire::errors::{Entry, TABLE};
 
 /// Layers of the host, lowest first. A file may import from its own module and from lower layers,
 /// but not from another module of the same layer.
-const LAYERS: [&[&str]; 17] = [
+const LAYERS: [&[&str]; 18] = [
     &["faults"],
     &["types"],
     &["config"],
@@ -29,6 +29,7 @@ const LAYERS: [&[&str]; 17] = [
     &["session"],
     &["mysql", "grpc", "http", "rest"],
     &["server"],
+    &["format2"],
 ];
 
 /// Imports that the order of layers allows, but the design forbids.

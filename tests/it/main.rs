@@ -24,6 +24,7 @@ mod documents;
 mod endurance;
 mod engines;
 mod failover;
+mod format2;
 mod greedy;
 mod hot_swap;
 mod identity;

@@ -11,6 +11,7 @@ mod bench;
 mod cert;
 mod client;
 mod cluster;
+mod convert;
 mod daemon;
 mod dev;
 mod exit;
@@ -72,6 +73,8 @@ enum Command {
     Cert(cert::Arguments),
     /// Repair a stopped frontend
     Cluster(cluster::Arguments),
+    /// Convert a data directory or a backup of release df14fc4 into a new data directory
+    Convert(convert::Arguments),
     /// Look after the files of an Iceberg catalog
     Lake(lake::Arguments),
     /// Write the manual pages and the completions for shells
@@ -161,6 +164,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Bench(arguments) => bench::run(arguments).boxed_local(),
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
         Command::Cluster(arguments) => cluster::run(arguments).boxed_local(),
+        Command::Convert(arguments) => convert::run(arguments).boxed_local(),
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
         Command::Module(arguments) => module::run(arguments).boxed_local(),

@@ -25,4 +25,6 @@ pub use layout::{ArchiveManifest, BLOCK_BYTES_MAX};
 pub use read::{ArchiveError, read_archive};
 pub use save::{Backups, SAVES_MAX, Saving};
 
-pub(in crate::maintenance) use read::{Part, walk};
+pub(crate) use layout::Chunk;
+pub(in crate::maintenance) use read::walk;
+pub(crate) use read::{Layout, Part, walk_in};

@@ -26,6 +26,7 @@
 //! replace one, a new file is written and renamed, so a crash leaves the old or the new file.
 
 mod aside;
+mod error;
 mod held;
 mod lines;
 mod lock;
@@ -37,19 +38,20 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::io::Errno;
-
 use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
 
 use super::log::{has_database, open_fence};
-use super::{StorageErrorKind, sync_directory};
+use super::sync_directory;
 pub use aside::QuarantineMove;
+pub use error::DirectoryError;
 pub use held::HeldDirectory;
 pub(super) use lines::Lines;
 pub use lock::PidFile;
 
-/// The format version that this version of Quorate writes and reads.
+/// The format version that this version of Quorate writes and reads. The next one must be 3.
 const FORMAT: u64 = 1;
+/// The format version of release df14fc4, which `quorate convert` reads.
+const EARLIER_FORMAT: u64 = 2;
 
 /// Folders that every data directory has.
 const FOLDERS: [&str; 4] = ["log", "state", "snapshots", "modules"];
@@ -318,10 +320,18 @@ fn close_to_others(path: &Path) -> io::Result<()> {
 
 fn check_format(path: &Path, lines: &Lines) -> Result<(), DirectoryError> {
     match lines.number("format") {
-        Some(FORMAT) => Ok(()),
+        Some(FORMAT) if !has_first_layout(path) => Ok(()),
+        Some(FORMAT | EARLIER_FORMAT) => Err(DirectoryError::Earlier(path.to_owned())),
         Some(found) => Err(DirectoryError::OtherFormat { path: path.to_owned(), found }),
         None => Err(damaged(path, "format", "it contains no format version")),
     }
+}
+
+/// Returns whether a directory has the layout before format 2, whose number was 1 too. No loss of
+/// files can give a present directory this look, because it never has a fence in `log`.
+fn has_first_layout(path: &Path) -> bool {
+    let has = |name| path.join(name).is_file();
+    has("log/fence") && (has("state/CURRENT") || !has("fence"))
 }
 
 fn damaged(directory: &Path, file: &str, reason: &str) -> DirectoryError {
@@ -380,95 +390,4 @@ pub(super) fn write_lines(
         .and_then(|()| fs::rename(&new, &path))
         .and_then(|()| sync_directory(directory))
         .map_err(|e| DirectoryError::unwritable(&path, e))
-}
-
-/// The reason why a data directory cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum DirectoryError {
-    /// Another process uses the directory.
-    #[error(
-        "{path} is in use: stop the frontend that uses it (process {holder}), or wait until the \
-         `quorate` command that uses it has ended"
-    )]
-    InUse {
-        /// The data directory or the PID file.
-        path: PathBuf,
-        /// The process id in the lock file. A tool that reads the directory of a stopped frontend
-        /// does not write its id, so this may be the id of that frontend.
-        holder: String,
-    },
-    /// The directory is not empty and belongs to another program.
-    #[error(
-        "{path} is not a data directory of Quorate and not empty ('{found}'); name an empty or a \
-         new directory"
-    )]
-    Foreign {
-        /// Path of the directory.
-        path: PathBuf,
-        /// Name of a file or folder in the directory.
-        found: String,
-    },
-    /// Another version of Quorate wrote the directory.
-    #[error(
-        "data directory {path} has format {found}, this version reads {FORMAT}; start the version \
-         that wrote it, or begin with an empty directory"
-    )]
-    OtherFormat {
-        /// Path of the directory.
-        path: PathBuf,
-        /// Format version of the directory.
-        found: u64,
-    },
-    /// A file of the directory differs from what was written, or a folder is empty.
-    #[error(
-        "{path} is damaged: {reason}; bring back an intact copy, or drop the frontend from the \
-         cluster, empty its data directory and add it again"
-    )]
-    Damaged {
-        /// Path of the file or folder.
-        path: PathBuf,
-        /// The kind of damage.
-        reason: String,
-    },
-    /// A file or folder cannot be read.
-    #[error("cannot read {path}: {source}; check its owner and permissions")]
-    Unreadable {
-        /// Path of the file or folder.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
-    /// A file or folder cannot be written.
-    #[error(
-        "cannot write {path}: {source}; check its owner and permissions, and the free space on its \
-         disk"
-    )]
-    Unwritable {
-        /// Path of the file or folder.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
-}
-
-impl DirectoryError {
-    fn unwritable(path: &Path, source: io::Error) -> Self {
-        Self::Unwritable { path: path.to_owned(), source }
-    }
-
-    /// Returns the class of the storage failure, or `None` if storage is not the cause.
-    pub fn trouble(&self) -> Option<StorageErrorKind> {
-        match self {
-            Self::Damaged { .. } => Some(StorageErrorKind::Damage),
-            Self::Unreadable { source, .. } | Self::Unwritable { source, .. } => {
-                match Errno::from_io_error(source)? {
-                    Errno::NOSPC => Some(StorageErrorKind::Full),
-                    Errno::IO => Some(StorageErrorKind::Disk),
-                    // The path is wrong, or permissions are missing.
-                    _ => None,
-                }
-            }
-            Self::InUse { .. } | Self::Foreign { .. } | Self::OtherFormat { .. } => None,
-        }
-    }
 }

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use crc32fast::Hasher;
-use quorate_wire::Codec;
+use quorate_wire::{Codec, DecodeError, Reader};
 
 use crate::maintenance::backup::layout::{
     ArchiveManifest, BLOCK_BYTES_MAX, Chunk, Kind, MAGIC, PREFIX_BYTES, SUFFIX_BYTES, Trailer,
     VERSION, checksum, unpack_entries,
 };
 use crate::maintenance::error::MaintenanceError;
+use crate::storage::snapshots::Manifest;
 use crate::types::Entry;
 
 /// Size of the read buffer, in bytes.
@@ -32,6 +33,15 @@ pub enum ArchiveError {
         /// The version of the backup.
         found: u8,
     },
+    /// Release df14fc4 wrote the backup.
+    #[error(
+        "{0} is a backup of an old release (df14fc4), which this one cannot use as it is; make a \
+         data directory from it with `quorate convert {0} --meta-dir NEW --host HOST`"
+    )]
+    Earlier(PathBuf),
+    /// The backup was to be converted, but this program can use it as it is.
+    #[error("{0} needs no conversion: use `quorate snapshot restore`")]
+    Present(PathBuf),
     /// The backup is damaged.
     #[error("{path} is damaged at byte {offset}, in {what}: {reason}; use another backup")]
     Damaged {
@@ -65,6 +75,23 @@ pub enum Part<'a> {
     Entries(Vec<Entry>),
 }
 
+/// The decoders for the payloads of blocks.
+pub struct Layout {
+    /// True for the backups of release df14fc4, which have the same version and the same blocks.
+    pub is_earlier: bool,
+    pub manifest: fn(&Bytes) -> Result<ArchiveManifest, DecodeError>,
+    pub chunk: fn(&Bytes) -> Result<Chunk, DecodeError>,
+    pub entries: fn(&Bytes) -> Result<Vec<Entry>, DecodeError>,
+}
+
+/// The payloads that this program writes.
+const PRESENT: Layout = Layout {
+    is_earlier: false,
+    manifest: ArchiveManifest::unpack_shared,
+    chunk: Chunk::unpack_shared,
+    entries: unpack_entries,
+};
+
 /// Reads a whole backup and checks it.
 ///
 /// # Errors
@@ -77,14 +104,30 @@ pub fn read_archive(path: &Path) -> Result<ArchiveManifest, MaintenanceError> {
 /// found only later, so the parts can be relied on only if this function succeeds.
 pub fn walk(
     path: &Path,
-    mut each: impl FnMut(Part<'_>) -> Result<(), MaintenanceError>,
+    each: impl FnMut(Part<'_>) -> Result<(), MaintenanceError>,
 ) -> Result<ArchiveManifest, MaintenanceError> {
+    walk_in(&PRESENT, path, each)
+}
+
+/// Does the same as [`walk`] for a backup that must have this layout.
+pub fn walk_in<E: From<ArchiveError>>(
+    layout: &Layout,
+    path: &Path,
+    mut each: impl FnMut(Part<'_>) -> Result<(), E>,
+) -> Result<ArchiveManifest, E> {
     let mut blocks = Blocks::open(path)?;
     let (kind, payload) = blocks.next()?;
     if kind != Kind::Manifest {
         return Err(blocks.damaged("it does not begin with a manifest").into());
     }
-    let manifest = ArchiveManifest::unpack(&payload).map_err(|error| blocks.damaged(error))?;
+    // Only the earlier manifest begins with a record that has a checksum of its own.
+    let record = Reader::shared(&payload).shared_bytes();
+    match (record.is_ok_and(|record| Manifest::unseal(&record).is_ok()), layout.is_earlier) {
+        (true, false) => return Err(ArchiveError::Earlier(path.to_owned()).into()),
+        (false, true) => return Err(ArchiveError::Present(path.to_owned()).into()),
+        _ => {}
+    }
+    let manifest = (layout.manifest)(&payload).map_err(|error| blocks.damaged(error))?;
     manifest.snapshot.check().map_err(|damage| blocks.damaged(damage))?;
     each(Part::Manifest(&manifest))?;
     let mut files = Files { manifest: &manifest, file: 0, offset: 0, hasher: Hasher::new() };
@@ -97,14 +140,13 @@ pub fn walk(
         match kind {
             Kind::Manifest => return Err(blocks.damaged("there is a second manifest").into()),
             Kind::Chunk => {
-                let chunk =
-                    Chunk::unpack_shared(&payload).map_err(|error| blocks.damaged(error))?;
+                let chunk = (layout.chunk)(&payload).map_err(|error| blocks.damaged(error))?;
                 let file = files.add(&chunk).map_err(|reason| blocks.damaged(reason))?;
                 each(Part::Chunk { file, bytes: &chunk.bytes })?;
             }
             Kind::Entries => {
                 files.complete().map_err(|reason| blocks.damaged(reason))?;
-                let entries = unpack_entries(&payload).map_err(|error| blocks.damaged(error))?;
+                let entries = (layout.entries)(&payload).map_err(|error| blocks.damaged(error))?;
                 for entry in &entries {
                     if entry.log_id.index != next {
                         let reason = format!("found entry {}, expected {next}", entry.log_id.index);

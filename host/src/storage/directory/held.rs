@@ -10,7 +10,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use super::{DirectoryError, MODE, lock};
+use super::{DirectoryError, Identity, MODE, check_format, damaged, lock, read_lines};
 
 /// Names that are not copied: locks, RocksDB's messages, the file that reserves disk space
 /// (`ballast`), unfinished data, copies for shadow runs, and compiled modules, which can be
@@ -33,13 +33,33 @@ impl HeldDirectory {
     /// Locks a directory. Changes nothing in it.
     ///
     /// # Errors
-    /// When a frontend uses it, it is not a data directory, or it cannot be read.
+    /// When a frontend uses it, it is not a data directory of this format, or it cannot be read.
     pub fn hold(path: &Path) -> Result<Self, DirectoryError> {
         let format = path.join("format");
         fs::metadata(&format)
             .map_err(|source| DirectoryError::Unreadable { path: format.clone(), source })?;
+        read_lines(path, "format")?.map_or(Ok(()), |lines| check_format(path, &lines))?;
+        Self::lock(path)
+    }
+
+    /// Locks a directory that `quorate convert` reads. Returns `None` if it has the present format.
+    pub(crate) fn hold_earlier(path: &Path) -> Result<Option<Self>, DirectoryError> {
+        match Self::hold(path) {
+            Err(DirectoryError::Earlier(_)) => Self::lock(path).map(Some),
+            other => other.map(|_| None),
+        }
+    }
+
+    fn lock(path: &Path) -> Result<Self, DirectoryError> {
         let lock = lock::share(&path.join("lock"), path)?;
         Ok(Self { path: path.to_owned(), _lock: lock })
+    }
+
+    /// Reads the identity. Returns `None` if the frontend never had a cluster.
+    pub(crate) fn identity(&self) -> Result<Option<Identity>, DirectoryError> {
+        let Some(lines) = read_lines(&self.path, "identity")? else { return Ok(None) };
+        let identity = Identity::from_lines(&lines).map(Some);
+        identity.ok_or_else(|| damaged(&self.path, "identity", "a value is missing or invalid"))
     }
 
     /// Copies the log, the state, complete snapshots and the small files to `target`, which must

@@ -118,7 +118,7 @@ fn what_a_crash_in_open_leaves_is_no_obstacle() {
 fn other_formats_are_refused_by_name() {
     let (dir, open) = opened();
     drop(open);
-    for format in [FORMAT - 1, FORMAT + 1] {
+    for format in [0, 3] {
         let lines = Lines::new([("format", format.to_string())]);
         fs::write(dir.path().join("format"), lines.to_string()).unwrap();
         let other = DataDirectory::open(dir.path()).unwrap_err();
@@ -127,6 +127,17 @@ fn other_formats_are_refused_by_name() {
     }
     fs::write(dir.path().join("format"), "format=1\n").unwrap();
     assert!(matches!(DataDirectory::open(dir.path()), Err(DirectoryError::Damaged { .. })));
+}
+
+#[test]
+fn no_loss_of_files_makes_a_directory_look_like_an_earlier_one() {
+    let (dir, open) = opened();
+    drop(open);
+    // There is no fence, and somebody has copied the files of a snapshot into `state`.
+    fs::write(dir.path().join("state/CURRENT"), "").unwrap();
+    drop(DataDirectory::open(dir.path()).unwrap());
+    fs::write(dir.path().join("log/fence"), "").unwrap();
+    assert!(matches!(DataDirectory::open(dir.path()), Err(DirectoryError::Earlier(_))));
 }
 
 #[test]
