@@ -211,7 +211,8 @@ fn undecodable(error: wire::DecodeError) -> types::Failure {
     crate::machine::undecodable(error).into()
 }
 
-/// Writes the message of a panic to the frontend's log, because the resulting trap has no message.
+/// Traces place and message of a panic, because the resulting trap has neither. The host knows the
+/// line by its beginning, `panicked at`, and tells it to the user.
 fn report_panics() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {

@@ -94,6 +94,45 @@ impl<K: Key, V, I: Key> Index<K, V, I> {
         self.found(store::prefix(store, &[self.tag]))
     }
 
+    /// Removes all keys of the index and returns their number, as [`Table::clear`] does. The table
+    /// stays as it is. Used by a migration to a schema that lacks the index or computes it anew.
+    ///
+    /// This migration goes back to a schema whose tasks had no urgency and no index:
+    ///
+    /// ```
+    /// # use quorate_guest::{Failure, Index, Table, WriteStore, testing::MemoryStore, versioned};
+    /// # struct Task { text: String, done: bool }
+    /// # versioned!(struct Task { 1 = { text, done } });
+    /// # const TASKS: Table<u64, Task> = Table::new(1);
+    /// # const PAGE_ROWS: u32 = 256;
+    /// struct TaskV2 { text: String, done: bool, urgency: u32 }
+    /// versioned!(struct TaskV2 { 2 = { text, done, urgency } });
+    /// const TASKS_V2: Table<u64, TaskV2> = Table::new(1);
+    /// const OPEN: Index<u64, TaskV2, u32> = Index::new(3, |_, _| None);
+    ///
+    /// fn migrate(store: &mut dyn WriteStore, _: u32, cursor: Option<&[u8]>)
+    /// -> Result<Option<Vec<u8>>, Failure> {
+    ///     if cursor.is_none() {
+    ///         OPEN.clear(store);
+    ///     }
+    ///     let page = TASKS_V2.page(store, cursor, PAGE_ROWS);
+    ///     for (number, TaskV2 { text, done, .. }) in page.entries {
+    ///         TASKS.put(store, &number, &Task { text, done });
+    ///     }
+    ///     Ok(page.next)
+    /// }
+    /// # let mut store = MemoryStore::default();
+    /// # TASKS_V2.put(&mut store, &7, &TaskV2 { text: "a".into(), done: false, urgency: 5 });
+    /// # store.put(&[3, 1], &[]);
+    /// # assert_eq!(migrate(&mut store, 2, None), Ok(None));
+    /// # assert_eq!(TASKS.get(&store, &7).unwrap().text, "a");
+    /// # assert_eq!(store.pairs().count(), 1);
+    /// ```
+    pub fn clear(&self, store: &mut dyn WriteStore) -> u64 {
+        let (low, high) = self.range();
+        store.delete_range(&low, &high)
+    }
+
     fn found<'s>(&self, range: Range<'s>) -> IndexKeys<'s, K, I> {
         IndexKeys { tag: self.tag, range, types: PhantomData }
     }
@@ -203,6 +242,15 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
         Some(old)
     }
 
+    /// Removes all entries and their indexes, as [`Table::clear`] does. Returns the number of
+    /// entries.
+    pub fn clear(&self, store: &mut dyn WriteStore) -> u64 {
+        for (low, high) in self.indexes.iter().map(|index| index.range()) {
+            store.delete_range(&low, &high);
+        }
+        self.table.clear(store)
+    }
+
     /// Returns all entries in key order.
     pub fn iter<'s>(&self, store: &'s dyn ReadStore) -> Entries<'s, K, V> {
         self.table.iter(store)
@@ -229,7 +277,7 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
 
     /// Builds the indexes for one page of entries and returns the cursor of the next page. Used by
     /// a migration to a schema with other indexes. Does not remove index keys that the old schema
-    /// has stored.
+    /// has stored: [`Index::clear`] does.
     pub fn reindex(
         &self,
         store: &mut dyn WriteStore,

@@ -92,6 +92,12 @@ impl<K: Key, V: Codec> Table<K, V> {
         store.delete_range(&low, &store::prefix_end(&low))
     }
 
+    /// Removes all entries without decoding them, and returns their number. All other commands wait
+    /// meanwhile: [`WriteStore::delete_some`] removes a large table in steps.
+    pub fn clear(&self, store: &mut dyn WriteStore) -> u64 {
+        store.delete_range(&[self.tag], &store::prefix_end(&[self.tag]))
+    }
+
     /// Returns all entries in key order.
     pub fn iter<'s>(&self, store: &'s dyn ReadStore) -> Entries<'s, K, V> {
         self.entries(store::prefix(store, &[self.tag]))
@@ -258,6 +264,15 @@ mod tests {
         assert!(NEIGHBOUR.contains(&store, &1));
         NEIGHBOUR.delete(&mut store, &1);
         assert_eq!(NEIGHBOUR.get(&store, &1), None);
+    }
+
+    #[test]
+    fn a_cleared_table_loses_even_damaged_entries_and_leaves_its_neighbour() {
+        let mut store = filled();
+        store.put(&[3], &[0x80]);
+        assert_eq!(WORDS.clear(&mut store), 101);
+        assert_eq!(WORDS.iter(&store).count(), 0);
+        assert_eq!(NEIGHBOUR.get(&store, &1), Some(1000));
     }
 
     #[test]

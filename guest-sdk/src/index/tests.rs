@@ -138,3 +138,14 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn an_index_is_cleared_alone_and_a_table_with_its_indexes() {
+    let mut store = filled();
+    assert_eq!(BY_OWNER.clear(&mut store), 3);
+    let counts =
+        [BY_OWNER.all(&store).count(), BY_DUE.all(&store).count(), TASKS.iter(&store).count()];
+    assert_eq!(counts, [0, 2, 3]);
+    assert_eq!(TASKS.clear(&mut store), 3);
+    assert_eq!(store.pairs().count(), 0);
+}
