@@ -146,8 +146,14 @@ build_debian_std() {
     (
         cd "$scratch"
         unset CARGO_TARGET_DIR CARGO_BUILD_TARGET CARGO_ENCODED_RUSTFLAGS
+        # Every module contains paths of this library, so they must not name this machine's folders.
+        flags=-Cembed-bitcode=yes
+        crates=${CARGO_HOME:-$HOME/.cargo}/registry/src
+        for folder in "$scratch" "$crates" "$crates"/*; do
+            flags+=$'\x1f'"--remap-path-prefix=$folder=/rust/deps"
+        done
         PATH=/usr/bin:$PATH RUSTC=/usr/bin/rustc RUSTC_BOOTSTRAP=1 \
-            RUSTFLAGS=-Cembed-bitcode=yes /usr/bin/cargo build --quiet --release \
+            CARGO_ENCODED_RUSTFLAGS=$flags /usr/bin/cargo build --quiet --release \
             -Z build-std=std,panic_abort --target wasm32-unknown-unknown
     ) || die "could not build the standard library for wasm32-unknown-unknown"
     as_root mkdir -p "$debian_target" /usr/lib/rustlib/wasm32-wasip1

@@ -1,5 +1,5 @@
-//! Builds the catalog module that the program contains, and collects the files that `quorate module
-//! new` writes.
+//! Builds the catalog module that the program contains, collects the files that `quorate module
+//! new` writes, and finds the commit for `--version`.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,7 @@ fn main() -> Result<()> {
         println!("cargo:rerun-if-changed={}", xtask::workspace().join(source).display());
     }
     template(&out)?;
+    version()?;
     // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
     let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
@@ -29,6 +30,19 @@ fn main() -> Result<()> {
         false => xtask::build_dev_catalog(&out)?,
     };
     println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
+    Ok(())
+}
+
+/// Passes the version on, with the commit if the sources are a clone.
+fn version() -> Result<()> {
+    let mut version = env::var("CARGO_PKG_VERSION")?;
+    if let Some(commit) = xtask::Commit::of(&xtask::workspace()) {
+        write!(version, " ({})", commit.name)?;
+        for path in commit.watched {
+            println!("cargo:rerun-if-changed={}", path.display());
+        }
+    }
+    println!("cargo:rustc-env=QUORATE_VERSION={version}");
     Ok(())
 }
 

@@ -12,7 +12,8 @@ use quorate::faults::COMPILED_MODULES;
 use quorate_tests::daemon::Reaper;
 use quorate_tests::files::files;
 use quorate_tests::{
-    Ended, Frontend, Mariadb, binary, compiled_modules, eventually, free_ports, send_signal,
+    Ended, Frontend, Mariadb, binary, compiled_modules, eventually, free_ports, modules,
+    send_signal,
 };
 use rustix::process::Signal;
 use tempfile::TempDir;
@@ -260,4 +261,74 @@ fn the_dashboard_and_the_alerts_ask_for_metrics_that_a_leader_offers() {
         }
         missing.is_empty().then_some(())
     });
+}
+
+#[test]
+fn no_module_contains_a_folder_of_its_builder() {
+    use modules::{CATALOG_1, CATALOG_2, FAULTY, KV, KV_2};
+    let sysroot = Ended::of(Command::new("rustc").arg("--print=sysroot")).expect(0, &[]);
+    let workspace = xtask::workspace().display().to_string();
+    let target = Path::new(KV).ancestors().nth(5).expect("the module is in a target folder");
+    let sources = format!("{}/lib/rustlib", sysroot.trim());
+    let of_cargo = ["registry/src", "git/checkouts", "index.crates.io"];
+    let folders = [&workspace, &target.display().to_string(), &sources].map(|it| format!("{it}/"));
+    for module in [CATALOG_1, CATALOG_2, KV, KV_2, FAULTY] {
+        let bytes = fs::read(module).expect("the module was built");
+        let text = String::from_utf8_lossy(&bytes);
+        for folder in folders.iter().map(String::as_str).chain(of_cargo) {
+            assert!(!text.contains(folder), "{module} contains {folder}");
+        }
+        assert!(text.contains("guest-sdk/src/"), "{module} names no place of a panic");
+    }
+}
+
+#[test]
+fn a_module_in_c_is_the_same_in_every_folder() {
+    let dir = crate::folder();
+    let source = fs::read_to_string(xtask::workspace().join("modules/counters/counters.c"));
+    let named = "\n__attribute__((export_name(\"f\"))) const char *f(void) { return __FILE__; }\n";
+    let source = source.expect("the source can be read") + named;
+    let [one, other] = ["one", "the other"].map(|name| {
+        let folder = dir.path().join(name);
+        fs::create_dir(&folder).expect("a test may create folders");
+        fs::write(folder.join("counters.c"), &source).expect("a test may write files");
+        let component = folder.join(format!("{name}.wasm"));
+        xtask::clang::build(&folder, &[], &component).expect("the module builds");
+        xtask::sha256(&component).expect("the module was written")
+    });
+    assert_eq!(one, other);
+}
+
+#[test]
+fn the_version_names_the_commit_of_a_clone() {
+    let commit = xtask::Commit::of(&xtask::workspace()).map(|it| format!(" ({})", it.name));
+    let shown = quorate_tests::run_program(["--version"]).expect(0, &[]);
+    let version = env!("CARGO_PKG_VERSION");
+    assert_eq!(shown.trim(), format!("quorate {version}{}", commit.unwrap_or_default()));
+
+    let dir = crate::folder();
+    let git = |arguments: &str| {
+        let mut git = Command::new("git");
+        git.current_dir(dir.path()).env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE");
+        git.args([
+            "-c",
+            "user.name=n",
+            "-c",
+            "user.email=n@example.org",
+            "-c",
+            "commit.gpgsign=false",
+        ]);
+        Ended::of(git.args(arguments.split(' '))).expect(0, &[])
+    };
+    assert_eq!(xtask::Commit::of(dir.path()), None);
+    for arguments in ["init -b trunk", "commit --allow-empty -m first", "pack-refs --all"] {
+        git(arguments);
+    }
+    let commit = xtask::Commit::of(dir.path()).expect("the folder is a clone");
+    assert!(git("rev-parse HEAD").starts_with(&commit.name), "{commit:?}");
+    assert!(commit.watched.iter().all(|path| path.exists()), "{commit:?}");
+    let branch = dir.path().join(".git/refs/heads/trunk");
+    assert!(commit.watched.iter().any(|path| branch.starts_with(path)), "{commit:?}");
+    fs::create_dir(dir.path().join("unpacked")).expect("a test may create folders");
+    assert_eq!(xtask::Commit::of(&dir.path().join("unpacked")), None);
 }

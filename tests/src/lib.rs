@@ -50,4 +50,6 @@ pub mod modules {
     pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.
     pub const FAULTY_2: &str = env!("MODULE_FAULTY_2_0_0");
+    /// The same as version 2.0.1, which migrates in steps.
+    pub const FAULTY_STEPPED: &str = env!("MODULE_FAULTY_2_0_1");
 }

@@ -28,10 +28,10 @@ pub fn build(folder: &Path, defines: &[&str], component: &Path) -> Result<()> {
     let sdk = workspace().join(SDK);
     let mut sources = sources(folder)?;
     sources.push(sdk.join("quorate.c"));
-    let core = component.with_extension(format!("core.{}", std::process::id()));
-    component
-        .parent()
-        .map_or(Ok(()), fs::create_dir_all)
+    // The linker writes the name of its output into the module, so only the folder may differ.
+    let scratch = component.with_extension(format!("core.{}", std::process::id()));
+    let core = scratch.join("module.wasm");
+    fs::create_dir_all(&scratch)
         .with_context(|| format!("cannot create the folder of {}", component.display()))?;
     let mut clang = Command::new(find("clang")?);
     clang.arg(format!("--target={TARGET}"));
@@ -40,7 +40,10 @@ pub fn build(folder: &Path, defines: &[&str], component: &Path) -> Result<()> {
     clang.arg("-I").arg(&sdk);
     // Absolute paths are removed from the output, so that equal sources give equal bytes in every
     // directory.
-    clang.arg(format!("-ffile-prefix-map={}=.", workspace().display()));
+    for (place, name) in [(folder, "."), (&sdk, SDK)] {
+        let place: PathBuf = place.components().collect();
+        clang.arg(format!("-ffile-prefix-map={}={name}", place.display()));
+    }
     let mut linker = OsString::from("-fuse-ld=");
     linker.push(find("wasm-ld")?);
     clang.arg(linker);
@@ -49,12 +52,13 @@ pub fn build(folder: &Path, defines: &[&str], component: &Path) -> Result<()> {
     }
     clang.arg(format!("-Wl,-z,stack-size={STACK_BYTES}"));
     clang.args(&sources).arg("-o").arg(&core);
-    let status = clang.status().context("cannot run clang")?;
-    if !status.success() {
-        bail!("clang failed for the C module in {}; its messages are above", folder.display());
-    }
-    let made = componentise(&core);
-    fs::remove_file(&core).with_context(|| format!("cannot remove {}", core.display()))?;
+    let made = clang.status().context("cannot run clang").and_then(|status| {
+        if !status.success() {
+            bail!("clang failed for the C module in {}; its messages are above", folder.display());
+        }
+        componentise(&core)
+    });
+    fs::remove_dir_all(&scratch).with_context(|| format!("cannot remove {}", scratch.display()))?;
     write_if_changed(component, &made?)
 }
 

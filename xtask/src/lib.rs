@@ -10,8 +10,11 @@
 
 pub mod bindings;
 pub mod clang;
+mod commit;
+mod folders;
 mod toolchain;
 
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,6 +22,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 
+pub use commit::Commit;
 use toolchain::{TARGET, Toolchain};
 
 /// The size of a guest's stack in linear memory. The stack lies at the start of that memory, so an
@@ -26,6 +30,10 @@ use toolchain::{TARGET, Toolchain};
 /// is also most of the memory with which a small guest begins. `.cargo/config.toml` has the same
 /// size for `cargo component build`.
 const STACK_BYTES: u32 = 128 << 10;
+
+/// The beginnings of the variables by which a builder's settings would change a module.
+const PROFILE_VARIABLES: [&str; 3] =
+    ["CARGO_PROFILE_RELEASE_", "CARGO_INCREMENTAL", "CARGO_BUILD_INCREMENTAL"];
 
 /// A module of this repository in one version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +50,7 @@ pub struct Module {
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
 /// The Rust modules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 7] = [
+pub const MODULES: [Module; 8] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -50,6 +58,7 @@ pub const MODULES: [Module; 7] = [
     Module { name: "kv", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "faulty", variant: None, features: &[] },
     Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
+    Module { name: "faulty", variant: Some("2.0.1"), features: &["stepped"] },
 ];
 
 /// The sources of the modules, relative to the workspace. A build script must run again when they
@@ -70,16 +79,17 @@ impl Module {
     /// Returns the version that the module reports.
     ///
     /// # Panics
-    /// If the package has no version of its own in its `Cargo.toml`.
+    /// If neither the package nor the workspace has a version in its `Cargo.toml`.
     pub fn version(&self) -> String {
-        let of_package = || {
-            let path = workspace().join("modules").join(self.name).join("Cargo.toml");
-            let manifest = fs::read_to_string(path).ok()?;
+        let of = |folder: PathBuf| {
+            let manifest = fs::read_to_string(folder.join("Cargo.toml")).ok()?;
             let version = manifest.lines().find_map(|line| line.strip_prefix("version = \""))?;
             Some(version.split('"').next()?.to_owned())
         };
-        let version = self.variant.map(str::to_owned).or_else(of_package);
-        version.expect("the Cargo.toml of a module has a line with its version")
+        let of_package = || of(workspace().join("modules").join(self.name));
+        let version =
+            self.variant.map(str::to_owned).or_else(of_package).or_else(|| of(workspace()));
+        version.expect("a Cargo.toml has a line with the version")
     }
 
     /// Returns the name of the component file.
@@ -133,18 +143,33 @@ fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
         .and_then(|file| file.lock().map(|()| file))
         .with_context(|| format!("cannot lock {}", lock_path.display()))?;
 
-    let mut cargo = Toolchain::find(&workspace)?.cargo(&workspace);
+    let toolchain = Toolchain::find(&workspace)?;
+    let mut cargo = toolchain.cargo(&workspace);
     cargo.args(["rustc", "--locked", "--lib", "--crate-type", "cdylib"]);
     cargo.args(["--package", module.name, "--profile", profile, "--target", TARGET]);
     cargo.args(["--features", &module.features.join(",")]);
     cargo.arg("--target-dir").arg(&target_dir);
-    cargo.env("RUSTFLAGS", rustflags(&workspace));
-    let status = cargo.status().context("cannot run cargo")?;
-    anyhow::ensure!(
-        status.success(),
-        "cargo failed for module {}; its messages are above",
-        module.name
-    );
+    for (name, _) in std::env::vars_os() {
+        if PROFILE_VARIABLES.iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            cargo.env_remove(name);
+        }
+    }
+    let mut compile = |flags: &OsStr| {
+        let status = cargo.env("CARGO_ENCODED_RUSTFLAGS", flags).status();
+        anyhow::ensure!(
+            status.context("cannot run cargo")?.success(),
+            "cargo failed for module {}; its messages are above",
+            module.name
+        );
+        Ok(())
+    };
+    let flags = rustflags(&toolchain, &workspace, &target_dir)?;
+    compile(&flags)?;
+    // The first download from a registry creates a folder that the flags did not name.
+    let complete = rustflags(&toolchain, &workspace, &target_dir)?;
+    if complete != flags {
+        compile(&complete)?;
+    }
 
     let core = target_dir.join(TARGET).join(profile).join(module.name).with_extension("wasm");
     let component = componentise(&core)?;
@@ -220,13 +245,12 @@ fn hexadecimal(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Returns the compiler flags. They remove absolute paths from the output, so that equal sources
-/// give equal bytes in every directory.
-fn rustflags(workspace: &Path) -> String {
-    format!(
-        "-Clink-arg=--stack-first -Clink-arg=-zstack-size={STACK_BYTES} --remap-path-prefix={}=.",
-        workspace.display()
-    )
+/// Returns the compiler flags, in the encoding of Cargo that allows blanks in them.
+fn rustflags(toolchain: &Toolchain, workspace: &Path, target_dir: &Path) -> Result<OsString> {
+    let stack = format!("-Clink-arg=-zstack-size={STACK_BYTES}");
+    let mut flags = vec![OsString::from("-Clink-arg=--stack-first"), stack.into()];
+    flags.extend(folders::remappings(toolchain, workspace, target_dir)?);
+    Ok(flags.join(OsStr::new("\x1f")))
 }
 
 /// Converts the file of a core module to a component.

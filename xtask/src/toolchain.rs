@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 
 /// The target for which modules are compiled.
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
@@ -63,6 +63,12 @@ impl Toolchain {
             Self::Debian => "/usr/bin/cargo",
         };
         self.command(program, workspace)
+    }
+
+    /// Returns what this toolchain's compiler prints for an option.
+    pub(crate) fn ask(&self, workspace: &Path, option: &str) -> Result<String> {
+        let output = self.command("rustc", workspace).arg(option).output();
+        Ok(String::from_utf8(output.context("cannot run rustc")?.stdout)?)
     }
 
     /// Returns a command for a program, with this toolchain first in PATH.

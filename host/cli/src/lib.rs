@@ -53,7 +53,7 @@ pub use lake::{Inventory, State, Table, clean_up};
 
 /// Run and operate a cluster of Quorate frontends
 #[derive(Parser)]
-#[command(name = "quorate", version, max_term_width = 100)]
+#[command(name = "quorate", version = env!("QUORATE_VERSION"), max_term_width = 100)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

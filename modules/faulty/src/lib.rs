@@ -35,7 +35,8 @@
 //! `faulty.pairs` has two rows per page.
 //!
 //! The feature `schema2` builds version 2.0.0. Each version migrates from the other, one pair per
-//! step. In schema 2, all values end in `+`.
+//! step. In schema 2, all values end in `+`. The feature `stepped` builds version 2.0.1, which
+//! migrates to schema 2 between other commands.
 
 mod fault;
 mod machine;

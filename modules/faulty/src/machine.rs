@@ -10,7 +10,13 @@ use quorate_guest::{
 use crate::fault::Forced;
 use crate::script::{self, Step};
 
-const VERSION: &str = if cfg!(feature = "schema2") { "2.0.0" } else { "1.0.0" };
+const VERSION: &str = if cfg!(feature = "stepped") {
+    "2.0.1"
+} else if cfg!(feature = "schema2") {
+    "2.0.0"
+} else {
+    "1.0.0"
+};
 pub(crate) const SCHEMA: u32 = if cfg!(feature = "schema2") { 2 } else { 1 };
 const OTHER_SCHEMA: u32 = 3 - SCHEMA;
 /// The last byte of each value in schema 2.
@@ -44,6 +50,7 @@ impl Machine for Faulty {
     fn describe() -> Description {
         let mut description = Description::new("faulty", VERSION, SCHEMA);
         description.migrates_from.push(OTHER_SCHEMA);
+        description.serves.extend(cfg!(feature = "stepped").then_some(OTHER_SCHEMA));
         description.relations.push(Relation {
             name: RelationName::new("faulty", "pairs"),
             columns: vec![
