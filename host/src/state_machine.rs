@@ -39,9 +39,11 @@ mod quarantine;
 mod recovery;
 mod registry;
 mod requests;
+mod rollback;
 mod rows;
 mod signature;
 mod summary;
+mod traps;
 mod view;
 mod words;
 
@@ -100,6 +102,7 @@ pub use requests::{
 };
 pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, TRUSTED_KEYS};
 pub use summary::StateSummary;
+pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
 
 /// Version of the key layout and of the row formats. A state with another version is not opened.

@@ -102,3 +102,35 @@ fn a_file_that_is_no_module_is_refused_and_the_cluster_goes_on() {
     assert_eq!(client.ok("SHOW MODULES").rows().len(), 1);
     client.ok("CREATE DATABASE still_here");
 }
+
+#[test]
+fn the_plan_says_whether_a_rollback_is_possible_and_refusals_say_what_to_do() {
+    let cluster = Cluster::start_with(1, Some(modules::KV));
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
+    let rollback = |file: &str, module: &str| {
+        frontend.module(&["install", file]).expect(0, &[]);
+        let plan = client.ok(&format!("EXPLAIN ACTIVATE MODULE '{module}'"));
+        plan.cell(("Property", "Rollback"), "Value").expect("the plan has the row").to_owned()
+    };
+    assert_eq!(rollback(modules::KV_TWIN, "kv@1.0.1"), "possible");
+    assert_eq!(rollback(modules::FAULTY_2, "faulty@2.0.0"), "possible");
+    let printed = frontend.module(&["activate", "faulty@2.0.0"]).expect(1, &["add --breaking"]);
+    assert!(!printed.contains("BREAKING"), "{printed}");
+
+    let obstacle = "not possible: kv@1.0.0 cannot migrate from schema 2";
+    assert_eq!(rollback(modules::KV_2, "kv@2.0.0"), obstacle);
+    frontend.module(&["activate", "kv@2.0.0"]).expect(0, &[obstacle]);
+    client.error("ROLLBACK MODULE", "under a new version number, with 2 in `migrates_from`");
+}
+
+#[test]
+fn an_installation_names_the_frontends_that_have_not_answered() {
+    let mut cluster = Cluster::start_with(3, Some(modules::KV));
+    let [leader, away, _] = cluster.leader_and_followers();
+    let port = cluster.frontends[away].edit_log_port().to_string();
+    cluster.frontends[away].stop();
+    let printed = cluster.frontends[leader].module(&["install", modules::KV_TWIN]).expect(0, &[]);
+    let is_named = |line: &str| line.contains(&port) && line.contains("has not answered yet");
+    assert!(printed.lines().any(is_named), "{printed}");
+}

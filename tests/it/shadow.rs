@@ -95,11 +95,11 @@ fn a_migration_is_counted_on_any_frontend_and_replayed_from_its_snapshot() {
     let replay = one(&shown, "replay").1;
     assert!(replay.contains("from the snapshot at LSN "), "{replay}");
     assert!(replay.ends_with(&format!(" with {} commands", KEYS / 2)), "{replay}");
-    // The 300 keys in the snapshot are migrated, in steps of 256.
+    // All keys of the present state are migrated, in steps of 256.
     let (severity, migration) = one(&shown, "migration");
     assert_eq!(severity, "INFO");
-    let has_steps = migration.starts_with("step by step from schema 1 to 2: 2 steps in ");
-    assert!(has_steps && migration.contains(&format!(", {} keys", KEYS / 2)), "{migration}");
+    let has_steps = migration.starts_with("step by step from schema 1 to 2: 3 steps in ");
+    assert!(has_steps && migration.contains(&format!(", {KEYS} keys")), "{migration}");
     assert_eq!(one(&shown, "idempotency"), ("INFO", "a second migration writes nothing"));
     assert_eq!(one(&shown, "outcomes"), ("INFO", "0 of 300 commands end differently"));
     // The check has changed nothing.
@@ -128,12 +128,12 @@ fn a_trap_is_shown_with_its_functions_and_command_and_ends_the_program_with_an_e
     assert!(at.is_some() && different.len() == 1, "{}", shown.text);
     // The payload is `TRAP 2` in the packed form of the module.
     let payload = r"; its payload: '\x01\x12\x02'";
-    for part in ["now rejected: aborted (", "faulty::script::run", payload] {
+    for part in ["now rejected: aborted (panicked at ", "faulty::script::run", payload] {
         assert!(different[0].contains(part), "'{part}' is not in: {}", different[0]);
     }
     // With the other schema, values end in '+'.
     assert_eq!(one(&shown, "replies"), ("NOTICE", "1 of 4 replies differ"), "{}", shown.text);
-    assert_eq!(one(&shown, "idempotency"), ("NOTICE", "a second migration changes 2 keys"));
+    assert_eq!(one(&shown, "idempotency"), ("NOTICE", "a second migration changes 3 keys"));
 
     // With these rows, the migration traps, and the function `check` of the module reports an
     // inconsistency.
@@ -147,6 +147,36 @@ fn a_trap_is_shown_with_its_functions_and_command_and_ends_the_program_with_an_e
     let printed = frontend.module(&["check", "faulty@2.0.0"]).expect(1, &texts);
     let migration = printed.lines().find(|line| line.starts_with("ERROR  migration: "));
     assert!(migration.is_some_and(|line| line.contains("faulty::script::run")), "{printed}");
+}
+
+#[test]
+fn a_migration_that_fails_on_the_newest_rows_is_an_error_whole_and_in_steps() {
+    let cluster = Cluster::start_with(1, Some(modules::FAULTY));
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
+    install(frontend, modules::FAULTY_2);
+    install(frontend, modules::FAULTY_STEPPED);
+    client.ok("PUT a 1; PUT b 2; PUT migrate@b TRAP");
+    for (module, end) in [("faulty@2.0.0", "; the module aborted"), ("faulty@2.0.1", "at step 2: ")]
+    {
+        let first = "ERROR  migration: migrate: panicked at modules/faulty/src/script.rs:";
+        let texts = [first, ": asked to trap in faulty::script::run", end, "1 finding speaks"];
+        let printed = frontend.module(&["check", module]).expect(1, &texts);
+        assert!(!printed.contains("panicking"), "{printed}");
+    }
+
+    // The activation would succeed now, although it would have failed before the newest entry.
+    client.ok("DELETE migrate@b");
+    let shown = client.ok("CHECK MODULE 'faulty@2.0.0' LIMIT 1");
+    assert_eq!(errors(&shown), 0, "{}", shown.text);
+    assert!(one(&shown, "commands").1.contains("on the earlier state"), "{}", shown.text);
+
+    // Only the new module finds this in the present state.
+    client.ok("PUT check TRAP 2");
+    let shown = check(frontend, "faulty@2.0.0");
+    let (severity, finding) = one(&shown, "migration");
+    assert!(severity == "ERROR" && finding.starts_with("check: panicked at "), "{}", shown.text);
+    client.error("ACTIVATE MODULE 'faulty@2.0.0'", "aborted");
 }
 
 #[test]

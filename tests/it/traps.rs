@@ -1,4 +1,4 @@
-//! After a trap in a module, the log shows its place in the module and the statement.
+//! After a trap in a module, the log and the answer show its place in the module.
 
 use quorate_tests::{Cluster, eventually, modules};
 
@@ -44,4 +44,46 @@ fn commands_that_are_rejected_are_counted_by_reason_and_told_in_one_line() {
         log.lines().find(counts).map(str::to_owned)
     });
     assert!(line.contains("faulty@1.0.0") && line.contains(" aborted"), "{line}");
+}
+
+/// The beginning and the end of the panic of the statement `TRAP`.
+const PANIC: [&str; 2] = ["panicked at modules/faulty/src/script.rs:", ": asked to trap"];
+
+fn assert_panic(text: &str) {
+    assert!(PANIC.iter().all(|part| text.contains(part)) && !text.contains("panicking"), "{text}");
+}
+
+#[test]
+fn only_users_who_may_install_modules_get_a_panic_and_all_get_the_name_of_a_limit() {
+    let cluster = Cluster::start_with(1, Some(modules::FAULTY));
+    let root = cluster.frontends[0].mariadb();
+    root.ok("CREATE USER jack IDENTIFIED BY 'a long secret'");
+    root.ok("CREATE ROLE users; GRANT USE MODULE ON SYSTEM TO ROLE users; GRANT users TO jack");
+    root.ok("SET DEFAULT ROLE ALL TO jack; PUT scan TRAP");
+    let jack = root.login("jack", "a long secret");
+    // The client sends what is before the delimiter as one statement.
+    let after_many_lines = "DELIMITER //\nLOG 100; TRAP//";
+    for statement in ["TRAP", after_many_lines, "EVALUATE TRAP", "SELECT * FROM faulty.pairs"] {
+        assert_panic(&root.error(statement, "the module aborted"));
+        let error = jack.error(statement, "the module aborted");
+        assert!(!error.contains("script") && !error.contains("asked to"), "{error}");
+    }
+    jack.error("OVERSIZE", "size limit; nothing was changed (limit exceeded by a value)");
+    jack.error("REPLY 2000000", "size limit; nothing was changed (limit exceeded by a reply)");
+}
+
+#[test]
+fn the_panic_of_a_migration_is_told_where_its_failure_is_shown() {
+    let cluster = Cluster::start_with(1, Some(modules::FAULTY));
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
+    for file in [modules::FAULTY_2, modules::FAULTY_STEPPED] {
+        frontend.module(&["install", file]).expect(0, &[]);
+    }
+    client.ok("PUT a 1; PUT b 2; PUT migrate@b TRAP");
+    assert_panic(&client.error("ACTIVATE MODULE 'faulty@2.0.0'", "(migrate: panicked at "));
+    assert_panic(&client.ok("SHOW MODULE HISTORY").text);
+    frontend.module(&["activate", "faulty@2.0.1"]).expect(1, &["stopped after 1 steps", PANIC[0]]);
+    assert_panic(&client.ok("SHOW MODULE 'faulty@2.0.1'").text);
+    assert_panic(&client.ok("CHECK MODULE 'faulty@2.0.1'").text);
 }

@@ -316,11 +316,11 @@ fn a_trap_is_explained_with_the_names_of_the_modules_functions() {
     let prepared = Prepared::stopped();
     let log = prepared.frontend.log();
     let line = log.lines().find(|line| line.contains("a command was ended")).unwrap_or_default();
-    for part in ["faulty@1.0.0", "apply", "unreachable", "script::run"] {
+    for part in ["faulty@1.0.0", "apply", "asked to trap", "script::run"] {
         assert!(line.contains(part), "'{part}' in: {line}");
     }
     let lsn = (prepared.snapshot + 1).to_string();
-    let texts = ["rejected: aborted", "ended: wasm trap", "script::run", "digests are equal"];
+    let texts = ["rejected: aborted", "ended: panicked at", "script::run", "digests are equal"];
     quorate("replay", &prepared.meta_dir(), &["--lsn", &lsn, "--trace"]).expect(0, &texts);
     // The name appears in this frontend's log and in a replay only, not in stored data.
     let options = RocksStateOptions::with_block_cache(1 << 20);

@@ -71,7 +71,7 @@ enum Verb {
     },
     /// List all attempts to activate a module
     History,
-    /// Test an installed module on a copy of the state, with commands from the recent log
+    /// Migrate and check a copy of the state with an installed module, and replay recent commands
     Check(check::Arguments),
 }
 
@@ -152,7 +152,29 @@ pub async fn upload(
         };
         table::print(&format!("{} {word}", one.frontend))?;
     }
-    Ok(format!("{name}@{version}"))
+    let module = format!("{name}@{version}");
+    match missing_voters(client, &module).await {
+        Ok(mut silent) => {
+            silent.retain(|name| response.acknowledgements.iter().all(|it| it.frontend != *name));
+            for name in silent {
+                table::print(&format!(
+                    "{name} has not answered yet; see `quorate module show {module}`"
+                ))?;
+            }
+        }
+        Err(error) => {
+            table::print_error(&format!("other frontends may not have answered: {error:#}"))
+        }
+    }
+    Ok(module)
+}
+
+/// Returns the names of the voters that have not said that they can run a module.
+async fn missing_voters(client: &mut Client, module: &str) -> anyhow::Result<Vec<String>> {
+    let statement = format!("EXPLAIN ACTIVATE MODULE {}", quorate_sql::quote_string(module));
+    let plan = rows(client, &statement, TIMEOUT).await?;
+    let names = activate::property(&plan, "MissingVoters").unwrap_or_default();
+    Ok(names.split_terminator(", ").map(str::to_owned).collect())
 }
 
 pub fn read_signature(file: &Path) -> Result<String, Exit> {

@@ -1,6 +1,8 @@
 //! A test of a module on copies of the state of a running frontend.
 //!
 //! ```text
+//! present state ──> copy ── check, activate, migrate, check ──> findings
+//!
 //! snapshot ── catch up ──> copy A ── the log, with the active module ──> outcomes, digests, costs
 //!                            │
 //!                            └─ copy B ── activate, migrate ── the same commands ──> compared
@@ -13,8 +15,8 @@
 //!
 //! The run replays the newest entries, up to the requested number, but none from before the
 //! activation of the active module: older commands were made for another module. Only the newest
-//! entries have stored digests to compare with. If there is nothing to replay, the run migrates and
-//! checks the present state.
+//! entries have stored digests to compare with. Only the copy of the present state shows whether
+//! the activation would succeed.
 
 mod base;
 mod gauge;

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 
 use super::keys;
 use super::rows;
+use super::traps::Traps;
 use crate::types::{Level, Levels, ModuleDigest, ModuleManifest, ViewError};
 use crate::wasm::{CompilePriority, Fault, Module, Runtime};
 
@@ -55,6 +56,7 @@ pub enum LoadError {
 pub struct Modules {
     runtime: Runtime,
     ready: Arc<Mutex<Ready>>,
+    pub traps: Traps,
 }
 
 #[derive(Default)]
@@ -72,7 +74,7 @@ struct Ready {
 impl Modules {
     /// Returns an empty set.
     pub fn new(runtime: Runtime) -> Self {
-        Self { runtime, ready: Arc::default() }
+        Self { runtime, ready: Arc::default(), traps: Traps::default() }
     }
 
     /// Returns the levels that this program can run.

@@ -8,7 +8,7 @@ use wasmtime::ResourceLimiter;
 
 use super::abi::{self, Context};
 use super::accounts::CallAccounts;
-use super::call_error::{Fault, ImportError};
+use super::call_error::{Fault, ImportError, panic_in};
 use super::engine::{MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::overlay::Overlay;
 use super::rules::Prices;
@@ -114,6 +114,10 @@ pub(super) struct Call {
     /// The documents that `evaluate` wants deleted; `None` in other functions.
     pub deletions: Option<Vec<String>>,
     pub trace_lines: u32,
+    /// The number of lines among them that are errors.
+    pub error_lines: u32,
+    /// The place and text of a panic that the module has traced in this call.
+    pub panic: Option<String>,
     /// The prefix of all keys of the module. The module never sees it.
     pub prefix: Bytes,
     /// True if the engine counts fuel.
@@ -141,6 +145,8 @@ impl Call {
             event_bytes: 0,
             deletions: None,
             trace_lines: 0,
+            error_lines: 0,
+            panic: None,
             prefix,
             metered,
             prices: Prices::FIRST,
@@ -158,6 +164,22 @@ impl Call {
         self.effects = Effects::default();
         self.event_bytes = 0;
         self.trace_lines = 0;
+        self.error_lines = 0;
+        self.panic = None;
+    }
+
+    /// Keeps a traced error if it reports a panic, because the trap that follows has no text.
+    ///
+    /// # Errors
+    /// Ends a call without fuel at once. Any other runs on to its trap, because the fuel that it
+    /// needs until then can change its outcome.
+    pub fn note_error(&mut self, line: &str) -> Result<(), ImportError> {
+        let Some(panic) = panic_in(line) else { return Ok(()) };
+        if !self.metered {
+            return Err(ImportError::Panic(panic));
+        }
+        self.panic = Some(panic);
+        Ok(())
     }
 
     /// Ends the call and returns its overlay and its other effects.

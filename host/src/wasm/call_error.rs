@@ -18,6 +18,15 @@ use crate::types::{Rejection, ViewError};
 const FUNCTIONS_MAX: usize = 12;
 const FUNCTION_BYTES_MAX: usize = 120;
 
+/// The beginning of the error that a module traces when it panics.
+const PANIC: &str = "panicked at ";
+
+/// Returns place and text of a panic in one line, if a traced error reports one.
+pub(in crate::wasm) fn panic_in(traced: &str) -> Option<String> {
+    let lines = || traced.lines().map(str::trim).collect::<Vec<_>>().join(" ");
+    traced.starts_with(PANIC).then(lines)
+}
+
 /// This frontend could not run the module: a storage error, no free instance, a damaged artefact,
 /// or an error of unknown cause. A fault is never an outcome: apply must stop, and may try again.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -48,9 +57,18 @@ pub enum ReadError {
 }
 
 impl ReadError {
-    /// Returns the error that the client gets.
+    /// Returns the error that any client may get.
     pub fn failure(&self) -> Failure {
+        self.failure_for(false)
+    }
+
+    /// Returns the error for a client. The text of a panic can contain stored data, so it is only
+    /// there if the client `sees_panics`.
+    pub fn failure_for(&self, sees_panics: bool) -> Failure {
         match self {
+            Self::Trap(why) if !sees_panics && why.starts_with(PANIC) => {
+                Self::Trap("it panicked; the log of this frontend has the reason".into()).failure()
+            }
             Self::Failure(failure) => failure.clone(),
             Self::Trap(_) | Self::Fault(_) => Failure::of(errors::OTHER, self.to_string()),
             Self::Deadline => Failure::of(errors::TIMEOUT, self.to_string()),
@@ -67,6 +85,9 @@ pub(in crate::wasm) enum ImportError {
     /// The call used an import that it may not use, or passed malformed bytes.
     #[error("{0}")]
     Breach(&'static str),
+    /// A read-only call has traced this panic.
+    #[error("{0}")]
+    Panic(String),
     /// The deadline of a read-only call passed.
     #[error("deadline")]
     Deadline,
@@ -81,7 +102,7 @@ impl From<ViewError> for ImportError {
     }
 }
 
-/// The reason why a call was ended, as text for the local log. Only the [`Rejection`] is
+/// The reason why a call was ended, as text of this frontend. Only the [`Rejection`] is
 /// replicated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::wasm) struct TrapReason {
@@ -92,11 +113,6 @@ pub(in crate::wasm) struct TrapReason {
 }
 
 impl TrapReason {
-    /// Creates a reason that did not occur inside of a function.
-    pub fn new(reason: &str) -> Self {
-        Self { reason: reason.to_owned(), functions: Vec::new() }
-    }
-
     fn of(error: &wasmtime::Error) -> Self {
         let functions = error.downcast_ref::<WasmBacktrace>().map(functions).unwrap_or_default();
         Self { reason: error.root_cause().to_string(), functions }
@@ -123,7 +139,7 @@ fn functions(backtrace: &WasmBacktrace) -> Vec<String> {
     let frames = text.lines().filter_map(|line| line.split_once(" - "));
     let names = frames.map(|(_, rest)| rest.split_once('!').map_or(rest, |(_, name)| name));
     let mut told: Vec<(String, u32)> = Vec::new();
-    for mut name in names.map(without_hashes) {
+    for mut name in without_panicking(names.map(without_hashes).collect()) {
         // The name of a generic function can be very long.
         name.truncate(name.floor_char_boundary(FUNCTION_BYTES_MAX));
         match told.last_mut() {
@@ -133,6 +149,20 @@ fn functions(backtrace: &WasmBacktrace) -> Vec<String> {
     }
     let name = |(name, times)| if times == 1 { name } else { format!("{name} ({times} times)") };
     told.into_iter().take(FUNCTIONS_MAX).map(name).collect()
+}
+
+/// Removes the innermost functions, if they only raise and report a panic.
+fn without_panicking(mut names: Vec<String>) -> Vec<String> {
+    const RAISING: [&str; 3] =
+        ["core::panicking::", "std::panicking::begin", "std::panicking::panic"];
+    let raises = |name: &String| RAISING.iter().any(|start| name.starts_with(start));
+    if let Some(last) = names.iter().rposition(raises) {
+        // Functions such as `core::option::unwrap_failed` follow.
+        let fails = |name: &&String| name.starts_with("core::") && name.contains("_fail");
+        let helpers = names[last + 1..].iter().take_while(fails).count();
+        names.drain(..=last + helpers);
+    }
+    names
 }
 
 /// Returns a Rust function name without the hashes that the compiler adds to functions and crates.
@@ -158,12 +188,26 @@ pub(in crate::wasm) enum CallError {
     Fault(Fault),
 }
 
+impl CallError {
+    /// Takes a panic that the call has traced as the reason of its trap.
+    pub fn after(self, panic: Option<String>) -> Self {
+        match (self, panic) {
+            (Self::Rejected(Rejection::Aborted, why), Some(reason)) => {
+                Self::Rejected(Rejection::Aborted, TrapReason { reason, ..why })
+            }
+            (other, _) => other,
+        }
+    }
+}
+
 impl From<wasmtime::Error> for CallError {
     fn from(error: wasmtime::Error) -> Self {
         let why = || TrapReason::of(&error);
         match error.downcast_ref::<ImportError>() {
             Some(ImportError::Limit(_)) => return Self::Rejected(Rejection::Limit, why()),
-            Some(ImportError::Breach(_)) => return Self::Rejected(Rejection::Aborted, why()),
+            Some(ImportError::Breach(_) | ImportError::Panic(_)) => {
+                return Self::Rejected(Rejection::Aborted, why());
+            }
             Some(ImportError::Deadline) => return Self::Deadline,
             Some(ImportError::Fault(fault)) => return Self::Fault(fault.clone()),
             None => {}
@@ -267,6 +311,16 @@ mod tests {
             "std::a::<core::b>"
         );
         assert_eq!(without_hashes("a::hash::<[u8]>"), "a::hash::<[u8]>");
+    }
+
+    #[test]
+    fn a_panic_is_one_line_and_begins_at_the_function_that_caused_it() {
+        let panic = panic_in("panicked at src/lib.rs:3:5:\nunequal\n  left: 1");
+        assert_eq!(panic.as_deref(), Some("panicked at src/lib.rs:3:5: unequal left: 1"));
+        assert_eq!(panic_in("the row is damaged"), None);
+        let names = ["abort", "core::panicking::panic_fmt", "core::option::unwrap_failed", "m::f"];
+        assert_eq!(without_panicking(names.map(String::from).into()), ["m::f"]);
+        assert_eq!(without_panicking(vec!["m::g".into(), "m::f".into()]), ["m::g", "m::f"]);
     }
 
     #[test]

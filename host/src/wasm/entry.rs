@@ -15,7 +15,7 @@ use quorate_wire::{Codec, Finding, Limits, Reply};
 
 use super::abi::CheckPage;
 use super::call::{Call, Effects, EntryContext, Mode};
-use super::call_error::{CallError, Fault, TrapReason};
+use super::call_error::{CallError, Fault, ImportError};
 use super::exports::Exports;
 use super::module::{Code, Module};
 use super::native;
@@ -53,6 +53,8 @@ pub struct EntryRun {
     fuel_left: u64,
     answered_bytes: usize,
     tracer: Option<Tracer>,
+    /// The reason for the last rejection.
+    trap: Option<String>,
 }
 
 impl EntryRun {
@@ -69,6 +71,7 @@ impl EntryRun {
             fuel_left: u64::MAX,
             answered_bytes: 0,
             tracer: None,
+            trap: None,
         }
     }
 
@@ -106,6 +109,12 @@ impl EntryRun {
         self
     }
 
+    /// Returns the reason why the last rejected call was ended. It is a text of this frontend, and
+    /// must not become part of an outcome or a row. For an exceeded limit it only names the limit.
+    pub fn take_trap(&mut self) -> Option<String> {
+        self.trap.take()
+    }
+
     /// Runs one command. If the outcome is [`Outcome::Applied`], `overlay` holds its writes.
     /// Otherwise the command leaves no writes and no other effects.
     ///
@@ -129,9 +138,9 @@ impl EntryRun {
                 |live, exports| live.apply(&exports.apply, command),
                 |reply: &Vec<u8>| {
                     if reply.len() > REPLY_BYTES_MAX {
-                        return Err(Rejection::Limit);
+                        return Err(ImportError::Limit("a reply"));
                     }
-                    Reply::unpack(reply).map_err(|_| Rejection::Aborted)?;
+                    Reply::unpack(reply).map_err(|_| ImportError::Breach("a malformed reply"))?;
                     Ok(reply.len())
                 },
             )?,
@@ -194,7 +203,11 @@ impl EntryRun {
                 |live, exports| exports.migrate(live, from_schema, cursor),
                 |next: &Option<Vec<u8>>| {
                     let bytes = next.as_ref().map_or(0, Vec::len);
-                    if bytes > CURSOR_BYTES_MAX { Err(Rejection::Limit) } else { Ok(0) }
+                    if bytes > CURSOR_BYTES_MAX {
+                        Err(ImportError::Limit("a cursor"))
+                    } else {
+                        Ok(0)
+                    }
                 },
             )?,
         };
@@ -225,9 +238,10 @@ impl EntryRun {
             |page: &CheckPage| {
                 let next_bytes = page.next.as_ref().map_or(0, Vec::len);
                 if page.findings.len() > REPLY_BYTES_MAX || next_bytes > CURSOR_BYTES_MAX {
-                    return Err(Rejection::Limit);
+                    return Err(ImportError::Limit("the findings or the cursor of a page"));
                 }
-                findings = Codec::unpack(&page.findings).map_err(|_| Rejection::Aborted)?;
+                findings = Codec::unpack(&page.findings)
+                    .map_err(|_| ImportError::Breach("malformed findings"))?;
                 Ok(0)
             },
         )?;
@@ -242,7 +256,7 @@ impl EntryRun {
         mode: Mode,
         context: EntryContext,
         call: impl FnOnce(&mut RunningInstance, &Exports) -> wasmtime::Result<Answer<T>>,
-        check: impl FnOnce(&T) -> Result<usize, Rejection>,
+        check: impl FnOnce(&T) -> Result<usize, ImportError>,
     ) -> Result<Result<(T, Effects), Outcome>, Fault> {
         let at = At { lsn: context.lsn.0, index: context.index, export: mode.export() };
         let module = Arc::clone(&self.module);
@@ -268,9 +282,13 @@ impl EntryRun {
                 let written = self.written_bytes + overlay.written_bytes();
                 let answered = check(&result).and_then(|bytes| {
                     let answered = self.answered_bytes + event_bytes + bytes;
-                    let fits =
-                        written <= ENTRY_WRITTEN_BYTES_MAX && answered <= ENTRY_ANSWERED_BYTES_MAX;
-                    if fits { Ok(answered) } else { Err(Rejection::Limit) }
+                    if written > ENTRY_WRITTEN_BYTES_MAX {
+                        Err(ImportError::Limit("the writes of an entry"))
+                    } else if answered > ENTRY_ANSWERED_BYTES_MAX {
+                        Err(ImportError::Limit("the replies and events of an entry"))
+                    } else {
+                        Ok(answered)
+                    }
                 });
                 match answered {
                     Ok(answered) => {
@@ -280,7 +298,7 @@ impl EntryRun {
                         overlay.commit();
                         return Ok(Ok((result, effects)));
                     }
-                    Err(rejection) => CallError::Rejected(rejection, TrapReason::new("its result")),
+                    Err(error) => wasmtime::Error::from(error).into(),
                 }
             }
             Ok(Err(refusal)) => {
@@ -289,7 +307,7 @@ impl EntryRun {
                 overlay.rollback();
                 return Ok(Err(Outcome::Refused(refusal.into())));
             }
-            Err(error) => error.into(),
+            Err(error) => CallError::from(error).after(live.store.data_mut().panic.take()),
         };
         overlay.rollback();
         self.reject(rejection, &at, left).map(Err)
@@ -309,8 +327,8 @@ impl EntryRun {
 
     /// Turns the error that ended a call into the replicated outcome of its command. Fails if the
     /// error is a fault of this frontend. The outcome has no error text, because that can differ
-    /// between frontends. The text goes only to the local log.
-    fn reject(&self, ending: CallError, at: &At, left: u64) -> Result<Outcome, Fault> {
+    /// between frontends. The text stays on this frontend.
+    fn reject(&mut self, ending: CallError, at: &At, left: u64) -> Result<Outcome, Fault> {
         match ending {
             CallError::Rejected(rejection, why) => {
                 let At { lsn, index, export } = *at;
@@ -320,6 +338,8 @@ impl EntryRun {
                     "a command was ended: {}", why.reason
                 );
                 self.tracer.iter().for_each(|tracer| tracer.end(left, Some(why.to_string())));
+                let is_limit = rejection == Rejection::Limit;
+                self.trap = Some(if is_limit { why.reason } else { why.to_string() });
                 Ok(Outcome::Rejected(rejection))
             }
             CallError::Deadline => Err(Fault("a deadline ended a replicated call".to_owned())),

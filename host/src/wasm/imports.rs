@@ -308,18 +308,30 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
     });
     charge(&mut cx, |price| price.call, TRACE_LINE_BYTES_MAX)?;
     given(&cx, Vec::new);
-    let lines = &mut cx.data_mut().trace_lines;
-    *lines = lines.saturating_add(1);
-    if *lines > TRACE_LINES_MAX {
+    let call = cx.data_mut();
+    call.trace_lines = call.trace_lines.saturating_add(1);
+    let is_dropped = call.trace_lines > TRACE_LINES_MAX;
+    // A panic is the last line, so errors have a limit of their own.
+    let may_be_panic = matches!(level, Level::Error) && call.error_lines < TRACE_LINES_MAX;
+    call.error_lines += u32::from(may_be_panic);
+    if is_dropped && !may_be_panic {
         return Ok(());
     }
-    let text = text.to_str(&cx)?;
-    let text = &text[..text.floor_char_boundary(TRACE_LINE_BYTES_MAX)];
+    let text = match text.to_str(&cx) {
+        Err(_) if is_dropped => return Ok(()),
+        text => text?,
+    };
+    let text = text[..text.floor_char_boundary(TRACE_LINE_BYTES_MAX)].to_owned();
     match level {
         Level::Debug => log!(debug, text),
         Level::Info => log!(info, text),
         Level::Warn => log!(warn, text),
-        Level::Error => log!(error, text),
+        Level::Error => {
+            if !is_dropped {
+                log!(error, text);
+            }
+            cx.data_mut().note_error(&text)?;
+        }
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::Args;
-use quorate::proto::client::Rows;
+use quorate::proto::client::{Rows, value};
 
 use super::TIMEOUT;
 use crate::client::{Client, Endpoints, execute, rows};
@@ -14,6 +14,19 @@ use crate::{Exit, interval, table};
 
 /// Pause between two readings of a migration's progress.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Advice of the cluster that names SQL, and the same advice for the command line.
+const ADVICE: [(&str, &str); 6] = [
+    (
+        "add BREAKING and the token that EXPLAIN ACTIVATE MODULE shows",
+        "add --breaking and the plan's token",
+    ),
+    ("EXPLAIN ACTIVATE MODULE shows", "--plan shows"),
+    ("CANCEL MODULE ACTIVATION", "`quorate module cancel`"),
+    ("SHOW MODULES lists", "`quorate module list` lists"),
+    ("SHOW MODULE shows", "`quorate module show` shows"),
+    ("CHECK MODULE shows", "`quorate module check` shows"),
+];
 
 /// The frontends that must be able to run the module. By default, all voters must.
 #[derive(Args)]
@@ -96,13 +109,20 @@ async fn run(
     later: bool,
 ) -> Result<(), Exit> {
     let mut client = endpoints.connect().await?;
-    let plan = rows(&mut client, &format!("EXPLAIN {what}{how}"), TIMEOUT).await?;
+    let advised = |error: anyhow::Error| anyhow!(reworded(&format!("{error:#}")));
+    let explain = format!("EXPLAIN {what}{how}");
+    let mut plan = rows(&mut client, &explain, TIMEOUT).await.map_err(advised)?;
+    for cell in plan.rows.iter_mut().flat_map(|row| &mut row.values) {
+        if let Some(value::Value::Text(text)) = &mut cell.value {
+            *text = reworded(text);
+        }
+    }
     table::print_rows(&plan)?;
     if show.plan {
         return Ok(());
     }
     let statement = format!("{what} FROM {}{how}", from(&plan));
-    let lsn = execute(&mut client, &statement, TIMEOUT).await?.lsn;
+    let lsn = execute(&mut client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
     if later {
         table::print(&format!(
             "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel"
@@ -113,12 +133,21 @@ async fn run(
     watch_migration(&mut client).await
 }
 
+fn reworded(text: &str) -> String {
+    ADVICE.iter().fold(text.to_owned(), |text, (sql, own)| text.replace(sql, own))
+}
+
+/// Returns the first value of a property of a plan.
+pub(super) fn property(plan: &Rows, name: &str) -> Option<String> {
+    plan.rows.iter().find_map(|row| match &row.values[..] {
+        [property, value] if table::text(property) == name => Some(table::text(value)),
+        _ => None,
+    })
+}
+
 /// Returns the active module of a plan as a SQL string, or `NONE`.
 fn from(plan: &Rows) -> String {
-    let row = plan.rows.iter().map(|row| &row.values[..]).find_map(|cells| match cells {
-        [property, value] if table::text(property) == "From" => Some(table::text(value)),
-        _ => None,
-    });
+    let row = property(plan, "From");
     let module = row.as_deref().and_then(|told| told.rsplit_once(", schema "));
     module.map_or_else(|| "NONE".to_owned(), |(module, _)| quorate_sql::quote_string(module))
 }
@@ -135,7 +164,7 @@ pub async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
                 return Ok(());
             }
             (Some(progress), _) if progress.contains("stopped") => {
-                return Err(anyhow!("the migration {progress}").into());
+                return Err(anyhow!("the migration {}", reworded(&progress)).into());
             }
             (progress, _) if progress == shown => {}
             (Some(progress), _) => {

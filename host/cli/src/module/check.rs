@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 
-use crate::client::{Client, Endpoints, rows};
+use crate::client::{Client, Endpoints, latest_rows};
 use crate::{Exit, table};
 
 /// Severity of a finding because of which the module should not be activated.
@@ -37,7 +37,10 @@ pub async fn check(
 ) -> Result<(), Exit> {
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
     let statement = format!("CHECK MODULE {}{limit}", quorate_sql::quote_string(module));
-    let found = rows(client, &statement, timeout).await?;
+    let found = latest_rows(client, &statement, timeout).await.map_err(|error| {
+        let advice = format!("allow the check more than {} s", timeout.as_secs());
+        anyhow!(format!("{error:#}").replace("raise query_timeout or lower LIMIT", &advice))
+    })?;
     let mut errors = 0;
     for row in &found.rows {
         let cells: Vec<String> = row.values.iter().map(table::text).collect();

@@ -1,6 +1,6 @@
 //! The findings of a shadow run.
 
-/// Largest number of remarks in a report. More are dropped.
+/// Largest number of remarks in a report. More are dropped, except for the first error.
 const REMARKS_MAX: usize = 1000;
 
 /// The severity of a remark.
@@ -39,7 +39,7 @@ pub struct Remark {
 /// All findings, in the order of the checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
-    /// The remarks, at most `REMARKS_MAX`.
+    /// The remarks, at most `REMARKS_MAX` and one error.
     pub remarks: Vec<Remark>,
 }
 
@@ -57,9 +57,25 @@ impl Report {
     }
 
     pub(super) fn add(&mut self, weight: RemarkLevel, subject: &str, finding: impl Into<String>) {
-        if self.remarks.len() < REMARKS_MAX {
+        let has_error = || self.remarks.iter().any(|remark| remark.weight == RemarkLevel::Error);
+        if self.remarks.len() < REMARKS_MAX || (weight == RemarkLevel::Error && !has_error()) {
             let (subject, finding) = (subject.to_owned(), finding.into());
             self.remarks.push(Remark { weight, subject, finding });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_report_still_takes_its_first_error() {
+        let mut report = Report::default();
+        (0..=REMARKS_MAX).for_each(|_| report.notice("subject", "notice"));
+        report.error("subject", "first");
+        report.error("subject", "second");
+        let beyond: Vec<_> = report.remarks[REMARKS_MAX..].iter().map(|it| &it.finding).collect();
+        assert_eq!(beyond, ["first"]);
     }
 }

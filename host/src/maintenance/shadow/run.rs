@@ -121,75 +121,115 @@ pub fn run(parts: &Parts, options: ShadowOptions, bounds: Bounds) -> Result<Repo
     let view = parts.machine.view();
     view.log_id().ok_or(ShadowError::Nothing)?;
     let file = view.module_bytes(options.module)?;
+    // Views are released early: they keep old versions of rows in the frontend's storage.
+    drop(view);
     let runtime =
         Runtime::new(RuntimeOptions { read_slots: 1 })?.with_artefact_directory(&parts.modules);
-    let (active, lsn) = (view.active().cloned(), view.lsn());
-    let mut replay = Replay::new(&parts.log, &view)?;
-    let place = parts.folder.join("active");
-    let base = match &active {
-        Some(active) => {
-            let how = (options.entries, &bounds);
-            Base::restore_base(parts, &view, active, (&place, &runtime), how, &mut replay)?
-        }
-        None => Base::present(parts, &place, &runtime, None)?,
-    };
-    // Release the view early: it keeps old versions of rows in the frontend's storage.
-    drop(view);
-    let tried = parts.folder.join("tried");
-    base.state.checkpoint(&tried)?;
-    let state = Arc::new(RocksState::open(&tried, OPTIONS)?);
-    let active = base.machine.view().active().cloned();
-    let shadow = Shadow::open(state, runtime, &file, active.clone())?;
-    let mut attempt = Attempt { base, shadow, active, bounds, report: Report::default() };
-    attempt.run(lsn, &mut replay)?;
+    let mut attempt = Attempt { parts, runtime, file, bounds, report: Report::default() };
+    let may_compare = attempt.try_present()?;
+    attempt.try_log(options.entries, may_compare)?;
     Ok(attempt.report)
 }
 
 /// A test of one module against the active one.
-struct Attempt {
-    base: Base,
-    shadow: Shadow,
-    active: Option<Active>,
+struct Attempt<'a> {
+    parts: &'a Parts,
+    runtime: Runtime,
+    /// The file of the tested module.
+    file: Vec<u8>,
     bounds: Bounds,
     report: Report,
 }
 
-impl Attempt {
-    fn run(&mut self, last: Lsn, replay: &mut Replay<'_>) -> Result<(), ShadowError> {
-        let tried = self.shadow.module().description().clone();
-        let active = self.active.as_ref().map(|active| active.module.description().clone());
-        let is_same = active.as_ref().is_none_or(|active| active.name == tried.name);
-        if let Some(active) = active.as_ref().filter(|_| is_same) {
-            let stored = self.active.as_ref().map(|active| active.schema);
-            for Noticed { breaks, subject, text } in noticed(active, &tried, stored) {
-                let weight = if breaks { RemarkLevel::Error } else { RemarkLevel::Notice };
-                self.report.add(weight, subject, text);
-            }
+impl Attempt<'_> {
+    /// Activates the module on a copy of the present state, which is checked before and after.
+    /// Returns whether the module can go on to run the commands of the active one.
+    fn try_present(&mut self) -> Result<bool, ShadowError> {
+        let place = self.parts.folder.join("present");
+        let Base { state, machine, applier, .. } =
+            Base::present(self.parts, &place, &self.runtime, None)?;
+        let view = machine.view();
+        let active = view.active().cloned();
+        let call = view.read_call(Caller::HOST, self.bounds.deadline, &Cancel::default());
+        if let Some((active, call)) = active.as_ref().zip(call) {
+            self.check("check before", &active.module, call)?;
         }
-        let activates = self.activate(&tried)?;
-        if let (false, Some(active)) = (is_same, &active) {
-            let names = format!("'{}' is not '{}'", tried.name, active.name);
-            self.report.notice(
-                "commands",
-                format!(
-                    "{names}: no commands were compared, because those in the log are for the \
-                     active module"
-                ),
-            );
-        }
-        self.replay(last, replay, activates && is_same)?;
-        self.check_active()?;
+        drop((view, applier, machine));
+        let mut shadow = Shadow::open(state, self.runtime.clone(), &self.file, active.clone())?;
+        let tried = shadow.module().description().clone();
+        let is_same = active.is_some_and(|active| self.compare(&active, &tried));
+        let activates = self.activate(&mut shadow, &tried)?;
         if activates {
-            self.check_tried()?;
+            self.check_tried("check after", &shadow)?;
         }
-        Ok(())
+        drop(shadow);
+        // The migrated rows need as much space as the state. What is left goes with the run.
+        let _ = std::fs::remove_dir_all(place);
+        Ok(activates && is_same)
+    }
+
+    /// Reports what clients would notice. Returns whether both are versions of one module.
+    fn compare(&mut self, active: &Active, tried: &Description) -> bool {
+        let present = active.module.description();
+        if present.name != tried.name {
+            let names = format!("'{}' is not '{}'", tried.name, present.name);
+            let finding = format!(
+                "{names}: no commands were compared, because those in the log are for the active \
+                 module"
+            );
+            self.report.notice("commands", finding);
+            return false;
+        }
+        for Noticed { breaks, subject, text } in noticed(present, tried, Some(active.schema)) {
+            let weight = if breaks { RemarkLevel::Error } else { RemarkLevel::Notice };
+            self.report.add(weight, subject, text);
+        }
+        true
+    }
+
+    /// Replays the newest entries with the active module, and with the tested one if `may_compare`.
+    fn try_log(&mut self, entries: u64, may_compare: bool) -> Result<(), ShadowError> {
+        let parts = self.parts;
+        let view = parts.machine.view();
+        let Some(active) = view.active() else { return Ok(()) };
+        let (last, mut replay) = (view.lsn(), Replay::new(&parts.log, &view)?);
+        let place = parts.folder.join("active");
+        let (copy, how) = ((place.as_path(), &self.runtime), (entries, &self.bounds));
+        let mut base = Base::restore_base(parts, &view, active, copy, how, &mut replay)?;
+        drop(view);
+        let has_commands = may_compare && base.first <= last.0;
+        let mut shadow = if has_commands { self.follow(&base)? } else { None };
+        self.replay(&mut base, shadow.as_mut(), last, &mut replay)?;
+        shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow))
+    }
+
+    /// Activates the module on a copy of `base`. Returns `None` if it is refused there.
+    fn follow(&mut self, base: &Base) -> Result<Option<Shadow>, ShadowError> {
+        let place = self.parts.folder.join("tried");
+        base.state.checkpoint(&place)?;
+        let state = Arc::new(RocksState::open(&place, OPTIONS)?);
+        let active = base.machine.view().active().cloned();
+        let mut shadow = Shadow::open(state, self.runtime.clone(), &self.file, active)?;
+        match shadow.activate(&self.goes_on()) {
+            Ok(_) => Ok(Some(shadow)),
+            Err(ShadowEnd::Refused(message)) => {
+                let finding = format!(
+                    "no commands were compared, because the module is refused on the earlier state \
+                     at LSN {}: {message}",
+                    base.lsn()
+                );
+                self.report.notice("commands", finding);
+                Ok(None)
+            }
+            Err(end) => Err(self.ended(end)),
+        }
     }
 
     /// Activates the module and migrates the state. Returns whether that succeeded.
-    fn activate(&mut self, tried: &Description) -> Result<bool, ShadowError> {
+    fn activate(&mut self, shadow: &mut Shadow, tried: &Description) -> Result<bool, ShadowError> {
         let goes_on = self.goes_on();
         let began = Instant::now();
-        let migrated = match self.shadow.activate(&goes_on) {
+        let migrated = match shadow.activate(&goes_on) {
             Ok(None) => {
                 let schema = tried.schema;
                 self.report.info("migration", format!("none: the state has schema {schema}"));
@@ -197,7 +237,7 @@ impl Attempt {
             }
             Ok(Some(migrated)) => migrated,
             Err(ShadowEnd::Refused(message)) => {
-                self.report.error("migration", format!("the activation is refused: {message}"));
+                self.report.error("migration", message);
                 return Ok(false);
             }
             Err(end) => return Err(self.ended(end)),
@@ -214,7 +254,7 @@ impl Attempt {
             ),
         );
         let weight = if migrated.is_stepped { RemarkLevel::Error } else { RemarkLevel::Notice };
-        match self.shadow.migrate_again(&migrated, &goes_on) {
+        match shadow.migrate_again(&migrated, &goes_on) {
             Ok(written) if written.keys == 0 => {
                 self.report.info("idempotency", "a second migration writes nothing");
             }
@@ -237,25 +277,25 @@ impl Attempt {
         Ok(true)
     }
 
-    /// Replays entries with the active module, and also with the tested one if `both`.
+    /// Replays entries with the active module, and also with the tested one if it is given.
     fn replay(
         &mut self,
+        base: &mut Base,
+        mut shadow: Option<&mut Shadow>,
         last: Lsn,
         replay: &mut Replay<'_>,
-        both: bool,
     ) -> Result<(), ShadowError> {
-        let (first, until) = (self.base.first, Instant::now() + REPLAY_TIME_MAX);
+        let (first, until) = (base.first, Instant::now() + REPLAY_TIME_MAX);
         let (mut old, mut new, mut entries) = (Gauge::new(), Gauge::new(), 0);
         let mut judgement = OutcomeChecks::default();
-        let Self { base, shadow, bounds, .. } = self;
         let mut failed = None;
         replay.each_run(first..last.0 + 1, |replay, run| {
-            bounds.check()?;
+            self.bounds.check()?;
             let replies =
                 base.applier.apply_observed(run, &mut old).map_err(MaintenanceError::Apply)?;
             replay.compare_digests(&base.machine, run)?;
             entries += run.len() as u64;
-            if both {
+            if let Some(shadow) = &mut shadow {
                 match shadow.apply(run, &replies, &mut new) {
                     Ok(tried) => judgement.add(&tried, &new.take_ended()),
                     Err(end) => {
@@ -269,8 +309,8 @@ impl Attempt {
         if let Some(end) = failed {
             return Err(self.ended(end));
         }
-        let name = &self.base.name;
-        let upto = self.base.lsn();
+        let name = &base.name;
+        let upto = base.lsn();
         let told = match entries {
             0 => format!("from {name}: the log has no later entries to replay"),
             _ => format!(
@@ -279,7 +319,7 @@ impl Attempt {
             ),
         };
         self.report.info("replay", told);
-        if let Some(remark) = &self.base.remark {
+        if let Some(remark) = &base.remark {
             self.report.notice("replay", remark.clone());
         }
         if upto < last && entries > 0 {
@@ -287,26 +327,16 @@ impl Attempt {
             self.report.notice("replay", format!("stopped at LSN {upto}, after {limit} s"));
         }
         replay.tell(entries, &mut self.report);
-        if both && old.count() > 0 {
+        if shadow.is_some() && old.count() > 0 {
             judgement.tell(&mut self.report);
             costs(&old, &new, &mut self.report);
         }
         Ok(())
     }
 
-    /// Runs `check` of the active module on its own state.
-    fn check_active(&mut self) -> Result<(), ShadowError> {
-        let view = self.base.machine.view();
-        let call = view.read_call(Caller::HOST, self.bounds.deadline, &Cancel::default());
-        let Some((active, call)) = self.active.clone().zip(call) else { return Ok(()) };
-        self.check("check before", &active.module, call)
-    }
-
-    /// Runs `check` of the tested module on the state after migration and replay.
-    fn check_tried(&mut self) -> Result<(), ShadowError> {
-        let module = Arc::clone(self.shadow.module());
-        let call = self.shadow.read_call(self.bounds.deadline);
-        self.check("check after", &module, call)
+    /// Runs `check` of the tested module on its copy.
+    fn check_tried(&mut self, subject: &str, shadow: &Shadow) -> Result<(), ShadowError> {
+        self.check(subject, shadow.module(), shadow.read_call(self.bounds.deadline))
     }
 
     /// Runs `check` of a module, with the fuel limit of an activation. The time limit of the run
@@ -322,6 +352,7 @@ impl Attempt {
         let run = EntryRun::new(module, module.description().limits, prefix);
         let mut run = run.traced_by(Some(tracer.clone()));
         let (mut found, mut cursor) = (0, None::<Vec<u8>>);
+        let mut worst_omitted = RemarkLevel::Notice;
         loop {
             self.bounds.check()?;
             let page = run.check(&mut overlay, context.clone(), cursor.as_deref())?;
@@ -330,20 +361,21 @@ impl Attempt {
                 Ok(page) => page,
                 Err(outcome) => {
                     let why = calls.into_iter().next_back().and_then(|call| call.ended);
-                    let why = why.map_or_else(String::new, |why| format!(" ({why})"));
-                    self.report.error(subject, format!("the check fails: {outcome}{why}"));
+                    let why = why.map_or_else(String::new, |why| format!("{why}; "));
+                    self.report.error(subject, format!("{why}the check fails: {outcome}"));
                     return Ok(());
                 }
             };
             for finding in findings {
                 found += 1;
-                if found > FINDINGS_MAX {
-                    continue;
-                }
                 let weight = match finding.severity {
                     Severity::Notice => RemarkLevel::Notice,
                     Severity::Error => RemarkLevel::Error,
                 };
+                if found > FINDINGS_MAX {
+                    worst_omitted = worst_omitted.max(weight);
+                    continue;
+                }
                 let key = finding.key.escape_ascii();
                 self.report.add(weight, subject, format!("key '{key}': {}", finding.note));
             }
@@ -356,7 +388,7 @@ impl Attempt {
             0 => self.report.info(subject, "no findings"),
             found if found > FINDINGS_MAX => {
                 let more = found - FINDINGS_MAX;
-                self.report.notice(subject, format!("{more} more findings"));
+                self.report.add(worst_omitted, subject, format!("{more} more findings"));
             }
             _ => {}
         }

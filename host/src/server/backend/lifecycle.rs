@@ -2,6 +2,7 @@
 
 pub(super) mod listing;
 mod plan;
+pub(super) mod reasons;
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Read};
@@ -51,9 +52,14 @@ impl Services {
             ModuleStatement::Purge(name) => ModuleCommand::Purge { name },
             question => return self.tell(context, view, question).await,
         };
-        let command = HostCommand::ModuleCommand(command);
-        let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
-        Ok(Answer::new(Reply::done(), lsn.0))
+        let proposed = HostCommand::ModuleCommand(command.clone());
+        match (self.cluster.run(&context.caller, proposed, context.deadline).await, command) {
+            (Ok(lsn), _) => Ok(Answer::new(Reply::done(), lsn.0)),
+            (Err(failure), ModuleCommand::Activate(order)) => {
+                Err(self.refused(&context, view.lsn(), &order, failure).await)
+            }
+            (Err(failure), _) => Err(failure),
+        }
     }
 
     /// Answers a statement that only reads.
@@ -65,12 +71,20 @@ impl Services {
     ) -> Result<Answer, Failure> {
         let lsn = view.lsn().0;
         let rows = match question {
-            ModuleStatement::Show(module) => listing::module(&view, &find(&view, &module)?),
+            ModuleStatement::Show(module) => {
+                let mut rows = listing::module(&view, &find(&view, &module)?);
+                self.add_stop(&context, &view, &mut rows);
+                rows
+            }
             ModuleStatement::History => {
-                blocking(&self.cluster, move || listing::history(&view)).await?
+                let mut rows = blocking(&self.cluster, move || listing::history(&view)).await?;
+                self.add_refusals(&context, &mut rows);
+                rows
             }
             ModuleStatement::Check { module, limit } => {
                 let digest = find(&view, &module)?.manifest.digest;
+                // The view keeps old versions of rows, and a check can take long.
+                drop(view);
                 self.check(context, digest, limit).await?
             }
             ModuleStatement::ExplainActivate(wanted) => {
@@ -80,7 +94,11 @@ impl Services {
                 let order = self.back(&view, wanted).await?;
                 plan::explain(&view, &order)?
             }
-            _ => listing::modules(&view),
+            _ => {
+                let mut rows = listing::modules(&view);
+                self.add_stop(&context, &view, &mut rows);
+                rows
+            }
         };
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
     }
@@ -96,6 +114,14 @@ impl Services {
         let (user, deadline) = (&context.caller, context.deadline);
         let installed = install(&self.cluster, user, component, signature, deadline).await?;
         let mut reply = Reply::affected(1);
+        let view = self.cluster.machine().view();
+        for node in view.membership().membership().voter_ids() {
+            if !installed.acknowledgements.contains_key(&node) {
+                let name = listing::frontend_name(&view, node);
+                let message = format!("frontend {name} has not answered yet; see SHOW MODULE");
+                reply = reply.with_warning(errors::OTHER.number, message);
+            }
+        }
         for (node, refusal) in installed.acknowledgements {
             if let Some(refusal) = refusal {
                 reply = reply.with_warning(

@@ -138,7 +138,7 @@ impl Services {
         payload: Bytes,
         written: &Written,
     ) -> Result<Ended, Failure> {
-        let action = Action::Module { digest, payload };
+        let action = Action::Module { digest, payload: payload.clone() };
         let proposer = self.cluster.node().proposer();
         let (lsn, outcome) = match proposer.propose(&context.caller, action, context.deadline).await
         {
@@ -185,7 +185,7 @@ impl Services {
                 // this frontend knows the statement.
                 let statement = decide::excerpt(request);
                 tracing::warn!(lsn = lsn.0, ?rejection, statement, "a command was rejected");
-                Err(rejection.failure())
+                Err(self.rejected(context, rejection, (lsn, &payload)))
             }
         }
     }

@@ -11,6 +11,7 @@ use quorate_wire::{
 use super::accounts::relations::{RELATIONS, Reader};
 use super::blocking;
 use super::lifecycle::listing::{history, modules};
+use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
 use super::permission::check_module;
 use crate::cluster::Health;
@@ -19,7 +20,7 @@ use crate::session::StatementContext;
 use crate::state_machine::MachineView;
 use crate::state_machine::privileges::require;
 use crate::types::{Caller, Cancel, Rejection, format_time};
-use crate::wasm::ReadCall;
+use crate::wasm::{ReadCall, ReadError};
 
 /// Maximum number of rows of `quorate.jobs`. The jobs that are due first are shown.
 const JOBS_MAX: usize = 1000;
@@ -111,6 +112,10 @@ impl Snapshot {
         call.ok_or_else(|| Rejection::NoModule.failure())
     }
 
+    fn failure(&self, error: &ReadError) -> Failure {
+        error.failure_for(sees_panics(&self.view, &self.caller))
+    }
+
     pub fn lsn(&self) -> u64 {
         self.view.lsn().0
     }
@@ -125,7 +130,7 @@ impl Relations for Snapshot {
             };
         }
         let Some(active) = self.view.active() else { return Ok(None) };
-        active.module.relation(self.call()?, name).map_err(|error| error.failure())
+        active.module.relation(self.call()?, name).map_err(|error| self.failure(&error))
     }
 
     fn scan(
@@ -139,7 +144,7 @@ impl Relations for Snapshot {
         }
         let active = self.view.active().ok_or_else(|| Rejection::NoModule.failure())?;
         let page = active.module.scan(self.call()?, relation, constraints, cursor);
-        let (rows, next) = page.map_err(|error| error.failure())?;
+        let (rows, next) = page.map_err(|error| self.failure(&error))?;
         Ok(Page { rows, next })
     }
 }

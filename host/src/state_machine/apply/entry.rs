@@ -14,6 +14,7 @@ use crate::state_machine::position::{Author, DigestInput, Position, seed};
 use crate::state_machine::privileges::check_module;
 use crate::state_machine::registry::SCHEDULED_INDEX;
 use crate::state_machine::requests::Admission;
+use crate::state_machine::traps::TrapSite;
 use crate::types::{
     Action, BatchHeader, BatchReply, Caller, Command, Entry, EntryPayload, HostCommand, LogId, Lsn,
     ModuleCommand, ModuleDigest, NodeId, Outcome, RaftType, Rejection, StoredMembership,
@@ -211,16 +212,19 @@ impl Run<'_> {
         context: &EntryContext,
         command: HostCommand,
     ) -> Result<Ended, Fault> {
+        let calls = Tracer::of_calls();
         let mut host = Host {
             registry: Arc::make_mut(&mut self.registry),
             overlay: &mut self.overlay,
             modules: &self.machine.shared.modules,
             context,
             leader,
-            tracer: self.tracer.clone(),
+            tracer: self.tracer.clone().or_else(|| Some(calls.clone())),
             events: Vec::new(),
         };
         let outcome = host.run(command)?;
+        let migration = host.registry.migration.as_ref();
+        host.modules.traps.note_migration(context.lsn, migration, calls.take());
         Ok(Ended { outcome, author: Author::Host, events: host.events })
     }
 
@@ -247,6 +251,9 @@ impl Run<'_> {
         });
         let at = (context.lsn, context.time_us);
         let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
+        if let Some(reason) = run.take_trap() {
+            self.machine.shared.modules.traps.note(TrapSite::command(at.0, payload), reason);
+        }
         if !effects.jobs.is_empty() {
             let registry = Arc::make_mut(&mut self.registry);
             jobs::change(registry, &mut self.overlay, effects.jobs, at)?;

@@ -140,8 +140,8 @@ impl Steps {
     }
 
     fn refused(&self, message: &str) -> ShadowEnd {
-        let why = self.ended.as_ref().map_or_else(String::new, |why| format!(" ({why})"));
-        ShadowEnd::Refused(format!("{message}{why}"))
+        let why = self.ended.as_ref().map_or_else(String::new, |why| format!("{why}; "));
+        ShadowEnd::Refused(format!("{why}{message}"))
     }
 }
 
@@ -171,6 +171,7 @@ impl Shadow {
         let mut registry = Registry {
             level,
             migration: rows::find(&*view, &keys::MIGRATION)?,
+            purge: rows::find(&*view, &keys::PURGE)?,
             accounts: Arc::new(Accounts::load(&*view)?),
             active,
             ..Registry::default()

@@ -3,6 +3,7 @@
 use quorate_wire::{Description, Failure, Rows};
 
 use super::listing::{Properties, frontend_name};
+use super::reasons::advised;
 use crate::state_machine::{MachineView, Plan};
 use crate::types::{AckPolicy, ActivationRequest, ActivationTime, NodeId, format_time};
 
@@ -21,6 +22,7 @@ pub fn explain(view: &MachineView, order: &ActivationRequest) -> Result<Rows, Fa
         rows.add("To", named(description));
         rows.add("Digest", target.manifest.digest);
         rows.add("Migration", migration(&plan, description));
+        rows.add("Rollback", rollback(view, &plan, description));
         rows.add("SignedBy", view.signed_by(target));
         let can = target.acknowledgements.iter().filter(|(_, refusal)| refusal.is_none());
         let can: Vec<String> = can.map(|(node, _)| name(node)).collect();
@@ -51,9 +53,9 @@ pub fn explain(view: &MachineView, order: &ActivationRequest) -> Result<Rows, Fa
     if !plan.breaks.is_empty() {
         rows.add_some("Token", plan.token);
     }
-    let verdict = plan.refusal.as_ref().map_or_else(
+    let verdict = plan.refusal.map_or_else(
         || "it would be activated".to_owned(),
-        |refusal| format!("it would be refused: {}", refusal.message),
+        |refusal| format!("it would be refused: {}", advised(view, order, refusal).message),
     );
     rows.add("Verdict", verdict);
     Ok(rows.rows())
@@ -75,6 +77,19 @@ fn migration(plan: &Plan, to: &Description) -> String {
             format!("from schema {stored}, within the activation: all other commands wait for it")
         }
         Some(stored) => format!("from schema {stored}: not possible"),
+    }
+}
+
+fn rollback(view: &MachineView, plan: &Plan, to: &Description) -> String {
+    let has_steps = |from: &Description| {
+        from.name == to.name && from.schema != to.schema && to.serves.contains(&from.schema)
+    };
+    match view.rollback_obstacle(to) {
+        Some(obstacle) => format!("not possible: {obstacle}"),
+        None if plan.from.as_ref().is_some_and(has_steps) => {
+            "possible once the migration is complete".to_owned()
+        }
+        None => "possible".to_owned(),
     }
 }
 

@@ -135,7 +135,7 @@ impl Services {
                     let statement = excerpt(request);
                     tracing::warn!(lsn, statement, "a statement trapped: {why}");
                 }
-                return Err(error.failure());
+                return Err(self.unevaluated(context, &error));
             }
         };
         Ok(Decided { lsn, digest, decision })

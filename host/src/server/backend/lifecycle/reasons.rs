@@ -1,0 +1,134 @@
+//! Adds to a replicated failure what only this frontend knows: the reason of a trap, and advice.
+//!
+//! The text of a panic can contain anybody's data. So only users with the privilege `PLUGIN` get
+//! it, who could read all rows anyway, by a module of their own.
+
+use quorate_sql::SystemPrivilege;
+use quorate_wire::{Failure, Rows, Value};
+
+use crate::server::backend::{Services, blocking};
+use crate::session::StatementContext;
+use crate::state_machine::{MachineView, TrapSite};
+use crate::types::{ActivationRequest, Caller, Lsn, Outcome, Rejection};
+use crate::wasm::ReadError;
+
+/// Stands for a reason that this frontend does not have.
+const UNKNOWN: &str = "CHECK MODULE shows the reason";
+
+impl Services {
+    /// Returns the error for a command of the module that was rejected at `lsn`.
+    pub(in crate::server::backend) fn rejected(
+        &self,
+        context: &StatementContext,
+        rejection: Rejection,
+        (lsn, payload): (Lsn, &[u8]),
+    ) -> Failure {
+        let mut failure = rejection.failure();
+        if (rejection == Rejection::Limit || self.sees_panics(context))
+            && let Some(reason) = self.cluster.machine().trap(TrapSite::command(lsn, payload))
+        {
+            append(&mut failure.message, &reason);
+        }
+        failure
+    }
+
+    /// Returns the error for a failed evaluation.
+    pub(in crate::server::backend) fn unevaluated(
+        &self,
+        context: &StatementContext,
+        error: &ReadError,
+    ) -> Failure {
+        error.failure_for(self.sees_panics(context))
+    }
+
+    /// Returns the error for an activation that was ordered after the LSN `before`.
+    pub(super) async fn refused(
+        &self,
+        context: &StatementContext,
+        before: Lsn,
+        order: &ActivationRequest,
+        mut failure: Failure,
+    ) -> Failure {
+        if !tells_of_trap(&failure.message) {
+            return advised(&self.cluster.machine().view(), order, failure);
+        }
+        // This frontend may still be running the migration. The failure is final in any case.
+        let _ = self.barrier.catch_up(context.deadline).await;
+        let view = self.cluster.machine().view();
+        let history = blocking(&self.cluster, move || view.history().map_err(super::unreadable));
+        let attempt = history.await.unwrap_or_default().into_iter().rfind(|attempt| {
+            attempt.lsn > before
+                && attempt.to == order.to
+                && matches!(attempt.outcome, Outcome::Refused(_))
+        });
+        let reason =
+            attempt.and_then(|it| self.cluster.machine().trap(TrapSite::Activation(it.lsn)));
+        append(&mut failure.message, reason.as_deref().unwrap_or(UNKNOWN));
+        failure
+    }
+
+    /// Adds the reason of a trap to the cell in which `rows` show that a migration has stopped.
+    pub(super) fn add_stop(&self, context: &StatementContext, view: &MachineView, rows: &mut Rows) {
+        let Some(migration) = view.migration().filter(|_| self.sees_panics(context)) else {
+            return;
+        };
+        let Some(stopped) = migration.stopped.as_deref().filter(|it| tells_of_trap(it)) else {
+            return;
+        };
+        let reason = self.cluster.machine().trap(TrapSite::step(migration));
+        for cell in rows.rows.iter_mut().flatten() {
+            if let Value::Text(text) = cell
+                && text.ends_with(stopped)
+            {
+                append(text, reason.as_deref().unwrap_or(UNKNOWN));
+            }
+        }
+    }
+
+    /// Adds the reasons of traps to the rows of the history, which lead from LSN to outcome.
+    pub(super) fn add_refusals(&self, context: &StatementContext, rows: &mut Rows) {
+        if !self.sees_panics(context) {
+            return;
+        }
+        for row in &mut rows.rows {
+            if let [Value::UInt(lsn), .., Value::Text(outcome)] = &mut row[..]
+                && tells_of_trap(outcome)
+                && let Some(reason) = self.cluster.machine().trap(TrapSite::Activation(Lsn(*lsn)))
+            {
+                append(outcome, &reason);
+            }
+        }
+    }
+
+    fn sees_panics(&self, context: &StatementContext) -> bool {
+        sees_panics(&self.cluster.machine().view(), &context.caller)
+    }
+}
+
+/// Returns whether a caller may get the texts of panics.
+pub fn sees_panics(view: &MachineView, caller: &Caller) -> bool {
+    view.accounts().may(caller, SystemPrivilege::Plugin)
+}
+
+/// Adds the way out to the refusal of a module that cannot migrate the stored rows.
+pub fn advised(view: &MachineView, order: &ActivationRequest, mut failure: Failure) -> Failure {
+    if failure.message.ends_with("cannot migrate")
+        && let Some(stored) = view.plan(order).ok().and_then(|plan| plan.schema)
+        && let Some(target) = view.description(order.to)
+    {
+        failure.message = format!(
+            "{}. Build it again under a new version number, with {stored} in `migrates_from` and a \
+             `migrate` that converts the rows to schema {}; then install and activate that version",
+            failure.message, target.schema
+        );
+    }
+    failure
+}
+
+fn tells_of_trap(message: &str) -> bool {
+    Rejection::DEFECTS.iter().any(|rejection| rejection.failure().message == message)
+}
+
+fn append(message: &mut String, reason: &str) {
+    *message = format!("{message} ({reason})");
+}
