@@ -265,8 +265,8 @@ table! {
     1210 "HY000" INVALID_ARGUMENT:
         "A parameter of a prepared statement is NaN or infinite, long data is for a parameter that \
          does not exist, a date function has an unknown unit, a LIKE pattern is too long, a \
-         subscription has an unknown kind of change or too long a prefix, wait_lsn came without \
-         its generation, or a location of documents is invalid.",
+         subscription has an unknown kind of change or too long a prefix, or a location of \
+         documents is invalid.",
         "Correct the argument.";
     1213 "HY000" CHANGED_MEANWHILE:
         "The membership changed while ALTER SYSTEM ran. Nothing was changed.",

@@ -41,6 +41,9 @@ pub struct Arguments {
     /// Print only keys and events whose key starts with this prefix; \xNN is a byte, \\ a backslash
     #[arg(long, value_parser = prefix, default_value = "")]
     prefix: Prefix,
+    /// Form of the output. There is only one, but scripts may name it
+    #[arg(long = "format", value_name = "FORMAT", value_parser = ["json"], hide = true)]
+    _format: Option<String>,
     /// Also print progress lines, at least one per second
     #[arg(long)]
     progress: bool,

@@ -20,7 +20,7 @@ const TIMEOUT_DEFAULT: Duration = Duration::from_secs(300);
 /// still takes effect.
 ///
 /// # Errors
-/// 1210 if the request has no content or no valid position, and every error of
+/// 1210 if the request has no content, and every error of
 /// [`Session::execute`](session::Session::execute).
 pub async fn execute(
     sessions: &Arc<Sessions>,
@@ -45,10 +45,6 @@ async fn run(
     let database = Some(request.database).filter(|name| !name.is_empty());
     let (generation, lsn) = (Generation(request.wait_generation), Lsn(request.wait_lsn));
     let position = LogPosition { generation, lsn };
-    if !position.is_valid() {
-        let reason = "wait_lsn needs wait_generation; take both from the same response";
-        return Err(Failure::of(errors::INVALID_ARGUMENT, reason));
-    }
     match request.request {
         Some(execute_request::Request::Payload(payload)) => {
             let began = Instant::now();

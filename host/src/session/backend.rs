@@ -76,12 +76,12 @@ impl StatementContext {
     }
 
     /// Makes the statement wait for a position that the client has seen on any frontend. `own` is
-    /// the generation of this frontend. A position of another generation is stored as
-    /// `foreign_position`.
+    /// the generation of this frontend. A position without a generation belongs to it. One of
+    /// another generation is stored as `foreign_position`.
     pub fn wait_for(&mut self, position: LogPosition, own: Generation) {
-        if position.generation == own {
+        if position.generation == own || position.generation == Generation(0) {
             self.token = self.token.max(position.lsn.0);
-        } else if position != LogPosition::default() {
+        } else {
             self.foreign_position = Some(position);
         }
     }

@@ -70,7 +70,7 @@ async fn statements_that_cannot_be_answered_say_why() {
         ("SET GLOBAL version = 'x'", 1238),
         ("SET time_zone = 'Mars/Base'", 1298),
         ("SET GLOBAL time_zone = '+15:00'", 1298),
-        ("SET wait_lsn = 1", 1231),
+        ("SET wait_lsn = 'now'", 1231),
         ("SET init_connect = ''", 1229),
         ("SET autocommit = maybe", 1231),
         ("SET autocommit = 2", 1231),
@@ -192,6 +192,9 @@ async fn the_session_sees_what_it_wrote_and_what_it_was_told_of() {
     session.execute("SET wait_lsn = '2:9'").await.unwrap();
     session.execute("SELECT 1").await.unwrap();
     assert_eq!((fake.last().token, fake.last().foreign_position), (9, None));
+    session.execute("SET wait_lsn = 40").await.unwrap();
+    session.execute("SELECT 1").await.unwrap();
+    assert_eq!((fake.last().token, fake.last().foreign_position), (40, None));
     // An LSN of another generation may stand for another entry, so it is not compared.
     session.execute("SET wait_lsn = '1:99'").await.unwrap();
     session.execute("SELECT 1").await.unwrap();

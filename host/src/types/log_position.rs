@@ -9,7 +9,7 @@ use super::ids::{Generation, Lsn};
 /// the same LSN stands for another entry.
 ///
 /// Its text is `generation:lsn`, such as `1:4711`. `0:0` is the position of a client that has seen
-/// nothing.
+/// nothing. An LSN alone, such as `4711`, has generation 0 and means the present generation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LogPosition {
     /// The generation of the cluster.
@@ -19,7 +19,8 @@ pub struct LogPosition {
 }
 
 impl LogPosition {
-    /// Returns whether the position has a generation, or is that of a client that has seen nothing.
+    /// Returns whether the position means the same in every generation: it names one, or is that of
+    /// a client that has seen nothing.
     pub fn is_valid(&self) -> bool {
         self.generation > Generation(0) || self.lsn == Lsn(0)
     }
@@ -27,12 +28,15 @@ impl LogPosition {
 
 /// The error for a text that is no [`LogPosition`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a position must be generation:lsn, as in @@last_lsn")]
+#[error("a position must be generation:lsn, as in @@last_lsn, or an LSN")]
 pub struct LogPositionError;
 
 impl fmt::Display for LogPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.generation, self.lsn)
+        if self.is_valid() {
+            write!(f, "{}:", self.generation)?;
+        }
+        write!(f, "{}", self.lsn)
     }
 }
 
@@ -40,8 +44,10 @@ impl FromStr for LogPosition {
     type Err = LogPositionError;
 
     fn from_str(text: &str) -> Result<Self, LogPositionError> {
-        let (generation, lsn) = text.split_once(':').ok_or(LogPositionError)?;
         let number = |text: &str| text.parse::<u64>().map_err(|_| LogPositionError);
+        let Some((generation, lsn)) = text.split_once(':') else {
+            return Ok(Self { lsn: Lsn(number(text)?), ..Self::default() });
+        };
         let position = Self { generation: Generation(number(generation)?), lsn: Lsn(number(lsn)?) };
         if position.is_valid() { Ok(position) } else { Err(LogPositionError) }
     }
@@ -57,8 +63,16 @@ mod tests {
         assert_eq!(position.to_string(), "2:4711");
         assert_eq!("2:4711".parse(), Ok(position));
         assert_eq!("0:0".parse(), Ok(LogPosition::default()));
-        for text in ["", "4711", ":", "2:", ":4711", "0:4711", "2:-1", "2:4711:1"] {
+        for text in ["", "-1", ":", "2:", ":4711", "0:4711", "2:-1", "2:4711:1"] {
             assert_eq!(text.parse::<LogPosition>(), Err(LogPositionError), "{text}");
         }
+    }
+
+    #[test]
+    fn an_lsn_alone_has_no_generation() {
+        let position = LogPosition { generation: Generation(0), lsn: Lsn(4711) };
+        assert_eq!(position.to_string(), "4711");
+        assert_eq!("4711".parse(), Ok(position));
+        assert_eq!("0".parse(), Ok(LogPosition::default()));
     }
 }

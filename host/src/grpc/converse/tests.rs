@@ -101,6 +101,21 @@ async fn a_stream_needs_a_login() {
 }
 
 #[tokio::test]
+async fn wait_lsn_without_a_generation_means_the_present_one() {
+    let server = Server::open().await;
+    let mut client = server.stream("root:").await.unwrap();
+    let statement = execute_request::Request::Statement("SHOW FRONTENDS".to_owned());
+    let payload = execute_request::Request::Payload(vec![7_u8].into());
+    for (wait_lsn, request) in [(40, Some(statement)), (41, Some(payload))] {
+        let request = Some(ExecuteRequest { request, wait_lsn, ..ExecuteRequest::default() });
+        client.requests.send(ConverseRequest { id: 1, request }).await.unwrap();
+        assert_eq!(client.answer().await.unwrap(), (1, Code::Ok));
+        let context = server.fake.last();
+        assert_eq!((context.token, context.foreign_position), (wait_lsn, None));
+    }
+}
+
+#[tokio::test]
 async fn answers_come_when_they_are_ready_and_errors_leave_the_stream_alive() {
     let server = Server::open().await;
     let mut client = server.stream("root:").await.unwrap();
