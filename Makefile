@@ -11,7 +11,7 @@ proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-.PHONY: help setup build test-build production package test-package run demo test test-component test-defects sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+.PHONY: help setup build test-build production package test-package run demo test test-component test-defects test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -57,7 +57,7 @@ tests = not ($(component_tests) or $(defect_tests))
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
-test: test-build  ## all tests but those of test-component and test-defects
+test: test-build  ## all tests but those of test-component, test-defects and test-upgrade
 	@xtask/setup.sh c package
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
@@ -71,6 +71,12 @@ test-component: test-build  ## modules built by `cargo component` behave as the 
 
 test-defects: test-build  ## the simulation finds each defect that is injected on purpose
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
+
+# The commit of the last release.
+release = 49c0d13
+
+test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
+	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))

@@ -24,6 +24,7 @@ pub mod report;
 pub mod stepped;
 pub mod swaps;
 pub mod transfer;
+pub mod upgrade;
 
 use std::path::Path;
 

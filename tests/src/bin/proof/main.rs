@@ -1,4 +1,5 @@
-//! The program behind `make sim`, `make bench`, `make endurance` and `make prove-*`.
+//! The program behind `make sim`, `make bench`, `make endurance`, `make prove-*` and
+//! `make test-upgrade`.
 
 mod bench;
 mod endurance;
@@ -10,7 +11,7 @@ mod sim;
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, lake};
+use quorate_tests::prove::{Selection, lake, upgrade};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -35,6 +36,13 @@ enum Command {
         #[command(flatten)]
         options: lake::Options,
     },
+    /// Upgrades a cluster from an earlier release while clients write
+    Upgrade {
+        #[command(flatten)]
+        selection: Selection<UpgradePart>,
+        #[command(flatten)]
+        options: upgrade::Options,
+    },
     #[command(flatten)]
     Internal(Internal),
 }
@@ -44,6 +52,13 @@ enum Command {
 enum LakePart {
     /// Appends during kills and swaps
     Appends,
+}
+
+/// A part of the proof about upgrades.
+#[derive(Clone, Copy, ValueEnum)]
+enum UpgradePart {
+    /// One frontend after the other, and then `quorate upgrade`
+    Rolling,
 }
 
 fn main() -> Result<()> {
@@ -59,6 +74,9 @@ fn main() -> Result<()> {
         Command::Modules(arguments) => modules::run(&arguments),
         Command::Lake { selection, options } => {
             selection.prove(|LakePart::Appends, dir| lake::run(dir, &options))
+        }
+        Command::Upgrade { selection, options } => {
+            selection.prove(|UpgradePart::Rolling, dir| upgrade::run(dir, &options))
         }
         Command::Internal(command) => command.run(),
     }

@@ -1,0 +1,289 @@
+//! Upgrades a cluster from the program of an earlier release, one frontend at a time, while clients
+//! write: `make test-upgrade`.
+
+mod clients;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use quorate::types::Level;
+
+use self::clients::{Clients, Written};
+use super::report::{Finding, Row};
+use crate::{Cluster, Ended, Frontend, eventually, lake, run_program};
+
+const VOTERS: usize = 3;
+/// Position of the observer in the cluster.
+const OBSERVER: usize = VOTERS;
+/// The advice in every message about an upgrade that is not finished.
+const ADVICE: &str = "run `quorate upgrade`";
+
+/// Options of the proof.
+#[derive(Debug, Clone, clap::Args)]
+pub struct Options {
+    /// Program of the earlier release, as `xtask/release.sh` prints it
+    #[arg(long, value_name = "PROGRAM")]
+    pub from: PathBuf,
+}
+
+/// The release whose program a frontend runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Release {
+    Old,
+    New,
+}
+
+/// Founds a cluster with the earlier release, upgrades it, and checks all writes.
+///
+/// # Errors
+/// If a step cannot be taken.
+///
+/// # Panics
+/// If the cluster does not form or stops serving, or if its digests differ.
+pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
+    let old = options.from.canonicalize().context("the earlier program is missing")?;
+    eprintln!("founding a cluster with {}", old.display());
+    let prepare = |frontend: &mut Frontend| choose(frontend, Release::Old, &old);
+    let mut cluster = Cluster::start_prepared(dir, VOTERS, None, |_, next| prepare(next));
+    cluster.add_prepared("OBSERVER", 0, prepare);
+    cluster.wait_whole();
+    lake::create(&cluster, &dir.join("warehouse"));
+    let clients = Clients::start(&cluster)?;
+    let mut proof = Proof { cluster, clients, old, rows: Vec::new() };
+
+    proof.agree("before the upgrade");
+    let (backup, saved) = (dir.join("backup.qbk"), proof.clients.written());
+    let mut save = Command::new(&proof.old);
+    save.args(["snapshot", "save"]).arg(&backup);
+    Ended::of(save.args(["--server", &proof.cluster.frontends[0].rpc()])).expect(0, &[]);
+
+    proof.replace_programs()?;
+    proof.check_waiting();
+    proof.finish();
+    proof.check_old_program();
+
+    let Proof { cluster, clients, mut rows, .. } = proof;
+    let written = clients.stop();
+    rows.extend(written.failures());
+    for (at, frontend) in cluster.frontends.iter().enumerate() {
+        rows.push(written.account(&format!("writes on {}", name(at)), frontend));
+    }
+    rows.push(Row::agreement(&cluster.assert_agreement(0)));
+    drop(cluster);
+    rows.push(restore(&dir.join("restored"), &backup, &saved));
+    Ok(rows)
+}
+
+/// Chooses the program for the next starts of a frontend.
+fn choose(frontend: &mut Frontend, release: Release, old: &Path) {
+    // A wrapper gets the new program as its first argument.
+    let old = old.to_string_lossy();
+    let instead = ["sh", "-c", "shift && exec \"$0\" \"$@\"", &old];
+    frontend.wrapper = match release {
+        Release::Old => instead.map(str::to_owned).to_vec(),
+        Release::New => Vec::new(),
+    };
+}
+
+fn name(at: usize) -> String {
+    if at == OBSERVER { "the observer".to_owned() } else { format!("frontend {}", at + 1) }
+}
+
+/// Restores a backup with the new program, and checks that it has these writes.
+fn restore(dir: &Path, backup: &Path, saved: &Written) -> Row {
+    eprintln!("restoring the backup of the old program with the new one");
+    let mut frontend = Frontend::new(dir, None, None);
+    frontend.register_as("127.0.0.1");
+    let (meta_dir, port) = (frontend.meta_dir(), frontend.edit_log_port().to_string());
+    let (backup, meta_dir) = (backup.to_string_lossy(), meta_dir.to_string_lossy());
+    let place = ["--meta-dir", &meta_dir, "--host", "127.0.0.1", "--edit-log-port", &port];
+    run_program(["snapshot", "restore", &backup].into_iter().chain(place)).expect(0, &[]);
+    frontend.start_and_wait();
+    saved.account("writes in the restored backup", &frontend)
+}
+
+struct Proof {
+    // The clients end before the frontends do.
+    clients: Clients,
+    cluster: Cluster,
+    old: PathBuf,
+    rows: Vec<Row>,
+}
+
+impl Proof {
+    fn check(&mut self, what: &str, holds: bool, seen: &str) {
+        let seen = seen.split_whitespace().collect::<Vec<_>>().join(" ");
+        eprintln!("{what}: {}{seen}", if holds { "" } else { "WRONG: " });
+        self.rows.push(Row::new(what, seen, Finding::Violations(usize::from(!holds))));
+    }
+
+    /// Lets all clients write. Then checks that the frontends have the same digest, and that none is
+    /// quarantined or stalled.
+    fn agree(&mut self, when: &str) {
+        self.clients.wait();
+        let pauses: Vec<_> = (0..=OBSERVER).map(|at| self.clients.pause(at)).collect();
+        let (lsn, _) = self.cluster.assert_agreement(0).position();
+        drop(pauses);
+        let frontends = self.cluster.frontends.iter();
+        let stalled = frontends.filter(|it| it.metric("quorate_stalled") != Some(0.0)).count();
+        let seen = format!("equal at LSN {lsn}; {stalled} frontends quarantined or stalled");
+        self.check(&format!("digests {when}"), stalled == 0, &seen);
+    }
+
+    /// Restarts a frontend with a program. Only its own clients pause, as behind a load balancer.
+    fn restart(&mut self, at: usize, release: Release) {
+        let program = if release == Release::Old { "old" } else { "new" };
+        eprintln!("restarting {} with the {program} program", name(at));
+        let pause = self.clients.pause(at);
+        let frontend = &mut self.cluster.frontends[at];
+        frontend.stop();
+        choose(frontend, release, &self.old);
+        start(frontend);
+        self.cluster.wait_whole();
+        drop(pause);
+        self.clients.wait();
+    }
+
+    fn lead(&self, at: usize) -> Result<()> {
+        if self.cluster.leader(at) != at {
+            eprintln!("making {} the leader", name(at));
+            let frontend = &self.cluster.frontends[at];
+            let transfer = format!("ALTER SYSTEM TRANSFER LEADER TO \"{}\"", frontend.address());
+            frontend.mariadb().ok(&transfer);
+        }
+        ensure!(self.cluster.leader(at) == at, "{} has not become the leader", name(at));
+        Ok(())
+    }
+
+    /// Gives each frontend the new program, the observer last.
+    fn replace_programs(&mut self) -> Result<()> {
+        let [leader, first, second] = self.cluster.leader_and_followers();
+        self.restart(first, Release::New);
+        self.agree("with an old leader and a new follower");
+        self.lead(first)?;
+        self.agree("with a new leader and old followers");
+        self.check_level_refused(first, second);
+        self.restart(first, Release::Old);
+        self.agree("after the way back to the old program");
+        self.restart(first, Release::New);
+        self.restart(second, Release::New);
+        self.lead(second)?;
+        self.agree("with a new leader and one old follower");
+        self.restart(leader, Release::New);
+        self.agree("with only the observer old");
+        self.check_level_refused(first, OBSERVER);
+        self.restart(OBSERVER, Release::New);
+        Ok(())
+    }
+
+    /// Checks that a new frontend refuses to raise the level, and names the frontend `old`.
+    fn check_level_refused(&mut self, new: usize, old: usize) {
+        let raise = format!("ALTER SYSTEM SET LEVEL {}", Level::NEWEST);
+        let refusal = self.cluster.frontends[new].mariadb().run(&raise).err();
+        let refusal = refusal.as_deref().and_then(|text| text.lines().last()).unwrap_or("raised");
+        let holds = refusal.contains(&self.cluster.frontends[old].address());
+        self.check(&format!("a higher level while {} is old", name(old)), holds, refusal);
+    }
+
+    /// Returns the texts in the column `Upgrade` of a statement.
+    fn shown(&self, statement: &str) -> Vec<String> {
+        let shown = self.cluster.frontends[0].mariadb().ok(statement);
+        let texts = shown.column("Upgrade").into_iter().filter(|text| *text != "NULL");
+        texts.map(str::to_owned).collect()
+    }
+
+    /// Returns the number of frontends whose metric says that this part waits.
+    fn waiting(&self, part: &str) -> usize {
+        let name = format!("quorate_upgrade_waiting{{part=\"{part}\"}}");
+        self.cluster.frontends.iter().filter(|it| it.metric(&name) != Some(0.0)).count()
+    }
+
+    /// Checks that statements, metrics and logs say that the upgrade is not finished.
+    fn check_waiting(&mut self) {
+        let all = self.cluster.frontends.len();
+        let text = eventually("each row of SHOW FRONTENDS advises the upgrade", || {
+            let mut texts = self.shown("SHOW FRONTENDS");
+            texts.retain(|text| text.contains(ADVICE));
+            (texts.len() == all).then(|| texts.swap_remove(0))
+        });
+        self.check("SHOW FRONTENDS", true, &text);
+        let text = self.shown("SHOW MODULES").join("; ");
+        self.check("SHOW MODULES", text.contains(ADVICE), &text);
+        let (level, catalog) = (self.waiting("level"), self.waiting("catalog"));
+        let seen = format!("the level on {level} frontends, the catalog on {catalog}");
+        self.check("quorate_upgrade_waiting", (level, catalog) == (all, all), &seen);
+        let logs = self.cluster.frontends.iter().filter(|it| it.log().contains(ADVICE)).count();
+        self.check("logs that advise the upgrade", logs == all, &format!("{logs} of {all}"));
+    }
+
+    /// Runs `quorate upgrade`, which must succeed. Returns what is in force afterwards.
+    fn upgrade(&self, flag: &str) -> (String, String) {
+        eprintln!("quorate upgrade {flag}");
+        let frontend = &self.cluster.frontends[0];
+        let ended = run_program(["upgrade", flag, "--endpoints", &frontend.rpc()]);
+        eprint!("{}{}", ended.out, ended.err);
+        ended.expect(0, &[]);
+        self.in_force()
+    }
+
+    /// Returns the level, and the installed modules with their states.
+    fn in_force(&self) -> (String, String) {
+        let client = self.cluster.frontends[0].mariadb();
+        let level = client.ok("SHOW FRONTENDS").column("Level")[0].to_owned();
+        let shown = client.ok("SHOW MODULES");
+        let modules = shown.column("Version").into_iter().zip(shown.column("State"));
+        let modules: Vec<_> =
+            modules.map(|(version, state)| format!("{version} {state}")).collect();
+        (level, modules.join(", "))
+    }
+
+    /// Puts the level and the catalog of the new program in force.
+    fn finish(&mut self) {
+        let text =
+            |(level, modules): &(String, String)| format!("level {level}; catalog {modules}");
+        let (before, planned) = (self.in_force(), self.upgrade("--dry-run"));
+        self.check("quorate upgrade --dry-run", planned == before, &text(&planned));
+        let after = self.upgrade("--yes");
+        let active = format!("{} ACTIVE", xtask::CATALOG.version());
+        let holds = after.0 == Level::NEWEST.to_string() && after.1.contains(&active);
+        self.check("quorate upgrade", holds, &text(&after));
+        let again = self.upgrade("--yes");
+        self.check("quorate upgrade, once more", again == after, &text(&again));
+        self.agree("after quorate upgrade");
+        let texts = self.shown("SHOW FRONTENDS").len() + self.shown("SHOW MODULES").len();
+        let left = texts + self.waiting("level") + self.waiting("catalog");
+        self.check("rows and metrics that still say so", left == 0, &left.to_string());
+    }
+
+    /// Checks that the old program refuses an upgraded data directory, and leaves it usable.
+    fn check_old_program(&mut self) {
+        let at = (self.cluster.leader(0) + 1) % VOTERS;
+        eprintln!("starting the old program on the upgraded data of {}", name(at));
+        let pause = self.clients.pause(at);
+        let frontend = &mut self.cluster.frontends[at];
+        frontend.stop();
+        choose(frontend, Release::Old, &self.old);
+        frontend.start();
+        let (code, log) = (frontend.wait_end(), frontend.log());
+        choose(frontend, Release::New, &self.old);
+        start(frontend);
+        self.cluster.wait_whole();
+        drop(pause);
+        let reason = log.lines().last().unwrap_or_default();
+        // Release 0.1.0 calls a level an engine epoch.
+        let names = ["engine epoch", "level"].map(|word| format!("{word} {}", Level::NEWEST));
+        let holds =
+            code.is_some_and(|code| code != 0) && names.iter().any(|it| reason.contains(it));
+        self.check("the old program on upgraded data", holds, reason);
+        self.agree("after the new program has opened that data again");
+    }
+}
+
+/// Starts a frontend, and waits until a load balancer would send clients to it.
+fn start(frontend: &mut Frontend) {
+    frontend.start_and_wait();
+    eventually("the frontend is ready for clients", || {
+        (frontend.metric("quorate_ready") == Some(1.0)).then_some(())
+    });
+}

@@ -1,0 +1,199 @@
+//! Clients that write through each frontend, and never repeat a write that has failed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use anyhow::Result;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::{Mutex as Gate, OwnedMutexGuard};
+
+use crate::lake::http::Client;
+use crate::lake::{self, CATALOG, appender};
+use crate::prove::report::{Finding, Row};
+use crate::{Cluster, Frontend, Mariadb, eventually};
+
+const NAMESPACE: &str = "proof";
+/// A statement that the host refuses from the second time on, when it applies the entry.
+const CREATE_USER: &str = "CREATE USER twice IDENTIFIED BY 'a password of twice'";
+/// Words of that refusal.
+const REFUSAL: &str = "ERROR 1396";
+/// Pause between two rounds of a client. A round has one write of each kind.
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+/// Number of rounds that each client must get through after an event.
+const ROUNDS_AFTER: usize = 10;
+
+/// The answers that the clients have got.
+#[derive(Clone, Default)]
+pub struct Written {
+    /// For each client, the number of its rounds.
+    rounds: Vec<usize>,
+    /// Acknowledged databases.
+    databases: Vec<String>,
+    /// For each client, the acknowledged snapshots of its table.
+    snapshots: Vec<Vec<u64>>,
+    /// Number of refusals that were right.
+    refusals: usize,
+}
+
+/// One client for each frontend. They stop when this is dropped.
+pub struct Clients {
+    written: Arc<Mutex<Written>>,
+    /// For each client, the lock that it holds during a round.
+    gates: Vec<Arc<Gate<()>>>,
+    /// Each thread ends when its sender is dropped.
+    threads: Vec<(Sender<()>, JoinHandle<()>)>,
+}
+
+impl Clients {
+    /// Creates the user and the tables, and starts the clients.
+    pub fn start(cluster: &Cluster) -> Result<Self> {
+        cluster.frontends[0].mariadb().ok(CREATE_USER);
+        let size = cluster.frontends.len();
+        let (rounds, snapshots) = (vec![0; size], vec![Vec::new(); size]);
+        let written = Arc::new(Mutex::new(Written { rounds, snapshots, ..Written::default() }));
+        let (mut gates, mut threads) = (Vec::new(), Vec::new());
+        for (at, address) in lake::addresses(cluster).into_iter().enumerate() {
+            let runtime = Builder::new_current_thread().enable_all().build()?;
+            let mut rest = Client::new(vec![address.clone()], 0);
+            runtime.block_on(appender::create_namespace(&mut rest, NAMESPACE))?;
+            runtime.block_on(appender::create_table(&mut rest, NAMESPACE, &format!("t{at}")))?;
+            let (sql, written) = (cluster.frontends[at].mariadb(), Arc::clone(&written));
+            let writer = Writer { at, sql, address, runtime, written };
+            let (gate, (stop, stopped)) = (Arc::new(Gate::new(())), channel::<()>());
+            gates.push(Arc::clone(&gate));
+            let writing = move || {
+                while stopped.recv_timeout(ROUND_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                    let _open = gate.blocking_lock();
+                    writer.round();
+                }
+            };
+            threads.push((stop, thread::spawn(writing)));
+        }
+        Ok(Self { written, gates, threads })
+    }
+
+    /// Lets the client of a frontend finish its round. It rests until the result is dropped.
+    pub fn pause(&self, at: usize) -> OwnedMutexGuard<()> {
+        Arc::clone(&self.gates[at]).blocking_lock_owned()
+    }
+
+    /// Waits until each client has got through some more rounds.
+    pub fn wait(&self) {
+        let before = self.written.lock().rounds.clone();
+        eventually("each client writes", || {
+            let now = self.written.lock().rounds.clone();
+            now.iter().zip(&before).all(|(now, then)| *now >= then + ROUNDS_AFTER).then_some(())
+        });
+    }
+
+    /// Returns the answers so far.
+    pub fn written(&self) -> Written {
+        self.written.lock().clone()
+    }
+
+    /// Stops the clients and returns their answers.
+    pub fn stop(mut self) -> Written {
+        for (stop, thread) in self.threads.drain(..) {
+            drop(stop);
+            thread.join().expect("a client does not panic");
+        }
+        self.written()
+    }
+}
+
+/// The client of one frontend.
+struct Writer {
+    at: usize,
+    sql: Mariadb,
+    /// The address for Iceberg clients.
+    address: String,
+    runtime: Runtime,
+    written: Arc<Mutex<Written>>,
+}
+
+impl Writer {
+    /// Creates a database, commits a snapshot, and sends a command that the host must refuse.
+    fn round(&self) {
+        let (at, round) = (self.at, self.written.lock().rounds[self.at]);
+        let failed = |what: &str, why: &str| eprintln!("client {}, {what}: {why}", at + 1);
+        let database = format!("w{at}_{round}");
+        match self.sql.run(&format!("CREATE DATABASE {database}")) {
+            Ok(_) => self.written.lock().databases.push(database),
+            Err(error) => failed("CREATE DATABASE", &error),
+        }
+        let (id, parent) = (round as u64 + 1, self.written.lock().snapshots[at].last().copied());
+        // A connection does not outlast the round, because the frontend may be restarted then.
+        let mut rest = Client::new(vec![self.address.clone()], 0);
+        match self.runtime.block_on(rest.call("POST", &table(at), Some(&commit(id, parent)))) {
+            Ok(_) => self.written.lock().snapshots[at].push(id),
+            Err(miss) => failed("commit", &format!("{miss:?}")),
+        }
+        match self.sql.run(CREATE_USER) {
+            Err(error) if error.contains(REFUSAL) => self.written.lock().refusals += 1,
+            other => failed("CREATE USER", &format!("{other:?}")),
+        }
+        self.written.lock().rounds[at] += 1;
+    }
+}
+
+/// Returns the path of a client's table.
+fn table(at: usize) -> String {
+    format!("/namespaces/{NAMESPACE}/tables/t{at}")
+}
+
+/// Returns the commit of an append. The catalog reads no manifest list, so none is written.
+fn commit(id: u64, parent: Option<u64>) -> Value {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let mut snapshot = json!({
+        "snapshot-id": id,
+        "sequence-number": id,
+        "timestamp-ms": u64::try_from(now.as_millis()).unwrap_or_default(),
+        "manifest-list": format!("file:///unwritten/snap-{id}.avro"),
+        "summary": { "operation": "append" },
+        "schema-id": 0,
+    });
+    if let Some(parent) = parent {
+        snapshot["parent-snapshot-id"] = parent.into();
+    }
+    json!({
+        "requirements": [{ "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": parent }],
+        "updates": [
+            { "action": "add-snapshot", "snapshot": snapshot },
+            { "action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": id },
+        ],
+    })
+}
+
+impl Written {
+    /// Returns rows that check that no write has failed.
+    pub fn failures(&self) -> [Row; 3] {
+        let rounds: usize = self.rounds.iter().sum();
+        let row = |what: &str, ok: usize| Row::statements(what, ok, rounds - ok);
+        [
+            row("CREATE DATABASE", self.databases.len()),
+            row("Iceberg commits", self.snapshots.iter().map(Vec::len).sum()),
+            row("refusals of a repeated CREATE USER", self.refusals),
+        ]
+    }
+
+    /// Returns a row that checks that a frontend has all acknowledged writes.
+    pub fn account(&self, what: &str, frontend: &Frontend) -> Row {
+        let present = BTreeSet::from_iter(frontend.mariadb().databases("w%"));
+        let mut lost = self.databases.iter().filter(|name| !present.contains(*name)).count();
+        let mut all = self.databases.len();
+        for (at, acknowledged) in self.snapshots.iter().enumerate() {
+            let (_, body) = frontend.ask("GET", &format!("/v1/{CATALOG}{}", table(at)), "");
+            let loaded: Value = serde_json::from_str(&body).unwrap_or_default();
+            let snapshots = loaded["metadata"]["snapshots"].as_array().into_iter().flatten();
+            let ids: BTreeSet<_> = snapshots.filter_map(|it| it["snapshot-id"].as_u64()).collect();
+            lost += acknowledged.iter().filter(|id| !ids.contains(*id)).count();
+            all += acknowledged.len();
+        }
+        Row::new(what, format!("{lost} LOST of {all}"), Finding::Violations(lost))
+    }
+}
