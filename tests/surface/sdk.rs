@@ -1,0 +1,162 @@
+//! Lists the public items of a crate of the SDK, under the paths by which modules reach them. Items
+//! can move between private modules without a change of the list.
+
+mod items;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use syn::{Item, UseTree};
+
+use crate::Lines;
+use crate::source::{self, has};
+
+pub fn list(name: &str, lib: &Path) -> Lines {
+    let folder = lib.parent().expect("a file is in a folder");
+    of_items(name, source::parse(lib).items, folder)
+}
+
+fn of_items(name: &str, items: Vec<Item>, folder: &Path) -> Lines {
+    let mut modules = Modules::default();
+    modules.load(&[], items, folder);
+    let mut public = Public::default();
+    modules.export(&[], name, &mut public);
+    let all = || modules.0.values().flatten();
+    let defined: BTreeSet<_> = all().filter_map(items::name).collect();
+    let is_private = |name: &str| defined.contains(name) && !public.names.contains(name);
+    let unnamed = all().flat_map(|item| items::unnamed(item, &is_private));
+    let unnamed = unnamed.map(|line| format!("{name} {line}"));
+    public.lines.iter().cloned().chain(unnamed).map(|line| format!("sdk {line}")).collect()
+}
+
+/// The items of each module, by its path in the crate.
+#[derive(Default)]
+struct Modules(BTreeMap<Vec<String>, Vec<Item>>);
+
+/// The items that other crates can name.
+#[derive(Default)]
+struct Public {
+    lines: Lines,
+    /// The names under which the items are defined.
+    names: BTreeSet<String>,
+}
+
+fn child(path: &[String], name: &impl ToString) -> Vec<String> {
+    [path, &[name.to_string()]].concat()
+}
+
+impl Modules {
+    /// Adds a module and those in it. `folder` has the files of the latter.
+    fn load(&mut self, path: &[String], mut items: Vec<Item>, folder: &Path) {
+        items.retain(|item| match item {
+            Item::Mod(it) => !has(&it.attrs, "cfg(test)") && !has(&it.attrs, "doc(hidden)"),
+            _ => true,
+        });
+        for item in &items {
+            let Item::Mod(module) = item else { continue };
+            let folder = folder.join(module.ident.to_string());
+            let inner = match &module.content {
+                Some((_, inner)) => inner.clone(),
+                None => source::parse(&folder.with_extension("rs")).items,
+            };
+            self.load(&child(path, &module.ident), inner, &folder);
+        }
+        self.0.insert(path.to_vec(), items);
+    }
+
+    /// Lists the public items of a module whose public path is `shown`.
+    fn export(&self, path: &[String], shown: &str, public: &mut Public) {
+        self.export_named(path, None, shown, public);
+    }
+
+    /// Works like [`export`](Self::export). With `wanted`, lists only the item with the first name,
+    /// under the second.
+    fn export_named(
+        &self,
+        path: &[String],
+        wanted: Option<(&str, &str)>,
+        shown: &str,
+        public: &mut Public,
+    ) {
+        let alias = |name: &str| match wanted {
+            Some((own, alias)) => (own == name).then(|| alias.to_owned()),
+            None => Some(name.to_owned()),
+        };
+        for item in self.0[path].iter().filter(|item| items::is_public(item)) {
+            if let Item::Use(import) = item {
+                for (from, name, own) in leaves(&import.tree, &[]) {
+                    let alias = if name == "*" { Some(own) } else { alias(&own) };
+                    let Some(alias) = alias else { continue };
+                    let next = if name == "*" { wanted } else { Some((&*name, &*alias)) };
+                    if let Some(module) = self.find(path, &from) {
+                        self.export_named(&module, next, shown, public);
+                    } else {
+                        let from = from.join("::");
+                        public.lines.insert(format!("{shown}::{alias} is {from}::{name}"));
+                    }
+                }
+            } else if let Some(name) = items::name(item)
+                && let Some(alias) = alias(&name)
+            {
+                let shown = format!("{shown}::{alias}");
+                if let Item::Mod(_) = item {
+                    self.export(&child(path, &name), &shown, public);
+                }
+                public.lines.extend(items::named(item).iter().map(|it| format!("{shown} {it}")));
+                public.names.insert(name);
+            }
+        }
+    }
+
+    /// Returns the module that `steps` lead to from the module `from`, if it is in this crate.
+    fn find(&self, from: &[String], steps: &[String]) -> Option<Vec<String>> {
+        let mut path = from.to_vec();
+        for step in steps {
+            match step.as_str() {
+                "crate" => path.clear(),
+                "self" => {}
+                "super" => path.truncate(path.len().saturating_sub(1)),
+                _ => path.push(step.clone()),
+            }
+        }
+        self.0.contains_key(&path).then_some(path)
+    }
+}
+
+/// Returns for each import the path of its module, its name there, and its name here.
+fn leaves(tree: &UseTree, path: &[String]) -> Vec<(Vec<String>, String, String)> {
+    let leaf = |name: String, alias: String| vec![(path.to_vec(), name, alias)];
+    match tree {
+        UseTree::Path(step) => leaves(&step.tree, &child(path, &step.ident)),
+        UseTree::Group(group) => group.items.iter().flat_map(|tree| leaves(tree, path)).collect(),
+        UseTree::Name(it) => leaf(it.ident.to_string(), it.ident.to_string()),
+        UseTree::Rename(it) => leaf(it.ident.to_string(), it.rename.to_string()),
+        UseTree::Glob(_) => leaf("*".to_owned(), "*".to_owned()),
+    }
+}
+
+#[test]
+fn only_changes_that_break_a_module_remove_a_line() {
+    let list = |code: &str| {
+        of_items("sdk", syn::parse_file(code).expect("the code is valid").items, Path::new(""))
+    };
+    for (before, after, breaks) in [
+        ("pub fn f(a: u8) {}", "mod m { pub fn g(b: u8) {} } pub use m::g as f;", false),
+        ("pub fn f(a: u8) {}", "pub fn f(a: u16) {}", true),
+        ("pub fn f() {}", "mod m { pub fn f() {} }", true),
+        ("pub struct S { pub a: u8 }", "pub struct S { pub a: u8, pub b: u8 }", true),
+        ("pub struct S { pub a: u8 }", "pub struct S { pub a: u8, b: u8 }", true),
+        ("pub struct S { a: u8 }", "pub struct S { b: u8, pub c: u8 }", false),
+        ("pub enum E { A }", "pub enum E { A, B }", true),
+        ("pub trait T { fn a(); }", "pub trait T { fn a(); fn b(); }", true),
+        ("pub trait T { fn a(); }", "pub trait T { fn a(); fn b() {} }", false),
+        ("pub trait T { fn a() {} }", "pub trait T { fn a(); }", true),
+        ("#[derive(Clone)] pub struct S;", "pub struct S;", true),
+        ("#[derive(Clone)] pub struct S;", "pub struct S; impl Clone for S {}", false),
+        ("pub struct S; impl S { pub fn f() {} }", "pub struct S; impl S { fn f() {} }", true),
+        ("struct S; impl S { pub fn f() {} }", "", false),
+        ("#[macro_export] macro_rules! m { (a) => {}; }", "macro_rules! m { (a) => {}; }", true),
+    ] {
+        assert_eq!(!list(before).is_subset(&list(after)), breaks, "{before} to {after}");
+    }
+}
