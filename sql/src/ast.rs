@@ -39,6 +39,7 @@ mod cluster;
 mod database;
 mod external;
 mod filter;
+mod iceberg;
 mod module;
 mod name;
 mod partition;
@@ -57,6 +58,9 @@ pub use cluster::{ClusterStatement, FrontendKind};
 pub use database::{AlterDatabase, CreateDatabase, DatabaseAction, DropDatabase};
 pub use external::{AlterCatalog, CreateCatalog, DropCatalog};
 pub use filter::{Comparison, Filter, Operand};
+pub use iceberg::{
+    IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
+};
 pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,
     RollbackModule,
@@ -111,6 +115,8 @@ pub enum CatalogStatement {
     AlterDatabase(AlterDatabase),
     /// `CREATE TABLE` with its columns.
     CreateTable(Box<CreateTable>),
+    /// `CREATE TABLE` in an external catalog. Only [`crate::catalog_statement_in`] returns it.
+    CreateIcebergTable(Box<IcebergTable>),
     /// `CREATE TABLE .. LIKE`.
     CreateTableLike(Box<CreateTableLike>),
     /// `ALTER TABLE`.

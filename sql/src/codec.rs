@@ -16,9 +16,9 @@ use quorate_wire::codec;
 use crate::{
     Account, AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView,
     DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, GrantObject,
-    GrantTarget, Grantee, IndexDef, KeyKind, Literal, ObjectName, ObjectPrivilege, Partition,
-    PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue, PartitionValues,
-    Property, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
+    GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, NestedType, ObjectName,
+    ObjectPrivilege, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm,
+    PartitionValue, PartitionValues, Property, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
 };
 
 codec!(enum Literal { 0 = String(text), 1 = Number(text), 2 = Boolean(value), 3 = Null });
@@ -31,7 +31,13 @@ codec!(enum DataType {
     7 = Double, 8 = Decimal { precision, scale }, 9 = Date, 10 = Datetime, 11 = Char(length),
     12 = Varchar(length), 13 = Varbinary(length), 14 = Json, 15 = Hll, 16 = Bitmap,
     17 = Percentile, 18 = Array(item), 19 = Map(key, value), 20 = Struct(fields),
+    21 = Iceberg(own), 22 = Nested(nested),
 });
+codec!(enum IcebergType {
+    0 = String, 1 = Time, 2 = Timestamptz, 3 = TimestampNs, 4 = TimestamptzNs, 5 = Uuid,
+    6 = Fixed(length), 7 = Variant, 8 = Unknown, 9 = Geometry(system), 10 = Geography(system),
+});
+codec!(struct NestedType { data_type, required, default, comment });
 codec!(struct StructField { name, data_type });
 
 codec!(enum AggregateType {
@@ -40,6 +46,7 @@ codec!(enum AggregateType {
 });
 codec!(enum DefaultValue {
     0 = Literal(value), 1 = CurrentTimestamp(digits), 2 = Expression(text),
+    3 = WithInitial(value, initial),
 });
 codec!(struct ColumnDef {
     name,

@@ -7,6 +7,7 @@
 mod account;
 mod alter;
 mod external;
+mod iceberg;
 mod partition;
 mod show;
 mod table;
@@ -30,6 +31,7 @@ impl Display for CatalogStatement {
             CatalogStatement::DropDatabase(statement) => statement.fmt(f),
             CatalogStatement::AlterDatabase(statement) => statement.fmt(f),
             CatalogStatement::CreateTable(statement) => statement.fmt(f),
+            CatalogStatement::CreateIcebergTable(statement) => statement.fmt(f),
             CatalogStatement::CreateTableLike(statement) => statement.fmt(f),
             CatalogStatement::AlterTable(statement) => statement.fmt(f),
             CatalogStatement::DropTable(statement) => statement.fmt(f),

@@ -9,13 +9,13 @@
 //!   query itself and sends any other text to the active module unparsed. Such a text need not be
 //!   SQL.
 //! - [`catalog_statement`] parses the statements of the catalog module: StarRocks' DDL, `GRANT` on
-//!   objects, `USE`, `SHOW` and `DESC`.
+//!   objects, `USE`, `SHOW` and `DESC`. [`catalog_statement_in`] adds Iceberg's grammar.
 //!
 //! This crate does not parse queries (`SELECT`). [`is_query`] recognises them, and [`tokens`]
 //! splits them into tokens. [`split`] splits a text into statements, and [`placeholders`] and
 //! [`bind`] serve prepared statements. These functions depend only on quotes and comments, so they
 //! work for any dialect with MySQL's quotes and comments. [`redacted`] hides passwords and keys in
-//! a text that is to be logged or listed.
+//! a text that is to be logged or listed. [`for_script`] makes a user's query safe to print.
 //!
 //! The crate depends on `quorate-wire` only. It reads no clock and no environment and does not
 //! depend on the order of a hash map, because it also runs inside wasm modules, where every
@@ -66,6 +66,7 @@ pub mod limits;
 mod parser;
 mod quote;
 mod redact;
+mod script;
 mod split;
 mod token;
 
@@ -74,8 +75,9 @@ pub use bind::{bind, placeholders};
 pub use error::{ErrorKind, ParseError};
 pub use lexer::tokens;
 pub use like::{LikePattern, like_match};
-pub use parser::{catalog_statement, data_type, host_statement};
+pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
 pub use quote::{quote_ident, quote_string};
-pub use redact::{is_secret_property, redacted};
+pub use redact::{is_catalog_property, is_secret_property, redacted};
+pub use script::for_script;
 pub use split::{is_query, split};
 pub use token::{Token, TokenKind};

@@ -16,6 +16,7 @@ mod empty;
 mod external;
 mod grant;
 mod host;
+mod iceberg;
 mod missing;
 mod module;
 mod name;
@@ -36,7 +37,7 @@ use crate::limits::{DEPTH_MAX, LIST_ITEMS_MAX, NEAR_CHARS_MAX};
 use crate::redact::has_secrets;
 use crate::token::{Token, TokenKind};
 
-pub use catalog::catalog_statement;
+pub use catalog::{catalog_statement, catalog_statement_in};
 pub use host::host_statement;
 pub use types::data_type;
 
@@ -53,13 +54,18 @@ pub(crate) struct Parser<'a> {
     /// True if the text contains executable comments. A slice of the text could then hold only half
     /// of one.
     executables: bool,
+    /// The session's catalog, if the tables of external catalogs have a grammar of their own.
+    catalog: Option<&'a str>,
+    /// True if the statement defines or changes a table in that grammar.
+    iceberg: bool,
 }
 
 impl<'a> Parser<'a> {
     /// Parses a text that holds one statement. Fails if anything but semicolons follows it.
     fn whole<T>(text: &'a str, statement: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let parsed = Lexer::tokens(text).and_then(|(tokens, executables)| {
-            let mut parser = Self { text, tokens, at: 0, depth: 0, executables };
+            let mut parser =
+                Self { text, tokens, at: 0, depth: 0, executables, catalog: None, iceberg: false };
             statement(&mut parser)
                 .and_then(|statement| parser.finish("the end of the statement").map(|()| statement))
                 .map_err(|error| parser.explained(error))

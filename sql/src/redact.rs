@@ -24,12 +24,52 @@ const SECRETIVE: &[&[&str]] = &[
 ];
 
 /// Parts of the names of properties whose values are secret, in lower case.
-const SECRET_PARTS: &[&str] = &["secret", "key", "token", "password", "pwd", "credential"];
+const SECRET_PARTS: &[&str] = &[
+    "secret",
+    "key",
+    "token",
+    "password",
+    "pwd",
+    "credential",
+    "connection-string",
+    "connection_string",
+    "authorization",
+];
 /// As [`SECRET_PARTS`], for names that are not in quotes. They can also be columns, such as
 /// `Key_name` in `SHOW INDEX`.
 const SECRET_WORDS: &[&str] = &["secret", "password", "pwd", "credential"];
 /// Properties and settings whose names have such a part, but whose values are public.
 const PUBLIC: &[&str] = &["foreign_key_constraints", "module_trusted_keys"];
+
+/// The properties of an external catalog, apart from rules and those for new tables.
+const CATALOG_PROPERTIES: &[&str] = &[
+    "type",
+    "comment",
+    "iceberg.catalog.warehouse",
+    "iceberg.catalog.vended-credentials-enabled",
+    "aws.s3.region",
+    "aws.s3.endpoint",
+    "aws.s3.enable_path_style_access",
+];
+/// The first parts of the properties with which engines configure their access to a store.
+const STORES: &[&str] =
+    &["s3", "gcs", "adls", "oss", "hf", "aws", "azure", "gcp", "client", "fs", "hadoop", "header"];
+/// Parts of table properties that name columns or keys, and have no secrets whatever follows.
+const TABLE_PARTS: &[&str] = &[".column.", "encryption.key-id", "encryption.data-key-length"];
+
+/// Returns whether an external catalog can have a property with this name. Its value is then
+/// public. All other values count as keys of a store: they are refused, and never logged or shown.
+pub fn is_catalog_property(name: &str) -> bool {
+    match name.split_once('.') {
+        Some(("rule", _)) => !is_secret_property(name),
+        Some(("table-default" | "table-override", own)) => {
+            let first = own.split('.').next().unwrap_or_default().to_ascii_lowercase();
+            !STORES.contains(&first.as_str())
+                && (has_part(own, TABLE_PARTS) || !is_secret_property(own))
+        }
+        _ => CATALOG_PROPERTIES.contains(&name),
+    }
+}
 
 /// Returns whether the value of a property with this name is secret, for example
 /// `aws.s3.secret_key`.
@@ -134,10 +174,10 @@ fn has_password(statement: &AccountStatement) -> bool {
     )
 }
 
-/// Replaces the secret values. Returns whether there are any.
+/// Replaces the values of a catalog that are not known to be public. Returns whether there are any.
 fn mask(properties: &mut [Property]) -> bool {
     let mut found = false;
-    for property in properties.iter_mut().filter(|property| is_secret_property(&property.key)) {
+    for property in properties.iter_mut().filter(|property| !is_catalog_property(&property.key)) {
         MASK.clone_into(&mut property.value);
         found = true;
     }

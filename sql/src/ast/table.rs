@@ -93,7 +93,7 @@ keywords! {
 }
 
 /// The value of a column if a row gives none.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum DefaultValue {
     /// A constant.
     Literal(Literal),
@@ -101,6 +101,9 @@ pub enum DefaultValue {
     CurrentTimestamp(Option<u32>),
     /// `(expression)`: the expression as written, without the parentheses.
     Expression(String),
+    /// `constant INITIAL constant`, in Iceberg tables: the value for new rows, and the one for rows
+    /// in files without the column.
+    WithInitial(Literal, Literal),
 }
 
 /// `INDEX name (columns) [USING type] [(properties)] [COMMENT ..]`.

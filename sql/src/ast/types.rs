@@ -4,6 +4,8 @@
 //! `VARCHAR(65533)`, and display widths are dropped. `Display` prints the form of `SHOW CREATE
 //! TABLE` and `DESC`.
 
+use crate::ast::{IcebergType, NestedType};
+
 /// The type of a column.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum DataType {
@@ -54,6 +56,10 @@ pub enum DataType {
     Map(Box<DataType>, Box<DataType>),
     /// `STRUCT<name type, ..>`.
     Struct(Vec<StructField>),
+    /// A type that only Iceberg tables have.
+    Iceberg(IcebergType),
+    /// A type inside another one, with attributes. Only Iceberg tables have it.
+    Nested(Box<NestedType>),
 }
 
 /// A field of a `STRUCT`.
@@ -99,6 +105,8 @@ impl DataType {
             DataType::Array(_) => "array",
             DataType::Map(..) => "map",
             DataType::Struct(_) => "struct",
+            DataType::Iceberg(own) => own.name(),
+            DataType::Nested(nested) => nested.data_type.data_type(),
         }
     }
 

@@ -48,19 +48,29 @@ impl Display for CreateTableLike {
 
 impl Display for ColumnDef {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", quote_ident(&self.name), self.data_type)?;
-        f.write_str(&clause(" CHARACTER SET ", self.charset.as_deref().map(plain_or_quoted)))?;
-        f.write_str(word(self.key, " KEY"))?;
-        f.write_str(&clause(" ", self.aggregate.map(AggregateType::keyword)))?;
-        f.write_str(match self.nullable {
+        write!(f, "{} {}{}", quote_ident(&self.name), self.data_type, self.attributes())?;
+        f.write_str(&comment(" ", &self.comment))
+    }
+}
+
+impl ColumnDef {
+    /// Returns the text between the type and the comment.
+    pub(super) fn attributes(&self) -> String {
+        let nullable = match self.nullable {
             Some(true) => " NULL",
             Some(false) => " NOT NULL",
             None => "",
-        })?;
-        f.write_str(word(self.auto_increment, " AUTO_INCREMENT"))?;
-        f.write_str(&clause(" DEFAULT ", self.default.as_ref()))?;
-        f.write_str(&clause(" AS ", self.generated.as_ref()))?;
-        f.write_str(&comment(" ", &self.comment))
+        };
+        [
+            clause(" CHARACTER SET ", self.charset.as_deref().map(plain_or_quoted)).as_str(),
+            word(self.key, " KEY"),
+            &clause(" ", self.aggregate.map(AggregateType::keyword)),
+            nullable,
+            word(self.auto_increment, " AUTO_INCREMENT"),
+            &clause(" DEFAULT ", self.default.as_ref()),
+            &clause(" AS ", self.generated.as_ref()),
+        ]
+        .concat()
     }
 }
 
@@ -73,6 +83,7 @@ impl Display for DefaultValue {
                 write!(f, "CURRENT_TIMESTAMP({digits})")
             }
             DefaultValue::Expression(expression) => write!(f, "({expression})"),
+            DefaultValue::WithInitial(value, initial) => write!(f, "{value} INITIAL {initial}"),
         }
     }
 }

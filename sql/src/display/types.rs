@@ -21,6 +21,8 @@ impl Display for DataType {
             DataType::Array(item) => write!(f, "array<{item}>"),
             DataType::Map(key, value) => write!(f, "map<{key},{value}>"),
             DataType::Struct(fields) => write!(f, "struct<{}>", joined(fields)),
+            DataType::Iceberg(own) => own.fmt(f),
+            DataType::Nested(nested) => nested.fmt(f),
             plain => f.write_str(plain.data_type()),
         }
     }

@@ -7,7 +7,7 @@ use crate::token::TokenKind;
 impl Parser<'_> {
     /// Parses the rest of `ALTER TABLE`.
     pub(super) fn alter_table(&mut self) -> Result<CatalogStatement> {
-        let name = self.object_name("a table name")?;
+        let name = self.defined_table()?;
         // In `ADD ROLLUP a (..), b (..)` and `DROP ROLLUP a, b`, the keywords are written only
         // once.
         let mut last = None;

@@ -19,6 +19,23 @@ pub fn catalog_statement(text: &str) -> std::result::Result<CatalogStatement, Pa
     Parser::whole(text, Parser::catalog)
 }
 
+/// Parses a statement of the catalog module for a session whose current catalog is `catalog`.
+/// Unlike [`catalog_statement`], it accepts the types and clauses of Iceberg in `CREATE TABLE` and
+/// `ALTER TABLE`, if the table is in an external catalog.
+///
+/// # Errors
+///
+/// As [`catalog_statement`].
+pub fn catalog_statement_in(
+    catalog: &str,
+    text: &str,
+) -> std::result::Result<CatalogStatement, ParseError> {
+    Parser::whole(text, |p| {
+        p.catalog = Some(catalog);
+        p.catalog()
+    })
+}
+
 impl Parser<'_> {
     fn catalog(&mut self) -> Result<CatalogStatement> {
         if self.tokens.is_empty() {

@@ -75,7 +75,7 @@ impl Parser<'_> {
         AggregateType::ALL.into_iter().find(|aggregate| self.accept(aggregate.keyword()))
     }
 
-    fn default_value(&mut self) -> Result<DefaultValue> {
+    pub(super) fn default_value(&mut self) -> Result<DefaultValue> {
         if self.accept_any(&["CURRENT_TIMESTAMP", "NOW"]).is_some() {
             let mut digits = None;
             if self.accept_symbol("(") && !self.accept_symbol(")") {
@@ -96,7 +96,11 @@ impl Parser<'_> {
         if self.is_symbol(1, "(") {
             return Ok(DefaultValue::Expression(self.call_text()?));
         }
-        Ok(DefaultValue::Literal(self.literal("a default value")?))
+        let value = self.literal("a default value")?;
+        Ok(match self.iceberg && self.accept("INITIAL") {
+            true => DefaultValue::WithInitial(value, self.literal("a default value")?),
+            false => DefaultValue::Literal(value),
+        })
     }
 
     /// Parses `name (arguments)` and returns its text.

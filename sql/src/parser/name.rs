@@ -13,7 +13,10 @@ const NAME_PARTS_MAX: usize = 3;
 impl Parser<'_> {
     /// Parses a name. Reserved words must be quoted.
     pub(super) fn identifier(&mut self, what: &str) -> Result<String> {
-        self.identifier_of(what, IDENTIFIER_CHARS_MAX)
+        match self.iceberg {
+            true => self.iceberg_name(what),
+            false => self.identifier_of(what, IDENTIFIER_CHARS_MAX),
+        }
     }
 
     pub(super) fn identifier_of(&mut self, what: &str, chars_max: usize) -> Result<String> {

@@ -1,8 +1,8 @@
 //! Parses `CREATE TABLE` and the statements that work on a whole table.
 
 use crate::ast::{
-    CatalogStatement, CreateTable, CreateTableLike, DropTable, KeyKind, Rollup, TableKey,
-    TruncateTable,
+    CatalogStatement, CreateTable, CreateTableLike, DropTable, IcebergTable, KeyKind,
+    PartitionColumn, Rollup, SortColumn, TableKey, TruncateTable,
 };
 use crate::parser::{Parser, Result};
 
@@ -14,7 +14,7 @@ impl Parser<'_> {
     /// Parses the rest of `CREATE [EXTERNAL] TABLE`.
     pub(super) fn create_table(&mut self, external: bool) -> Result<CatalogStatement> {
         let if_not_exists = self.if_not_exists()?;
-        let name = self.object_name("a table name")?;
+        let name = self.defined_table()?;
         if self.accept("LIKE") {
             let source = self.object_name("a table name")?;
             let like = CreateTableLike { name, external, if_not_exists, source };
@@ -35,12 +35,19 @@ impl Parser<'_> {
         if table.columns.is_empty() {
             return Err(self.invalid(at, "a table must have at least 1 column".to_owned()));
         }
-        self.table_clauses(&mut table)?;
+        let (partition, order_by) = self.table_clauses(&mut table)?;
         if self.are_words(&["BROKER", "PROPERTIES"]) {
             return Err(self.unsupported("BROKER PROPERTIES"));
         }
         self.finish(CLAUSES)?;
-        Ok(CatalogStatement::CreateTable(Box::new(table)))
+        Ok(match self.iceberg {
+            true => CatalogStatement::CreateIcebergTable(Box::new(IcebergTable {
+                table,
+                partition,
+                order_by,
+            })),
+            false => CatalogStatement::CreateTable(Box::new(table)),
+        })
     }
 
     /// Returns whether one of these keywords occurs in the rest of the statement, outside of
@@ -70,26 +77,38 @@ impl Parser<'_> {
         Ok(())
     }
 
-    fn table_clauses(&mut self, table: &mut CreateTable) -> Result<()> {
+    /// Parses the clauses after the columns. Returns those that [`IcebergTable`] has itself.
+    fn table_clauses(
+        &mut self,
+        table: &mut CreateTable,
+    ) -> Result<(Vec<PartitionColumn>, Vec<SortColumn>)> {
+        let (mut partition, mut order_by) = (Vec::new(), Vec::new());
         table.engine = self.optional("ENGINE", |p| p.option_value("an engine"))?;
         table.charset = self.charset()?;
         table.collation = self.collation()?;
         table.key = self.table_key()?;
         table.comment = self.comment()?;
-        table.partition = self.optional("PARTITION", |p| {
-            p.expect("BY")?;
-            p.partition_by()
-        })?;
+        if self.accept("PARTITION") {
+            self.expect("BY")?;
+            let has_bounds = self.peek(0).is_any(&["RANGE", "LIST"]) && self.is_symbol(1, "(");
+            match self.iceberg && !has_bounds {
+                true => partition = self.partition_columns()?,
+                false => table.partition = Some(self.partition_by()?),
+            }
+        }
         table.distribution = self.distribution()?;
         if self.accept("ORDER") {
             self.expect("BY")?;
-            table.order_by = self.parenthesised(Self::sort_column)?;
+            match self.iceberg {
+                true => order_by = self.parenthesised(Self::iceberg_sort_column)?,
+                false => table.order_by = self.parenthesised(Self::sort_column)?,
+            }
         }
         if self.accept("ROLLUP") {
             table.rollups = self.parenthesised(Self::rollup)?;
         }
         table.properties = self.properties_clause()?;
-        Ok(())
+        Ok((partition, order_by))
     }
 
     /// Parses `name [ASC] [NULLS FIRST]`. Tables can only be sorted in this order.
@@ -108,7 +127,7 @@ impl Parser<'_> {
             return Ok(None);
         };
         self.expect("KEY")?;
-        Ok(Some(TableKey { kind, columns: self.identifiers("a column name")? }))
+        Ok(Some(TableKey { kind, columns: self.parenthesised(Self::column_path)? }))
     }
 
     /// Parses `name (columns) [DUPLICATE KEY (..)] [FROM rollup] [PROPERTIES (..)]`.

@@ -32,6 +32,9 @@ impl Parser<'_> {
     }
 
     fn data_type_unchecked(&mut self) -> Result<DataType> {
+        if let Some(own) = self.iceberg_type()? {
+            return Ok(DataType::Iceberg(own));
+        }
         let at = self.at;
         let token = self.peek(0);
         if token.kind != TokenKind::Word {
@@ -152,7 +155,7 @@ impl Parser<'_> {
     /// Parses `<type>`.
     fn element(&mut self) -> Result<DataType> {
         self.expect_symbol("<")?;
-        let element = self.data_type()?;
+        let element = self.inner_type(false)?;
         self.expect_symbol(">")?;
         Ok(element)
     }
@@ -161,11 +164,11 @@ impl Parser<'_> {
         self.expect_symbol("<")?;
         let at = self.at;
         let key = self.data_type()?;
-        if !key.may_be_key() {
+        if !self.iceberg && !key.may_be_key() {
             return Err(self.invalid(at, format!("{} cannot be the key of a MAP", key.data_type())));
         }
         self.expect_symbol(",")?;
-        let value = self.data_type()?;
+        let value = self.inner_type(false)?;
         self.expect_symbol(">")?;
         Ok(DataType::Map(Box::new(key), Box::new(value)))
     }
@@ -175,7 +178,7 @@ impl Parser<'_> {
         let fields = self.list(|p| {
             let name = p.identifier("a field name")?;
             p.accept_symbol(":");
-            Ok(StructField { name, data_type: p.data_type()? })
+            Ok(StructField { name, data_type: p.inner_type(true)? })
         })?;
         self.expect_symbol(">")?;
         Ok(DataType::Struct(fields))

@@ -41,6 +41,23 @@ fn storage_keys_of_catalogs_are_replaced() {
 }
 
 #[test]
+fn only_the_known_properties_of_a_catalog_keep_their_values() {
+    for name in [
+        "adls.connection-string",
+        "adls.sas-token.x",
+        "unheard.of",
+        "table-default.s3.session-token",
+        "table-override.adls.anything",
+        "table-default.my.password",
+    ] {
+        assert!(!is_catalog_property(name), "{name}");
+        told(&format!("ALTER CATALOG c SET ('comment' = 'x', '{name}' = 'hunter2')"));
+    }
+    let public = "ALTER CATALOG c SET ('table-default.write.metadata.metrics.column.key' = 'full')";
+    assert_eq!(redacted(public), public);
+}
+
+#[test]
 fn a_statement_with_a_mistake_becomes_its_first_words() {
     for (text, safe) in [
         ("CREATE USER jack IDENTIFED BY 'hunter2'", "CREATE USER .."),

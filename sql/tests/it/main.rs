@@ -7,6 +7,7 @@ mod catalog;
 mod generator;
 mod host;
 mod hostile;
+mod iceberg;
 mod roundtrip;
 mod starrocks;
 mod table;
