@@ -2,22 +2,23 @@
 //!
 //! A catalog of SQL is a warehouse, a database is a namespace, and tables and views have the same
 //! names for SQL and for the clients of Iceberg. Writes become the requests that those clients
-//! send: [`prepare`](super::prepare) turns them into documents and a command. Reads use the records
-//! of the state only, so they need no warehouse. `SHOW CREATE VIEW` is the only one that reads a
-//! document.
+//! send: [`prepare`](super::prepare) turns them into documents and a command. So SQL is an engine
+//! like any other, and does the work that the protocol leaves to engines. Reads use the records of
+//! the state, so they need no warehouse. Only `SHOW CREATE` of a table or view reads a document.
 //!
 //! - [`catalogs`]: `CREATE EXTERNAL CATALOG` and other statements about whole catalogs
-//! - [`write`](mod@write): statements that change databases, tables and views. [`create`],
-//!   [`alter`] and [`types`] convert their parts
+//! - [`write`](mod@write): statements that change databases, tables and views. [`create`] and
+//!   [`alter`] make their requests, and `definition` makes a statement from a document
+//! - `types`, `defaults`, `layout`, `properties` and `mapping`: the parts of a table
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 
-use quorate_guest::{Evaluation, Failure, ReadStore, errors};
+use quorate_guest::{Document, Evaluation, Failure, ReadStore, errors};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::Command;
-use super::keys;
 use super::model::{Definition, Namespace, Object, Warehouse};
+use super::{keys, metadata};
 use crate::shared::grants::Securable;
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
@@ -29,14 +30,25 @@ use crate::shared::sql::{Catalog, Scope};
 pub mod alter;
 pub mod catalogs;
 pub mod create;
+mod defaults;
+mod definition;
+mod layout;
 pub mod list;
+mod mapping;
 mod names;
+mod paths;
+mod properties;
 pub mod recycled;
 pub mod select;
 pub mod show;
 pub mod types;
 mod walk;
 pub mod write;
+
+/// The number of characters of a comment that the state has.
+const STORED_CHARS: usize = 256;
+/// The number of columns above which the state may have none of their comments.
+const COMMENTED_COLUMNS: usize = 512;
 
 /// An external catalog that a statement concerns.
 pub struct Lake<'a> {
@@ -116,6 +128,11 @@ impl<'a> Lake<'a> {
         self.scope.store
     }
 
+    /// Returns a document, if the host has read it already.
+    fn document(&self, location: &str) -> Option<&'a Document> {
+        self.scope.documents.iter().find(|document| document.location == location)
+    }
+
     /// Returns the namespace of a database.
     ///
     /// # Errors
@@ -167,12 +184,41 @@ fn warehouse(store: &dyn ReadStore, name: &str) -> Result<Warehouse, Failure> {
 }
 
 /// Returns the description of a table or view, for `DESC` and information_schema.
-fn described(definition: Definition) -> Described {
-    Described::of(definition.columns.into_iter().map(|column| Line {
+fn described(Definition { columns, .. }: Definition) -> Described {
+    let mut comments = columns.iter().filter_map(|column| column.comment.as_deref()).peekable();
+    let is_lacking = match comments.peek() {
+        None => columns.len() > COMMENTED_COLUMNS,
+        Some(_) => comments.any(is_cut),
+    };
+    let lines = columns.into_iter().map(|column| Line {
         nullable: !column.required,
-        comment: column.comment.unwrap_or_default(),
+        comment: column.comment.map(marked).unwrap_or_default(),
         ..Line::new(column.name, Type::Named(column.sql_type))
-    }))
+    });
+    Described { lacks_comments: is_lacking, ..Described::of(lines) }
+}
+
+/// Returns the comment of a table or view, as far as the state has it.
+fn comment(mut definition: Definition) -> String {
+    definition.properties.remove(properties::COMMENT).map(marked).unwrap_or_default()
+}
+
+fn is_cut(comment: &str) -> bool {
+    comment.len() >= STORED_CHARS && comment.chars().count() == STORED_CHARS
+}
+
+/// Returns a comment from the state, with dots at its end if the document may have more.
+fn marked(comment: String) -> String {
+    if is_cut(&comment) { comment + "..." } else { comment }
+}
+
+fn json_text(value: &impl serde_core::Serialize) -> String {
+    serde_json::to_string(value).expect("texts, and lists and maps of them, can be written")
+}
+
+/// Returns the refusal for a document or a part of one that is invalid.
+fn broken(error: metadata::Error) -> Failure {
+    refusal::invalid(error.message())
 }
 
 /// Returns the refusal for a part of a statement that Iceberg tables do not have.

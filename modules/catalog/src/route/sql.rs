@@ -3,7 +3,7 @@
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
-    DropDatabase, ObjectName, Show, ShowFilter, ShowTables, catalog_statement,
+    DropDatabase, ObjectName, Show, ShowFilter, ShowTables, catalog_statement_in,
 };
 
 use super::choice::{Chosen, choose};
@@ -28,7 +28,7 @@ type Evaluated = Result<Evaluation<Command>, Failure>;
 /// Fails if the text is not a statement of the catalog, if a name does not exist, or if `apply`
 /// would refuse the command.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Evaluated {
-    let statement = catalog_statement(text)
+    let statement = catalog_statement_in(scope.current().catalog_name(), text)
         .map_err(|error| Failure::new(error.errno(), error.sqlstate(), error.to_string()))?;
     match pass_on(scope, statement)? {
         Evaluation::Command(command) => propose(scope, command),
@@ -80,6 +80,7 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
             name.catalog.as_deref()
         }
         CatalogStatement::CreateTable(ref table) => table.name.catalog.as_deref(),
+        CatalogStatement::CreateIcebergTable(ref own) => own.table.name.catalog.as_deref(),
         CatalogStatement::AlterTable(ref alter) => alter.name.catalog.as_deref(),
         CatalogStatement::DropTable(ref drop) => drop.name.catalog.as_deref(),
         CatalogStatement::RecoverTable(ref name) => name.catalog.as_deref(),

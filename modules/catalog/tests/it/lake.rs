@@ -2,11 +2,15 @@
 
 mod catalogs;
 mod databases;
+mod duties;
 mod history;
 mod relations;
+mod script;
+mod shown;
 mod tables;
 
 use quorate_guest::{Body, HttpRequest};
+use serde_json::{Value, json};
 
 use crate::client::Client;
 
@@ -43,6 +47,31 @@ fn rest(client: &mut Client, method: &str, path: &str, body: &str) -> (u16, Stri
     let answer = client.harness.http(&request);
     let body = client.harness.body(&answer);
     (answer.status, String::from_utf8(body).unwrap())
+}
+
+/// Sends a request below the namespace `shop` that must succeed.
+fn post(client: &mut Client, path: &str, body: &Value) {
+    let path = format!("/v1/lake/namespaces/shop/{path}");
+    let (status, answer) = rest(client, "POST", &path, &body.to_string());
+    assert_eq!(status, 200, "{body}: {answer}");
+}
+
+/// Returns the metadata of a table in `lake.shop`, as engines get it.
+fn metadata(client: &mut Client, table: &str) -> Value {
+    let (status, body) =
+        rest(client, "GET", &format!("/v1/lake/namespaces/shop/tables/{table}"), "");
+    assert_eq!(status, 200, "{body}");
+    serde_json::from_str::<Value>(&body).unwrap()["metadata"].take()
+}
+
+/// Creates a view in `lake.shop`, as Spark does.
+fn create_view(client: &mut Client, name: &str, query: &str) {
+    let field = json!({"id": 1, "name": "id", "required": false, "type": "long"});
+    let query = json!({"type": "sql", "sql": query, "dialect": "spark"});
+    let view = json!({"name": name, "schema": {"type": "struct", "fields": [field]},
+        "view-version": {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {},
+        "default-namespace": ["shop"], "representations": [query]}});
+    post(client, "views", &view);
 }
 
 /// Commits a snapshot with 10 new rows to `lake.shop.orders`. Ids begin with 1.
@@ -105,7 +134,11 @@ fn statements_that_need_no_document_work_while_the_warehouse_is_away() {
     locations.iter().for_each(|location| client.harness.documents.remove(location));
     assert_eq!(client.column("SHOW TABLES FROM lake.shop", 0), ["orders"]);
     assert_eq!(client.rows("DESC lake.shop.orders").len(), 3);
-    assert!(!client.create_table("lake.shop.orders").is_empty());
+    let columns = client.create_table("lake.shop.orders");
+    assert!(
+        columns.contains("`total` decimal(12, 2)") && columns.contains("incomplete"),
+        "{columns}"
+    );
     client.run("ALTER TABLE lake.shop.orders RENAME old");
     client.run("DROP TABLE lake.shop.old");
     client.run("RECOVER TABLE lake.shop.old");

@@ -1,63 +1,95 @@
 //! Turns the actions of `ALTER TABLE` into the updates that clients of Iceberg send.
 
-use std::collections::BTreeMap;
-
 use quorate_guest::Failure;
-use quorate_sql::{AlterAction, ColumnDef, ColumnPosition};
+use quorate_sql::{AlterAction, ColumnDef, ColumnPosition, DefaultValue, Literal, Property};
 
-use super::create::{COMMENT, LOCATION, renamed};
-use super::types::{FieldIds, field, may_become};
-use crate::iceberg::metadata::{Error, Field, Schema, Table};
+use super::defaults::{self, INITIAL, WRITE};
+use super::properties::{self, COMMENT, FORMAT, LOCATION};
+use super::types::{self, Fields};
+use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
+use crate::iceberg::metadata::{Schema, Table};
+use crate::iceberg::model::Properties;
 use crate::shared::refusal;
+
+mod duties;
 
 /// The changes of a table by one statement.
 struct Changes<'t> {
     /// The name of the table, for messages.
     table: &'t str,
+    /// The table before the statement.
+    document: &'t Table<'t>,
     /// The schema after the actions so far.
     schema: Schema,
-    ids: FieldIds,
-    properties: BTreeMap<String, String>,
+    fields: Fields,
+    /// All properties. They fit the schema `settled`.
+    properties: Properties,
+    settled: Schema,
     location: Option<String>,
 }
 
-/// Returns the body of a `CommitTableRequest` with the updates that the actions stand for. The
-/// caller ensures that `document` is still the current one when the updates take effect.
+/// Returns the body of a `CommitTableRequest` with the updates that the actions stand for. It needs
+/// no requirements: the command names the version of `document`, and if an engine was faster, the
+/// statement is evaluated again.
 ///
 /// # Errors
-/// Fails if an action does not fit the table, or is not supported for Iceberg tables.
+/// Fails if an action does not fit the table, or is not supported for Iceberg tables, or if engines
+/// would then read wrong rows or none.
 pub fn request(
     table: &str,
     document: &Table<'_>,
     actions: &[AlterAction],
 ) -> Result<String, Failure> {
     let schema = document.schema().map_err(broken)?;
-    let ids = FieldIds { last: document.last_column_id };
-    let (properties, location) = (BTreeMap::new(), None);
-    let mut changes = Changes { table, schema: schema.clone(), ids, properties, location };
+    let ids = paths::all(&schema.fields).into_iter().map(|path| path.id);
+    let last = ids.fold(document.last_column_id, i32::max);
+    let format_version = format_version(actions)?.unwrap_or(document.format_version);
+    let mut changes = Changes {
+        table,
+        document,
+        schema: schema.clone(),
+        fields: Fields { last, format_version },
+        properties: document.properties.clone(),
+        settled: schema.clone(),
+        location: None,
+    };
     actions.iter().try_for_each(|action| changes.apply(action))?;
+    changes.settle()?;
 
     let mut updates = Vec::new();
-    if changes.schema != schema {
-        updates.push(format!(r#"{{"action":"add-schema","schema":{}}}"#, changes.schema.to_json()));
-        updates.push(r#"{"action":"set-current-schema","schema-id":-1}"#.to_owned());
+    let mut update = |action: &str, field: &str, json: String| {
+        updates.push(format!(r#"{{"action":"{action}","{field}":{json}}}"#));
+    };
+    if format_version != document.format_version {
+        update("upgrade-format-version", FORMAT, format_version.to_string());
     }
-    if !changes.properties.is_empty() {
-        let set = json(&changes.properties);
-        updates.push(format!(r#"{{"action":"set-properties","updates":{set}}}"#));
+    if changes.schema != schema {
+        update("add-schema", "schema", changes.schema.to_json());
+        update("set-current-schema", "schema-id", "-1".to_owned());
+    }
+    let (old, mut new) = (&document.properties, changes.properties);
+    let removed: Vec<_> = old.keys().filter(|name| !new.contains_key(*name)).collect();
+    if !removed.is_empty() {
+        update("remove-properties", "removals", json_text(&removed));
+    }
+    new.retain(|name, value| old.get(name) != Some(value));
+    if !new.is_empty() {
+        update("set-properties", "updates", json_text(&new));
     }
     if let Some(location) = &changes.location {
-        updates.push(format!(r#"{{"action":"set-location","location":{}}}"#, json(location)));
+        update("set-location", LOCATION, json_text(location));
     }
     Ok(format!(r#"{{"requirements":[],"updates":[{}]}}"#, updates.join(",")))
 }
 
-fn json(value: &impl serde_core::Serialize) -> String {
-    serde_json::to_string(value).expect("texts and maps of texts can be written")
-}
-
-fn broken(error: Error) -> Failure {
-    refusal::invalid(error.message())
+/// Returns the version of the format that the actions set. It holds for all of them.
+fn format_version(actions: &[AlterAction]) -> Result<Option<u8>, Failure> {
+    let mut set = actions.iter().flat_map(|action| match action {
+        AlterAction::SetProperties(properties) => &properties[..],
+        _ => &[],
+    });
+    let last = set.rfind(|property| property.key == FORMAT);
+    last.map(|property| properties::format_version(&property.value)).transpose()
 }
 
 impl Changes<'_> {
@@ -78,19 +110,12 @@ impl Changes<'_> {
             }
             AlterAction::RenameColumn { from, to } => {
                 let at = self.position(from)?;
+                types::check_name(to)?;
                 self.check_free(to, Some(at))?;
                 self.schema.fields[at].name.clone_from(to);
                 Ok(())
             }
-            AlterAction::SetProperties(properties) => {
-                for property in properties {
-                    match property.key.as_str() {
-                        LOCATION => self.location = Some(property.value.clone()),
-                        _ => self.properties.extend([renamed(property)]),
-                    }
-                }
-                Ok(())
-            }
+            AlterAction::SetProperties(properties) => self.set(properties),
             AlterAction::SetComment(comment) => {
                 self.properties.insert(COMMENT.to_owned(), comment.clone());
                 Ok(())
@@ -98,70 +123,120 @@ impl Changes<'_> {
             AlterAction::Rename(_) => {
                 Err(refusal::invalid("RENAME must be the only action of an ALTER TABLE"))
             }
-            other => Err(super::unsupported(&format!("ALTER TABLE .. {other}"))),
+            other => Err(unsupported(&format!("ALTER TABLE .. {other}"))),
         }
     }
 
+    /// Checks the changes of columns since the last call, and lets the properties follow them.
+    fn settle(&mut self) -> Result<(), Failure> {
+        if self.schema != self.settled {
+            duties::fulfil(self.document, &self.settled, &self.schema, &mut self.properties)?;
+            self.settled = self.schema.clone();
+        }
+        Ok(())
+    }
+
+    /// Sets properties. They name columns as the actions before have left them.
+    fn set(&mut self, stated: &[Property]) -> Result<(), Failure> {
+        self.settle()?;
+        let mut set = properties::stated(stated)?;
+        properties::check_columns(&set, &paths::all(&self.schema.fields), self.fields.last)?;
+        let is_changed =
+            |(name, value): &(&String, &String)| self.properties.get(*name) != Some(value);
+        if let Some((name, _)) =
+            set.iter().filter(is_changed).find(|(name, _)| name.starts_with("encryption."))
+        {
+            return Err(unsupported_but(&format!("a change of '{name}'"), "files keep their keys"));
+        }
+        self.location = set.remove(LOCATION).or(self.location.take());
+        if set.remove(FORMAT).is_some() {
+            // A stored property with this name would contradict the table.
+            self.properties.remove(FORMAT);
+        }
+        self.properties.extend(set);
+        Ok(())
+    }
+
     fn position(&self, name: &str) -> Result<usize, Failure> {
-        let is = |field: &Field| field.name.eq_ignore_ascii_case(name);
-        let found = self.schema.fields.iter().position(is);
-        found.ok_or_else(|| refusal::unknown_column(name, self.table))
+        paths::position(self.schema.fields.iter().map(|field| &*field.name), name, self.table)
+    }
+
+    /// Returns the positions of the columns with this name, in any case.
+    fn alike(&self, name: &str) -> impl Iterator<Item = usize> {
+        let fields = self.schema.fields.iter().enumerate();
+        fields.filter(move |(_, field)| paths::is_alike(&field.name, name)).map(|(at, _)| at)
     }
 
     /// Fails if another column than the one at `own` has this name.
     fn check_free(&self, name: &str, own: Option<usize>) -> Result<(), Failure> {
-        match self.position(name) {
-            Ok(at) if Some(at) != own => Err(refusal::duplicate_column(name)),
-            _ => Ok(()),
+        match self.alike(name).any(|at| Some(at) != own) {
+            true => Err(refusal::duplicate_column(name)),
+            false => Ok(()),
         }
     }
 
     fn add(&mut self, column: &ColumnDef, place: Option<&ColumnPosition>) -> Result<(), Failure> {
         self.check_free(&column.name, None)?;
-        let new = field(column, &mut self.ids)?;
-        if new.required {
-            let name = &column.name;
-            let message = format!("Can not add column[{name}] with NOT NULL: older rows have none");
-            return Err(refusal::invalid(message));
+        let new = self.fields.column(column)?;
+        if new.required && defaults::get(&new, INITIAL) == Some(Literal::Null) {
+            return Err(refusal::invalid(format!(
+                "Can not add column[{}] with NOT NULL and without DEFAULT: older rows have none",
+                column.name
+            )));
         }
         self.schema.fields.push(new);
         self.move_to(self.schema.fields.len() - 1, place)
     }
 
     fn drop(&mut self, name: &str) -> Result<(), Failure> {
-        let at = self.position(name).map_err(|_| refusal::nothing_to_drop(name))?;
+        if self.alike(name).next().is_none() {
+            return Err(refusal::nothing_to_drop(name));
+        }
+        let at = self.position(name)?;
         if self.schema.fields.len() == 1 {
             return Err(refusal::last_column());
         }
-        let old = self.schema.fields.remove(at);
-        if self.schema.identifier_field_ids.contains(&old.id) {
-            let message = format!("Can not drop column[{name}]: it belongs to the primary key");
-            return Err(refusal::invalid(message));
-        }
+        self.schema.fields.remove(at);
         Ok(())
     }
 
-    /// Changes type, comment and position. As in StarRocks, a column without `NOT NULL` can be
-    /// null.
+    /// Changes type, default, comment and position. As in StarRocks, a column without `NOT NULL`
+    /// can be null.
     fn modify(&mut self, column: &ColumnDef, to: Option<&ColumnPosition>) -> Result<(), Failure> {
-        let at = self.position(&column.name)?;
-        let name = &column.name;
-        let new = field(column, &mut self.ids)?;
+        types::check_attributes(column)?;
+        let (at, name) = (self.position(&column.name)?, &column.name);
+        let refuse =
+            |what: &str| Err(refusal::invalid(format!("Can not change column[{name}] {what}")));
+        // The nested fields keep their numbers, so these are not used up.
+        let kind = Fields { last: 0, ..self.fields }.kind(&column.data_type)?;
+        let own = paths::all(&self.schema.fields[at..=at]);
+        let is_key = own.iter().any(|path| self.schema.identifier_field_ids.contains(&path.id));
         let old = &mut self.schema.fields[at];
-        if new.required && !old.required {
-            let message = format!("Can not change column[{name}] from nullable to non-nullable");
-            return Err(refusal::invalid(message));
+        match column.nullable {
+            Some(false) if !old.required => return refuse("from nullable to non-nullable"),
+            Some(true) if is_key => return refuse("to nullable: it belongs to the primary key"),
+            nullable => old.required &= nullable == Some(false) || is_key,
         }
-        // Several types of Iceberg are one in StarRocks. The column keeps the one that it has.
-        let (from, to_type) = (old.kind.sql(), new.kind.sql());
-        if from != to_type {
-            if !may_become(&old.kind, &new.kind) {
-                return Err(refusal::invalid(format!("Can not change {from} to {to_type}")));
+        if !types::is_named(&old.kind, &kind) {
+            if !types::may_become(&old.kind, &kind) {
+                let (from, to) = (definition::type_text(&old.kind), definition::type_text(&kind));
+                return Err(refusal::invalid(format!("Can not change {from} to {to}")));
             }
-            old.kind = new.kind;
+            old.kind = kind;
         }
-        old.required &= new.required || self.schema.identifier_field_ids.contains(&old.id);
-        old.doc = new.doc.or_else(|| old.doc.take().filter(|_| column.comment.is_none()));
+        if let Some(default) = &column.default {
+            let (write, initial) = defaults::stated(default, self.fields.format_version)?;
+            let mut stated = old.clone();
+            defaults::set(&mut stated, INITIAL, initial)?;
+            let is_stated = matches!(default, DefaultValue::WithInitial(..));
+            if is_stated && defaults::get(&stated, INITIAL) != defaults::get(old, INITIAL) {
+                return refuse("to another INITIAL: that would change older rows");
+            }
+            defaults::set(old, WRITE, write)?;
+        }
+        if let Some(comment) = &column.comment {
+            old.doc = Some(comment.clone()).filter(|text| !text.is_empty());
+        }
         self.move_to(at, to)
     }
 

@@ -1,10 +1,10 @@
 //! Statements about whole catalogs.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
-use quorate_sql::{CreateCatalog, Property, quote_ident, quote_string};
+use quorate_sql::{CreateCatalog, Property, is_catalog_property, quote_ident, quote_string};
 
 use super::Lake;
-use super::create::COMMENT;
+use super::properties::{self, COMMENT};
 use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::delegation::PROPERTY;
 use crate::iceberg::model::{Properties, Warehouse};
@@ -13,7 +13,8 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
-use crate::shared::sql::{Scope, show};
+use crate::shared::sql::Scope;
+use crate::shared::sql::show::{self, Gaps};
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
@@ -22,18 +23,6 @@ const WAREHOUSE: &str = "iceberg.catalog.warehouse";
 /// Properties of StarRocks that name a catalog service elsewhere.
 const ELSEWHERE: [&str; 3] =
     ["iceberg.catalog.type", "iceberg.catalog.uri", "iceberg.catalog.hive.metastore.uris"];
-/// Parts of the names of properties that hold secrets. All members of the cluster, the log and
-/// backups would contain them.
-const SECRETS: [&str; 8] = [
-    "secret",
-    "access_key",
-    "access-key",
-    "private_key",
-    "shared_key",
-    "sas_token",
-    "password",
-    "session_token",
-];
 
 /// Returns the names and comments of the external catalogs that the caller sees.
 pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
@@ -59,7 +48,6 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
     }
     check_name(&name)?;
     let mut properties: Properties = properties.into_iter().map(|p| (p.key, p.value)).collect();
-    check_properties(&properties)?;
     match properties.remove(TYPE) {
         Some(kind) if kind.eq_ignore_ascii_case("iceberg") => {}
         Some(kind) => {
@@ -68,6 +56,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         }
         None => return Err(refusal::invalid("'type' = 'iceberg' is missing in PROPERTIES")),
     }
+    check_properties(&properties)?;
     let location = properties.remove(WAREHOUSE).ok_or_else(|| {
         let example = "'s3://bucket/folder' or 'file:///folder'";
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
@@ -98,20 +87,25 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             "'{PROPERTY}' = '{value}' is neither true nor false"
         )));
     }
-    for key in properties.keys().map(|key| key.to_ascii_lowercase()) {
-        if ELSEWHERE.contains(&key.as_str()) {
+    for (key, value) in properties {
+        if ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key)) {
             let message = format!(
                 "'{key}' is not supported: Quorate is the catalog service itself and needs only \
                  '{WAREHOUSE}'"
             );
             return Err(Failure::of(errors::UNSUPPORTED, message));
         }
-        if SECRETS.iter().any(|part| key.contains(part)) {
+        if !is_catalog_property(key) {
             let message = format!(
-                "'{key}' must not be in PROPERTIES, because they are replicated and shown. Set the \
-                 keys of the storage in the environment of each frontend"
+                "'{key}' is no property of a catalog: see docs/lake-sql.md. Properties are \
+                 replicated and shown, so set keys of the storage in the environment of each \
+                 frontend"
             );
             return Err(refusal::invalid(message));
+        }
+        let prefixes = [prepare::TABLE_DEFAULT, prepare::TABLE_OVERRIDE];
+        if let Some(name) = prefixes.iter().find_map(|prefix| key.strip_prefix(prefix)) {
+            properties::check_value(name, value)?;
         }
     }
     Ok(())
@@ -126,11 +120,16 @@ impl Lake<'_> {
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
         let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
-        let others = properties.iter().filter(|(key, _)| *key != COMMENT);
-        all.extend(others.map(|(key, value)| property(key, value)));
+        let mut gaps = Gaps::default();
+        for (key, value) in properties.iter().filter(|(key, _)| *key != COMMENT) {
+            match is_catalog_property(key) {
+                true => all.push(property(key, value)),
+                false => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
+            }
+        }
         let properties = show::properties_text(&all);
         let text = format!("CREATE EXTERNAL CATALOG {}{comment}{properties}", quote_ident(name));
-        show::one_row(&[("Catalog", name), ("Create Catalog", &text)])
+        show::catalog(name, text, gaps)
     }
 
     /// Evaluates `ALTER CATALOG`. Fails if a property cannot be changed.

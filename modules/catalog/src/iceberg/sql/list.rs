@@ -9,9 +9,8 @@ use quorate_sql::{
 };
 
 use super::walk::{Item, Rows, Visited, Walk};
-use super::{Lake, names, unsupported, unsupported_but};
+use super::{Lake, comment, names, unsupported, unsupported_but};
 use crate::iceberg::model::{Kind, Namespace, Warehouse};
-use crate::iceberg::sql::create::COMMENT;
 use crate::shared::grants::Access;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
@@ -147,7 +146,7 @@ fn name_and_type(visited: &Visited<'_>, rows: &mut Vec<Row>) {
 /// none.
 fn status(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let Some(object) = visited.object() else { return };
-    let definition = visited.definition();
+    let comment = comment(visited.definition());
     let snapshot = visited.snapshot(&object).unwrap_or_default();
     let status = StatusRow {
         name: visited.name(),
@@ -160,7 +159,7 @@ fn status(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         data_bytes_max: None,
         created_us: object.created.time_us,
         changed_us: object.changed.time_us,
-        comment: definition.properties.get(COMMENT).map_or("", String::as_str),
+        comment: &comment,
     };
     rows.push(status.values());
 }

@@ -7,10 +7,9 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use super::create::COMMENT;
 use super::list::table_type;
-use super::walk::{Item, Rows, Visited, Walk};
-use super::{described, names, warehouse};
+use super::walk::{Rows, Visited, Walk};
+use super::{comment, names, warehouse};
 use crate::iceberg::keys::{self, HISTORY};
 use crate::iceberg::model::{Commit, Kind, Warehouse};
 use crate::shared::calendar::timestamp_text;
@@ -127,7 +126,7 @@ fn system(
     let rows = match name {
         "schemata" => Rows::Databases(schemata),
         "tables" => Rows::Objects(tables),
-        "columns" => Rows::Objects(columns),
+        "columns" => Rows::Columns,
         "views" => Rows::Objects(views),
         // StarRocks' own tables have keys, indexes and partitions that the catalog knows.
         _ => return Ok(RelationPage::default()),
@@ -146,7 +145,7 @@ fn schemata(visited: &Visited<'_>) -> Row {
 
 fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let object = visited.object();
-    let definition = visited.definition();
+    let comment = comment(visited.definition());
     let snapshot = object.as_ref().and_then(|object| visited.snapshot(object)).unwrap_or_default();
     let engine = match object.as_ref().map(|object| object.kind) {
         None => "MEMORY",
@@ -166,17 +165,9 @@ fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         data_bytes: snapshot.total_bytes,
         created_us: object.as_ref().map(|object| object.created.time_us),
         changed_us: object.as_ref().map(|object| object.changed.time_us),
-        comment: definition.properties.get(COMMENT).map_or("", String::as_str),
+        comment: &comment,
     };
     rows.push(table.values());
-}
-
-fn columns(visited: &Visited<'_>, rows: &mut Vec<Row>) {
-    let described = match visited.item {
-        Item::Relation(relation) => relation.described(),
-        Item::Database | Item::Object(..) => described(visited.definition()),
-    };
-    rows.extend(described.rows((visited.catalog, visited.schema, visited.name())));
 }
 
 /// Makes the row of a view. Its query is in the metadata document, which `SHOW CREATE VIEW` reads.

@@ -1,20 +1,20 @@
 //! `SHOW CREATE`.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
-use quorate_sql::{CreateOf, Property, quote_ident, quote_string};
+use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn};
 
-use super::create::{COMMENT, LOCATION};
-use super::{Found, Lake};
+use super::properties::COMMENT;
+use super::{Found, Lake, broken, definition, names};
 use crate::iceberg::command::Command;
-use crate::iceberg::metadata::View;
-use crate::iceberg::model::{Kind, Properties};
+use crate::iceberg::digest::digest;
+use crate::iceberg::metadata::{self, Table, View};
+use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::prepare::DOCUMENT_BYTES_MAX;
 use crate::shared::grants::Securable;
 use crate::shared::names::is_information_schema;
 use crate::shared::refusal;
-use crate::shared::sql::show;
+use crate::shared::sql::show::{self, Gaps};
 
-/// The property in `CREATE TABLE` that chooses the version of the table's format.
-const FORMAT: &str = "format-version";
 /// The dialect in which a view is shown, if it has several.
 const DIALECT: &str = "starrocks";
 
@@ -32,81 +32,88 @@ impl Lake<'_> {
             return show::relation(of, relation).map(Evaluation::Reply);
         }
         let found = self.find(name)?;
-        match found.object.kind {
-            Kind::View => self.show_view(&found),
-            Kind::Table if matches!(of, CreateOf::Table(_)) => {
-                show::table(&found.object.name, &table_text(&found)).map(Evaluation::Reply)
+        let Object { kind, metadata: pointer, .. } = &found.object;
+        match kind {
+            Kind::Table if matches!(of, CreateOf::View(_)) => {
+                return Err(refusal::wrong_object(&name.name, "VIEW"));
             }
-            Kind::Table => Err(refusal::wrong_object(&name.name, "VIEW")),
+            Kind::Table => {}
+            // The query is what an engine gets when it loads the view.
+            Kind::View => {
+                let on = found.object.securable(self.warehouse.id);
+                self.scope.access().check(ObjectPrivilege::Select, on, &name.name)?;
+            }
         }
+        let Some(read) = self.document(&pointer.location) else {
+            return Ok(Evaluation::Read(vec![pointer.location.clone()]));
+        };
+        let content = match read.content.as_deref() {
+            None => Err("gone"),
+            Some(content) if digest(content) != pointer.digest => Err("damaged"),
+            Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
+        };
+        let content = content.map_err(|why| {
+            format!("The metadata file of the {} is {why}: {}", kind.name(), pointer.location)
+        });
+        let reply = match (kind, content) {
+            (Kind::Table, Ok(content)) => show_table(&found.object, &content),
+            (Kind::Table, Err(why)) => show_columns(&found, &why),
+            (Kind::View, Ok(content)) => show_view(&found.object, &content),
+            (Kind::View, Err(why)) => Err(Failure::of(errors::NOT_FOUND, why)),
+        };
+        reply.map(Evaluation::Reply)
     }
 
     fn show_database(&self, name: &str) -> Result<Reply, Failure> {
+        let mut gaps = Gaps::default();
         if is_information_schema(name) {
-            return show::database(name, &[]);
+            return show::database(name, &[], gaps);
         }
         let namespace = self.namespace(Some(name))?;
         let on = Securable::database(self.warehouse.id, namespace.id);
         self.scope.access().check_seen(on, name)?;
-        show::database(name, &listed(namespace.properties))
-    }
-
-    /// Shows the query of a view. It is only in the metadata document.
-    fn show_view(
-        &self,
-        Found { object, definition }: &Found,
-    ) -> Result<Evaluation<Command>, Failure> {
-        let location = &object.metadata.location;
-        let mut documents = self.scope.documents.iter();
-        let Some(read) = documents.find(|document| document.location == *location) else {
-            return Ok(Evaluation::Read(vec![location.clone()]));
-        };
-        let unreadable = |why: &str| {
-            let message = format!("The metadata file of the view is {why}: {location}");
-            Failure::of(errors::NOT_FOUND, message)
-        };
-        let content = read.content.as_deref().ok_or_else(|| unreadable("gone"))?;
-        let version = View::parse(content).and_then(|view| view.current_version());
-        let mut queries = version.map_err(|_| unreadable("damaged"))?.queries;
-        let query = queries.remove(DIALECT).or_else(|| queries.into_values().next());
-        let columns: Vec<_> = definition.columns.iter().map(|c| quote_ident(&c.name)).collect();
-        let text = format!(
-            "CREATE VIEW {} ({})\nAS {};",
-            quote_ident(&object.name),
-            columns.join(", "),
-            query.unwrap_or_default()
-        );
-        show::view(&object.name, &text).map(Evaluation::Reply)
+        if names::levels(name) != namespace.levels {
+            gaps.add(
+                "A level of the namespace has a dot in its name. The statement splits it there"
+                    .to_owned(),
+            );
+        }
+        show::database(name, &definition::listed(namespace.properties), gaps)
     }
 }
 
-/// Returns the statement that creates a table with the same definition.
-fn table_text(Found { object, definition }: &Found) -> String {
-    let columns = definition.columns.iter().map(|column| {
-        let null = if column.required { "NOT NULL" } else { "NULL" };
-        let comment = quote_string(column.comment.as_deref().unwrap_or_default());
-        format!("  {} {} {null} COMMENT {comment}", quote_ident(&column.name), column.sql_type)
-    });
-    let columns = columns.collect::<Vec<_>>().join(",\n");
-    let mut text =
-        format!("CREATE TABLE {} (\n{columns}\n) ENGINE=ICEBERG ", quote_ident(&object.name));
-    let mut properties = definition.properties.clone();
-    if let Some(comment) = properties.remove(COMMENT) {
-        text.push_str(&format!("\nCOMMENT {}", quote_string(&comment)));
-    }
-    if !definition.partition.is_empty() {
-        text.push_str(&format!("\nPARTITION BY {}", definition.partition));
-    }
-    if !definition.sort.is_empty() {
-        text.push_str(&format!("\nORDER BY ({})", definition.sort));
-    }
-    properties.insert(LOCATION.to_owned(), object.location.clone());
-    properties.insert(FORMAT.to_owned(), object.format.to_string());
-    text.push_str(&show::properties_text(&listed(properties)));
-    text.push(';');
-    text
+fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
+    let (table, mut gaps) = (Table::parse(document).map_err(broken)?, Gaps::default());
+    let text = definition::statement(&object.name, &object.location, &table, &mut gaps)?;
+    show::table(&object.name, text, gaps)
 }
 
-fn listed(properties: Properties) -> Vec<Property> {
-    properties.into_iter().map(|(key, value)| Property { key, value }).collect()
+/// Shows a table whose document cannot be read.
+fn show_columns(Found { object, definition }: &Found, why: &str) -> Result<Reply, Failure> {
+    let mut gaps = Gaps::default();
+    gaps.add(format!("{why}. The statement has only the columns, as DESC shows them"));
+    show::table(&object.name, definition::from_summary(&object.name, definition), gaps)
+}
+
+fn show_view(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
+    let view = View::parse(document).map_err(broken)?;
+    let queries = view.current_version().map_err(broken)?.queries;
+    let shown = queries.get_key_value(DIALECT).or_else(|| queries.iter().next());
+    let (dialect, query) = shown.map_or(("", ""), |(dialect, query)| (&**dialect, &**query));
+    let columns = view.schema().map_err(broken)?.fields.into_iter();
+    let mut gaps = Gaps::default();
+    let statement = CreateView {
+        name: ObjectName { catalog: None, database: None, name: object.name.clone() },
+        or_replace: false,
+        if_not_exists: false,
+        columns: columns.map(|own| ViewColumn { name: own.name, comment: own.doc }).collect(),
+        comment: view.properties.get(COMMENT).cloned(),
+        query: gaps.embed("The query", query),
+    };
+    let note = format!(
+        "The query is in the dialect '{dialect}'. The statement lacks other dialects, the types of \
+         the columns, the default namespace and properties: only engines create such views"
+    );
+    let reply = show::view(&object.name, statement.to_string(), gaps)?;
+    Ok(reply.with_warning(errors::UNSUPPORTED.number, note))
 }

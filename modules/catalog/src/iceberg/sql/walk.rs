@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use quorate_guest::{Codec, ReadStore};
 
+use super::described;
 use crate::iceberg::history;
 use crate::iceberg::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::iceberg::metadata::SnapshotSummary;
@@ -22,6 +23,8 @@ pub enum Rows {
     Databases(fn(&Visited<'_>) -> Row),
     /// Any number of rows for each table, view and relation of information_schema.
     Objects(fn(&Visited<'_>, &mut Vec<Row>)),
+    /// One row for each column of these.
+    Columns,
 }
 
 /// The database, table, view or relation for which rows are made.
@@ -141,12 +144,9 @@ impl Walk<'_> {
         part: &[u8],
         page: &mut Page<'_>,
     ) -> ControlFlow<()> {
-        let rows = match self.rows {
-            Rows::Databases(row) => {
-                return page.add(row(&self.visited(schema, Item::Database)), || here(part, ""));
-            }
-            Rows::Objects(rows) => rows,
-        };
+        if let Rows::Databases(row) = self.rows {
+            return page.add(row(&self.visited(schema, Item::Database)), || here(part, ""));
+        }
         let from = if page.start.part == part { page.start.object.clone() } else { String::new() };
         let visible = self.access.visible(self.warehouse.id, id);
         for (name, entry) in keys::entries(self.access.store, &visible, id, &self.table, from) {
@@ -154,28 +154,45 @@ impl Walk<'_> {
             if !visible.has(entry.kind, entry.id) {
                 continue;
             }
-            let mut made = Vec::new();
-            rows(&self.visited(schema, Item::Object(&name, entry)), &mut made);
-            page.add_all(&here(part, &name), made)?;
+            self.object(
+                &self.visited(schema, Item::Object(&name, entry)),
+                &here(part, &name),
+                page,
+            )?;
         }
         ControlFlow::Continue(())
     }
 
+    /// Adds the rows of a table, view or relation.
+    fn object(
+        &self,
+        visited: &Visited<'_>,
+        here: &Position,
+        page: &mut Page<'_>,
+    ) -> ControlFlow<()> {
+        if let Rows::Objects(rows) = self.rows {
+            let mut made = Vec::new();
+            rows(visited, &mut made);
+            return page.add_all(here, made);
+        }
+        let described = match visited.item {
+            Item::Relation(relation) => relation.described(),
+            Item::Database | Item::Object(..) => described(visited.definition()),
+        };
+        described.fill((visited.catalog, visited.schema, visited.name()), here, page)
+    }
+
     fn system(&self, page: &mut Page<'_>) -> ControlFlow<()> {
         let position = |name: &str| Position::new(INFORMATION_SCHEMA, name);
-        let rows = match self.rows {
-            Rows::Databases(row) => {
-                return page
-                    .add(row(&self.visited(INFORMATION_SCHEMA, Item::Database)), || position(""));
-            }
-            Rows::Objects(rows) => rows,
-        };
+        if let Rows::Databases(row) = self.rows {
+            let row = row(&self.visited(INFORMATION_SCHEMA, Item::Database));
+            return page.add(row, || position(""));
+        }
         let from = page.start.object.clone();
         for relation in relations::RELATIONS {
             if relation.name >= from.as_str() && self.table.admits(relation.name) {
-                let mut made = Vec::new();
-                rows(&self.visited(INFORMATION_SCHEMA, Item::Relation(relation)), &mut made);
-                page.add_all(&position(relation.name), made)?;
+                let visited = self.visited(INFORMATION_SCHEMA, Item::Relation(relation));
+                self.object(&visited, &position(relation.name), page)?;
             }
         }
         ControlFlow::Continue(())

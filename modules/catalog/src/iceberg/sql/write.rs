@@ -2,17 +2,17 @@
 
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
-    AlterAction, AlterDatabase, AlterTable, CatalogStatement, CreateDatabase, CreateTable,
-    DatabaseAction, DropDatabase, ObjectName, ObjectPrivilege, Property,
+    AlterAction, AlterDatabase, AlterTable, CatalogStatement, CreateDatabase, DatabaseAction,
+    DropDatabase, IcebergTable, ObjectName, ObjectPrivilege, Property,
 };
 
 use super::catalogs::log;
-use super::{Lake, alter, create, names, unsupported, unsupported_but};
+use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
 use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
-use crate::iceberg::metadata::{Commit, Table};
+use crate::iceberg::metadata::{Commit, Table, plain};
 use crate::iceberg::model::{Kind, Properties};
-use crate::iceberg::prepare::{self, Place};
+use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place};
 use crate::shared::names::is_system;
 use crate::shared::refusal::{self, noted_if};
 
@@ -31,7 +31,7 @@ impl Lake<'_> {
             CatalogStatement::CreateDatabase(create) => self.create_database(create),
             CatalogStatement::DropDatabase(drop) => self.drop_database(&drop),
             CatalogStatement::AlterDatabase(alter) => self.alter_database(alter),
-            CatalogStatement::CreateTable(table) => self.create_table(&table),
+            CatalogStatement::CreateIcebergTable(table) => self.create_table(&table),
             CatalogStatement::AlterTable(alter) => self.alter_table(&alter),
             CatalogStatement::DropTable(drop) => {
                 self.drop_object(Kind::Table, &drop.name, drop.if_exists, drop.force)
@@ -101,13 +101,14 @@ impl Lake<'_> {
         Ok(Place { warehouse: self.warehouse.clone(), namespace })
     }
 
-    fn create_table(&self, table: &CreateTable) -> Result<Evaluation<Command>, Failure> {
+    fn create_table(&self, statement: &IcebergTable) -> Result<Evaluation<Command>, Failure> {
+        let table = &statement.table;
         let place = self.place(&table.name)?;
         if keys::entry(self.store(), place.namespace.id, &table.name.name).is_some() {
             let failure = refusal::table_exists(&table.name.name);
             return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
         }
-        let request = create::new_table(table)?;
+        let request = create::new_table(statement, &self.warehouse.properties)?;
         let prepare = prepare::Scope::of(self.scope);
         let prepared = prepare.create_table(&place, request)?;
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
@@ -129,19 +130,19 @@ impl Lake<'_> {
         let on = object.securable(self.warehouse.id);
         self.scope.access().check(ObjectPrivilege::Alter, on, &name)?;
         let location = object.metadata.location;
-        let documents = self.scope.documents;
-        let Some(read) = documents.iter().find(|document| document.location == location) else {
+        let Some(read) = self.document(&location) else {
             return Ok(Evaluation::Read(vec![location]));
         };
         let prepare = prepare::Scope::of(self.scope);
         // The commit reports a missing or damaged document.
-        let table = Table::parse(read.content.as_deref().unwrap_or_default());
+        let content = read.content.as_deref().unwrap_or_default();
+        let content = plain(content, DOCUMENT_BYTES_MAX).unwrap_or_default();
+        let table = Table::parse(&content);
         let body = match &table {
             Ok(table) => alter::request(&name, table, &alter.actions)?,
             Err(_) => r#"{"updates":[]}"#.to_owned(),
         };
-        let commit =
-            Commit::parse(body.as_bytes()).map_err(|why| refusal::invalid(why.message()))?;
+        let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());
         let prepared = prepare.commit(Kind::Table, target, &commit)?;
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)

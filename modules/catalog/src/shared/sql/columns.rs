@@ -1,11 +1,13 @@
 //! The columns of tables and views, as `DESC`, `SHOW COLUMNS`, `SHOW INDEX` and
 //! `information_schema.columns` show them.
 
-use quorate_guest::{Failure, Reply, Value};
+use std::ops::ControlFlow;
+
+use quorate_guest::{Failure, Reply, Value, errors};
 use quorate_sql::{DataType, Describe, IndexDef, KeyKind, Rollup, ShowColumns, ShowFilter};
 
 use super::answer::{Answer, Columns};
-use super::page::Row;
+use super::page::{Page, Position, Row};
 use super::{CHARSET, COLLATION};
 
 /// The columns of `DESC` and `SHOW COLUMNS`.
@@ -24,6 +26,8 @@ pub struct Described {
     pub rollups: Vec<Rollup>,
     /// The indexes.
     pub indexes: Vec<IndexDef>,
+    /// True if comments of columns may be shortened or missing.
+    pub lacks_comments: bool,
 }
 
 /// The description of a column of a table, view or relation.
@@ -152,10 +156,15 @@ impl Described {
         Self { columns: columns.into_iter().collect(), ..Self::default() }
     }
 
-    /// Returns the rows in `information_schema.columns`. `place` has the names of the catalog, the
-    /// database and the object.
-    pub fn rows(self, place: (&str, &str, &str)) -> impl Iterator<Item = Row> {
-        self.columns.into_iter().zip(1..).map(move |(line, position)| line.row(place, position))
+    /// Adds the rows in `information_schema.columns` to a page. `place` has the names of the
+    /// catalog, the database and the object.
+    pub fn fill(
+        self,
+        place: (&str, &str, &str),
+        here: &Position,
+        page: &mut Page<'_>,
+    ) -> ControlFlow<()> {
+        page.add_each(here, self.columns, |line, at| line.row(place, i64::from(at) + 1))
     }
 
     /// Answers a `DESC`.
@@ -200,7 +209,12 @@ impl Described {
             }
             answer.push(row);
         }
-        answer.reply(show.filter.as_ref())
+        let reply = answer.reply(show.filter.as_ref())?;
+        let warning = "Comments may be shortened or missing. SHOW CREATE TABLE has them whole";
+        Ok(match show.full && self.lacks_comments {
+            true => reply.with_warning(errors::UNSUPPORTED.number, warning),
+            false => reply,
+        })
     }
 
     /// Answers a `SHOW INDEX`, with one row per column. Keys are not included, as in StarRocks.

@@ -99,11 +99,22 @@ impl Page<'_> {
 
     /// Adds the rows of the object `here`, without those that earlier pages contain.
     pub fn add_all(&mut self, here: &Position, rows: Vec<Row>) -> ControlFlow<()> {
+        self.add_each(here, rows, |row, _| row)
+    }
+
+    /// Adds a row for each item of the object `here`. Calls `make`, with the number of the item,
+    /// only for the rows of this page.
+    pub fn add_each<T>(
+        &mut self,
+        here: &Position,
+        items: Vec<T>,
+        make: impl Fn(T, u32) -> Row,
+    ) -> ControlFlow<()> {
         let Position { database, object, part, .. } = &self.start;
         let begun = (database, object, part) == (&here.database, &here.object, &here.part);
         let skipped = if begun { self.start.row } else { 0 };
-        for (row_number, row) in (0..).zip(rows).skip(skipped as usize) {
-            self.add(row, || Position { row: row_number, ..here.clone() })?;
+        for (row, item) in (0..).zip(items).skip(skipped as usize) {
+            self.add(make(item, row), || Position { row, ..here.clone() })?;
         }
         ControlFlow::Continue(())
     }

@@ -1,32 +1,96 @@
 //! The answers of `SHOW CREATE`.
 
-use quorate_guest::{Failure, Reply};
-use quorate_sql::{CreateOf, Property, quote_ident};
+use quorate_guest::{Failure, Reply, errors};
+use quorate_sql::limits::TEXT_BYTES_MAX;
+use quorate_sql::{CreateOf, Property, for_script, quote_ident, quote_string};
 
 use super::answer::Answer;
 use super::relations::{self, Relation};
 use super::{CHARSET, COLLATION};
 use crate::shared::refusal;
 
+/// The maximum number of warnings about one statement, and of characters in each.
+const GAPS_MAX: usize = 64;
+const GAP_CHARS_MAX: usize = 1024;
+/// Ends a statement that has gaps, because most clients do not show warnings.
+const INCOMPLETE: &str = "\n/* incomplete: see SHOW WARNINGS */";
+
+/// The differences between an object and what the shown statement makes. Each becomes a warning.
+#[derive(Default)]
+pub struct Gaps(Vec<String>);
+
+impl Gaps {
+    /// Notes a difference.
+    pub fn add(&mut self, message: String) {
+        if self.0.len() < GAPS_MAX {
+            self.0.push(message.chars().take(GAP_CHARS_MAX).collect());
+        }
+    }
+
+    /// Returns a user's query or expression in a form that cannot become more than a part of the
+    /// statement. `what` names it in warnings.
+    pub fn embed(&mut self, what: &str, text: &str) -> String {
+        let Some(safe) = for_script(text) else {
+            self.add(format!(
+                "{what} is shown as a string: clients would not read it as one statement"
+            ));
+            return quote_string(text);
+        };
+        let is_end = |c: char| c == ';' || c.is_whitespace();
+        if safe.trim_matches(is_end) != text.trim_matches(is_end) {
+            self.add(format!(
+                "{what} has other comments or blanks, so that all clients read it alike"
+            ));
+        }
+        safe
+    }
+
+    /// Answers with the name of an object, its statement followed by `end`, and further cells.
+    fn reply(
+        mut self,
+        (kind, name): (&str, &str),
+        mut text: String,
+        end: &str,
+        more: &[(&str, &str)],
+    ) -> Result<Reply, Failure> {
+        if text.contains('\0') || text.contains("\r\n") {
+            self.add(
+                "Command-line clients do not pass on a NUL or CR LF in the statement".to_owned(),
+            );
+        }
+        if text.len() >= TEXT_BYTES_MAX {
+            self.add(format!("Only statements of up to {TEXT_BYTES_MAX} bytes can be executed"));
+        }
+        text.extend([if self.0.is_empty() { "" } else { INCOMPLETE }, end]);
+        let title = format!("Create {kind}");
+        let cells = [&[(kind, name), (title.as_str(), text.as_str())], more].concat();
+        let mut answer = Answer::new(cells.iter().map(|(name, _)| *name));
+        answer.push(cells.iter().map(|(_, value)| (*value).into()).collect());
+        let warn = |reply: Reply, gap| reply.with_warning(errors::UNSUPPORTED.number, gap);
+        Ok(self.0.into_iter().fold(answer.reply(None)?, warn))
+    }
+}
+
+/// Answers with the statement that creates a catalog.
+pub fn catalog(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
+    gaps.reply(("Catalog", name), text, "", &[])
+}
+
 /// Answers with the statement that creates a database.
-pub fn database(name: &str, properties: &[Property]) -> Result<Reply, Failure> {
+pub fn database(name: &str, properties: &[Property], gaps: Gaps) -> Result<Reply, Failure> {
     let text = format!("CREATE DATABASE {}{}", quote_ident(name), properties_text(properties));
-    one_row(&[("Database", name), ("Create Database", &text)])
+    gaps.reply(("Database", name), text, "", &[])
 }
 
-/// Answers with the statement that creates a table.
-pub fn table(name: &str, text: &str) -> Result<Reply, Failure> {
-    one_row(&[("Table", name), ("Create Table", text)])
+/// Answers with the statement that creates a table, and a semicolon.
+pub fn table(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
+    gaps.reply(("Table", name), text, ";", &[])
 }
 
-/// Answers with the statement that creates a view.
-pub fn view(name: &str, text: &str) -> Result<Reply, Failure> {
-    one_row(&[
-        ("View", name),
-        ("Create View", text),
-        ("character_set_client", CHARSET),
-        ("collation_connection", COLLATION),
-    ])
+/// Answers with the statement that creates a view, and a semicolon.
+pub fn view(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
+    let more = [("character_set_client", CHARSET), ("collation_connection", COLLATION)];
+    gaps.reply(("View", name), text, ";", &more)
 }
 
 /// Answers a statement that names a relation of information_schema, which counts as a table.
@@ -38,7 +102,8 @@ pub fn relation(of: &CreateOf, relation: &Relation) -> Result<Reply, Failure> {
         format!("  {} {} NULL COMMENT \"\"", quote_ident(name), relations::data_type(*column_type))
     });
     let (name, columns) = (quote_ident(relation.name), columns.collect::<Vec<_>>().join(",\n"));
-    table(relation.name, &format!("CREATE TABLE {name} (\n{columns}\n) ENGINE=SCHEMA ;"))
+    let text = format!("CREATE TABLE {name} (\n{columns}\n) ENGINE=SCHEMA ");
+    table(relation.name, text, Gaps::default())
 }
 
 /// Returns the clause `PROPERTIES` on new lines, or nothing if there are none.
@@ -48,11 +113,4 @@ pub fn properties_text(properties: &[Property]) -> String {
     }
     let lines: Vec<_> = properties.iter().map(Property::to_string).collect();
     format!("\nPROPERTIES (\n{}\n)", lines.join(",\n"))
-}
-
-/// Answers with one row, given as the names and values of its columns.
-pub fn one_row(cells: &[(&str, &str)]) -> Result<Reply, Failure> {
-    let mut answer = Answer::new(cells.iter().map(|(name, _)| *name));
-    answer.push(cells.iter().map(|(_, value)| (*value).into()).collect());
-    answer.reply(None)
 }

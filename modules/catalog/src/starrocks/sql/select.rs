@@ -21,7 +21,7 @@ mod partitions;
 mod tables;
 
 /// The `TABLE_CATALOG` of all objects.
-const DEF: &str = "def";
+pub(super) const DEF: &str = "def";
 
 /// Describes no relation: the description of the module lists all that can be read.
 ///
@@ -61,7 +61,7 @@ pub fn scan(
 /// Returns the source of the rows of a relation in information_schema.
 fn rows(relation: &str) -> Rows {
     match relation {
-        "columns" => Rows::Objects(columns::columns),
+        "columns" => Rows::Columns,
         "key_column_usage" => Rows::Objects(columns::key_column_usage),
         "partitions_meta" => Rows::Partitions(partitions::partitions_meta, &[false, true]),
         "schemata" => Rows::Databases(tables::schemata),

@@ -2,15 +2,15 @@
 
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{
-    ColumnDef, CreateOf, CreateTable, CreateView, DatabaseName, ObjectName, Partition as Item,
-    PartitionBy, PartitionItem, PartitionValues, TableKey,
+    ColumnDef, CreateOf, CreateTable, CreateView, DatabaseName, DefaultValue, ObjectName,
+    Partition as Item, PartitionBy, PartitionItem, PartitionValues, TableKey,
 };
 
 use super::{Found, Internal, database};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::{CATALOG, is_information_schema};
 use crate::shared::refusal;
-use crate::shared::sql::show;
+use crate::shared::sql::show::{self, Gaps};
 use crate::starrocks::keys;
 use crate::starrocks::model::{Column, Extent, Object, Partition, Table, View};
 
@@ -25,16 +25,19 @@ impl Internal<'_> {
             CreateOf::Database(name) => return self.show_database(name),
             CreateOf::Table(name) | CreateOf::View(name) => name,
         };
+        let mut gaps = Gaps::default();
         match self.find(name)? {
             Found::Relation(relation) => show::relation(of, relation),
             Found::Object(_, Object::View(view)) => {
-                show::view(&view.name, &format!("{};", view_statement(&view)))
+                let text = view_statement(&view, &mut gaps).to_string();
+                show::view(&view.name, text, gaps)
             }
             Found::Object(database, Object::Table(table)) if matches!(of, CreateOf::Table(_)) => {
                 let place = (database.id, table.id, 0);
                 let partitions = keys::partitions_from(self.scope.store, place, &[]);
                 let partitions = partitions.map(|(_, partition)| partition);
-                show::table(&table.name, &format!("{};", statement(&table, partitions)))
+                let text = statement(&table, partitions, &mut gaps).to_string();
+                show::table(&table.name, text, gaps)
             }
             Found::Object(..) => Err(refusal::wrong_object(&name.name, "VIEW")),
         }
@@ -43,11 +46,11 @@ impl Internal<'_> {
     fn show_database(&self, name: &DatabaseName) -> Result<Reply, Failure> {
         let name = self.database_name(Some(name))?;
         if is_information_schema(&name) {
-            return show::database(&name, &[]);
+            return show::database(&name, &[], Gaps::default());
         }
         let database = database(self.scope.store, &name)?;
         self.scope.access().check_seen(Securable::database(INTERNAL, database.id), &name)?;
-        show::database(&name, &database.properties)
+        show::database(&name, &database.properties, Gaps::default())
     }
 }
 
@@ -56,24 +59,28 @@ fn named(name: &str) -> ObjectName {
 }
 
 /// Returns the statement that creates the view.
-fn view_statement(view: &View) -> CreateView {
+fn view_statement(view: &View, gaps: &mut Gaps) -> CreateView {
     CreateView {
         name: named(&view.name),
         or_replace: false,
         if_not_exists: false,
         columns: view.columns.clone(),
         comment: Some(view.comment.clone()).filter(|comment| !comment.is_empty()),
-        query: view.query.clone(),
+        query: gaps.embed("The query", &view.query),
     }
 }
 
 /// Returns the statement that creates the table.
-fn statement(table: &Table, partitions: impl Iterator<Item = Partition>) -> CreateTable {
+fn statement(
+    table: &Table,
+    partitions: impl Iterator<Item = Partition>,
+    gaps: &mut Gaps,
+) -> CreateTable {
     CreateTable {
         name: named(&table.name),
         external: false,
         if_not_exists: false,
-        columns: table.columns.iter().map(definition).collect(),
+        columns: table.columns.iter().map(|column| definition(column, gaps)).collect(),
         indexes: table.indexes.clone(),
         engine: Some("OLAP".to_owned()),
         charset: None,
@@ -91,7 +98,12 @@ fn statement(table: &Table, partitions: impl Iterator<Item = Partition>) -> Crea
     }
 }
 
-fn definition(column: &Column) -> ColumnDef {
+fn definition(column: &Column, gaps: &mut Gaps) -> ColumnDef {
+    let mut embed = |text: &str| gaps.embed(&format!("The expression of '{}'", column.name), text);
+    let default = match &column.default {
+        Some(DefaultValue::Expression(text)) => Some(DefaultValue::Expression(embed(text))),
+        other => other.clone(),
+    };
     ColumnDef {
         name: column.name.clone(),
         data_type: column.data_type.clone(),
@@ -100,8 +112,8 @@ fn definition(column: &Column) -> ColumnDef {
         aggregate: column.aggregate,
         nullable: Some(column.nullable),
         auto_increment: column.auto_increment,
-        default: column.default.clone(),
-        generated: column.generated.clone(),
+        default,
+        generated: column.generated.as_deref().map(embed),
         comment: Some(column.comment.clone()),
     }
 }

@@ -6,6 +6,8 @@ use std::ops::ControlFlow;
 
 use quorate_guest::ReadStore;
 
+use super::columns::describe;
+use super::select::DEF;
 use crate::shared::grants::{Access, INTERNAL, Visible};
 use crate::shared::keys::tag;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
@@ -25,6 +27,8 @@ pub enum Rows {
     Names(fn(&Named<'_>) -> Option<Row>),
     /// Rows for each table, view and relation. Reads their records.
     Objects(fn(&Subject<'_>, &mut Vec<Row>)),
+    /// One row for each column of these.
+    Columns,
     /// One row for each partition of a table. The list selects the partitions: `false` stands for
     /// normal ones, `true` for temporary ones.
     Partitions(fn(&Part<'_>) -> Row, &'static [bool]),
@@ -155,11 +159,11 @@ impl Walk<'_> {
             }
             let Some(object) = OBJECTS.get(store, &(id, entry.id)) else { continue };
             match (self.rows, &object) {
-                (Rows::Objects(rows), _) => {
+                (Rows::Objects(_) | Rows::Columns, _) => {
                     database = database.or_else(|| DATABASES.get(store, &id));
                     let Some(database) = &database else { continue };
                     let item = Item::Object(database, &object);
-                    self.object(rows, &Subject { store, schema, item }, page)?;
+                    self.object(&Subject { store, schema, item }, page)?;
                 }
                 (Rows::Partitions(row, kinds), Object::Table(table)) => {
                     self.partitions((row, kinds), (schema, id), table, page)?;
@@ -194,15 +198,18 @@ impl Walk<'_> {
         Box::new(found.into_iter().map(|((_, name), entry)| (name, entry)))
     }
 
-    fn object(
-        &self,
-        rows: fn(&Subject<'_>, &mut Vec<Row>),
-        subject: &Subject<'_>,
-        page: &mut Page<'_>,
-    ) -> ControlFlow<()> {
-        let mut made = Vec::new();
-        rows(subject, &mut made);
-        page.add_all(&Position::new(subject.schema, subject.name()), made)
+    fn object(&self, subject: &Subject<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
+        let here = Position::new(subject.schema, subject.name());
+        if let Rows::Objects(rows) = self.rows {
+            let mut made = Vec::new();
+            rows(subject, &mut made);
+            return page.add_all(&here, made);
+        }
+        let described = match subject.item {
+            Item::Object(database, object) => describe(subject.store, database, object),
+            Item::Relation(relation) => relation.described(),
+        };
+        described.fill((DEF, subject.schema, subject.name()), &here, page)
     }
 
     fn partitions(
@@ -247,9 +254,9 @@ impl Walk<'_> {
                         page.add(row, || Position::new(schema, relation.name))?;
                     }
                 }
-                Rows::Objects(rows) => {
+                Rows::Objects(_) | Rows::Columns => {
                     let item = Item::Relation(relation);
-                    self.object(rows, &Subject { store: self.access.store, schema, item }, page)?;
+                    self.object(&Subject { store: self.access.store, schema, item }, page)?;
                 }
                 Rows::None | Rows::Databases(_) | Rows::Partitions(..) => {}
             }

@@ -1,5 +1,8 @@
 //! Tests of statements about whole catalogs.
 
+use catalog::Command;
+use quorate_guest::{Codec, Evaluation, Request, Then};
+
 use super::{CREATE, lake, shop, unsupported};
 use crate::client::Client;
 
@@ -99,4 +102,47 @@ fn a_session_can_be_in_another_catalog() {
     client.run("SET CATALOG default_catalog");
     assert_eq!(client.harness.session.database.as_deref(), Some(""));
     assert_eq!(client.code("SHOW TABLES"), 1046);
+}
+
+#[test]
+fn a_catalog_has_only_known_properties() {
+    let mut client = lake();
+    for key in [
+        "s3.session-token",
+        "gcs.oauth2.token",
+        "adls.sas-token.x",
+        "adls.account-key",
+        "adls.connection-string",
+        "iceberg.catalog.oauth2.credential",
+        "table-default.s3.secret-access-key",
+        "table-override.adls.connection-string",
+        "aws.s3.regoin",
+    ] {
+        let failure = client.fail(&format!("ALTER CATALOG lake SET ('{key}' = 'hunter2')"));
+        assert!(failure.message.contains(key) && !failure.message.contains("hunter2"), "{failure}");
+    }
+    assert_eq!(
+        client.code("ALTER CATALOG lake SET ('table-default.write.format.default' = 'x')"),
+        1064
+    );
+    client.run(
+        "ALTER CATALOG lake SET ('aws.s3.region' = 'x', 'table-default.format-version' = '3')",
+    );
+    client.run("CREATE DATABASE lake.shop");
+    client.run("CREATE TABLE lake.shop.t (a INT DEFAULT 1)");
+}
+
+#[test]
+fn a_key_that_an_earlier_release_has_stored_is_not_shown() {
+    let mut client = lake();
+    let statement = Request::Text("ALTER CATALOG lake SET ('aws.s3.region' = 'hunter2')");
+    let Ok(Evaluation::Write(writing)) = client.harness.evaluate(statement) else { panic!() };
+    let Then::Command(command) = writing.then else { panic!() };
+    let mut logged = command.pack();
+    let at = logged.windows(13).position(|name| name == b"aws.s3.region").unwrap();
+    logged[at..at + 13].copy_from_slice(b"gcs.oauth2.id");
+    client.harness.apply(&Command::unpack(&logged).unwrap()).unwrap();
+    let reply = client.run("SHOW CREATE CATALOG lake");
+    assert!(reply.warnings[0].message.contains("gcs.oauth2.id"), "{reply:?}");
+    assert!(!format!("{reply:?}").contains("hunter2"), "{reply:?}");
 }

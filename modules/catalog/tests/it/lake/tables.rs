@@ -1,6 +1,6 @@
 //! Tests of tables and views in Iceberg catalogs.
 
-use super::{has_rows, rest, shop, unsupported};
+use super::{create_view, has_rows, shop, unsupported};
 use crate::client::Client;
 
 fn fields(client: &mut Client, table: &str) -> Vec<String> {
@@ -58,13 +58,14 @@ fn the_shown_statement_creates_the_same_table() {
         "`c` bigint(20) NOT NULL",
         "`k` struct<x int(11), y array<date>> NULL",
         "PARTITION BY f, truncate(g, 4)",
+        "PRIMARY KEY(`c`)",
         "COMMENT 'x'",
         "\"write.format.default\" = \"orc\"",
         "\"location\" = \"s3://bucket/lake/shop/all_types",
     ] {
         assert!(text.contains(part), "{part} in {text}");
     }
-    client.run("DROP TABLE lake.shop.all_types FORCE");
+    let mut client = shop();
     client.run("USE lake.shop");
     client.run(&text);
     assert_eq!(client.create_table("all_types"), text);
@@ -153,13 +154,7 @@ fn a_dropped_table_can_be_recovered_for_a_day() {
 #[test]
 fn views_are_shown_and_dropped() {
     let mut client = shop();
-    let view = r#"{"name":"recent","schema":{"type":"struct","schema-id":0,"fields":[
-        {"id":1,"name":"id","required":false,"type":"long"}]},"properties":{},
-        "view-version":{"version-id":1,"timestamp-ms":1,"schema-id":0,"summary":{},
-        "default-namespace":["shop"],"representations":[
-        {"type":"sql","sql":"SELECT id FROM orders","dialect":"spark"}]}}"#;
-    let (status, body) = rest(&mut client, "POST", "/v1/lake/namespaces/shop/views", view);
-    assert_eq!(status, 200, "{body}");
+    create_view(&mut client, "recent", "SELECT id FROM orders");
     assert_eq!(
         client.rows("SHOW FULL TABLES FROM lake.shop"),
         [["orders", "BASE TABLE"], ["recent", "VIEW"]]

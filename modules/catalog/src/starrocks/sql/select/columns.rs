@@ -1,4 +1,4 @@
-//! Rows of the relations about columns, keys and indexes.
+//! Rows of the relations about keys and indexes.
 
 use quorate_guest::Value;
 use quorate_sql::KeyKind;
@@ -6,16 +6,7 @@ use quorate_sql::KeyKind;
 use super::DEF;
 use crate::shared::sql::page::Row;
 use crate::starrocks::model::{Object, Table};
-use crate::starrocks::sql::columns::describe;
 use crate::starrocks::sql::walk::{Item, Subject};
-
-pub(super) fn columns(subject: &Subject<'_>, rows: &mut Vec<Row>) {
-    let described = match subject.item {
-        Item::Object(database, object) => describe(subject.store, database, object),
-        Item::Relation(relation) => relation.described(),
-    };
-    rows.extend(described.rows((DEF, subject.schema, subject.name())));
-}
 
 /// Returns the name and kind of a table's only constraint: its key, if it is unique.
 fn constraint(table: &Table) -> Option<(&'static str, &'static str)> {
