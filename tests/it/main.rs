@@ -31,6 +31,7 @@ mod identity;
 mod join_token;
 mod joining;
 mod lake;
+mod lake_alter;
 mod lake_care;
 mod lake_faults;
 mod lake_guide;
