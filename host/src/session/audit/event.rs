@@ -175,17 +175,31 @@ impl Field<'_> {
             match letter {
                 '\n' => line.push_str("\\n"),
                 '\r' => line.push_str("\\r"),
+                '\t' => line.push_str("\\t"),
                 '|' if !is_last => line.push_str("\\u007c"),
-                letter => line.push(letter),
+                letter => put_letter(line, letter),
             }
         }
     }
 
     fn put_json(&self, line: &mut String) {
         match self {
-            Self::Text(text) => line.push_str(&serde_json::Value::from(*text).to_string()),
+            Self::Text(text) => {
+                let quoted = serde_json::Value::from(*text).to_string();
+                quoted.chars().for_each(|letter| put_letter(line, letter));
+            }
             Self::Number(_) | Self::Flag(_) => self.put_text(line, true),
         }
+    }
+}
+
+/// Appends a character. Escapes those that make a terminal or an editor show something else than
+/// the line has: control characters, separators of lines, and changes of the direction of writing.
+fn put_letter(line: &mut String, letter: char) {
+    if letter.is_control() || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+        let _ = write!(line, "\\u{:04x}", u32::from(letter));
+    } else {
+        line.push(letter);
     }
 }
 
@@ -242,5 +256,16 @@ mod tests {
         assert_eq!(json["User"], forged.user);
         assert_eq!(json["Lsn"], 4711);
         assert_eq!(json["IsQuery"], true);
+    }
+
+    #[test]
+    fn no_character_of_a_client_controls_the_terminal_of_a_reader() {
+        let user = "ä\u{1b}[2J\0\u{7f}\u{9b}\u{2028}\u{202e}".to_owned();
+        let event = AuditEvent { statement: user.clone(), user, ..event() };
+        for format in [AuditFormat::Text, AuditFormat::Json] {
+            let line = line(&event, format);
+            let escaped = r"ä\u001b[2J\u0000\u007f\u009b\u2028\u202e";
+            assert_eq!(line.matches(escaped).count(), 2, "{line}");
+        }
     }
 }
