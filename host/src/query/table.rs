@@ -5,7 +5,9 @@
 //! joins start with the table that is expected to return fewer rows. SQLite filters every row
 //! again. A scan that was read to its end is kept, up to [`KEPT_BYTES`], and reused by the next
 //! scan with the same constraints. So the inner side of a join is not fetched again for each outer
-//! row.
+//! row. Many scans that differ in a value are replaced by one: see [`repeats`].
+
+mod repeats;
 
 use std::borrow::{Borrow, Cow};
 use std::ffi::{CStr, CString, c_int};
@@ -21,8 +23,9 @@ use rusqlite::vtab::{
 };
 use rusqlite::{Connection, Result};
 
+use self::repeats::Repeats;
 use super::guard::Guard;
-use super::{Relations, failure, rewrite};
+use super::{Page, Relations, failure, rewrite};
 
 /// The maximum size of a kept scan, in bytes. Larger scans are fetched again.
 const KEPT_BYTES: usize = 8 << 20;
@@ -189,6 +192,7 @@ unsafe impl VTab<'_> for Table {
             page: 0,
             row: 0,
             rest: Rest::None,
+            repeats: Repeats::default(),
         })
     }
 }
@@ -281,6 +285,7 @@ struct Scan {
     page: usize,
     row: usize,
     rest: Rest,
+    repeats: Repeats,
 }
 
 impl Scan {
@@ -325,8 +330,15 @@ impl Scan {
         let Source { relations, relation, guard } = &*self.source;
         let stop = |failure| guard.stop(failure);
         guard.check().map_err(stop)?;
-        let page =
-            guard.callback(|| relations.scan(relation, &self.constraints, cursor).map_err(stop))?;
+        let known = match cursor {
+            None => self.repeats.rows(&self.source, &self.constraints),
+            Some(_) => None,
+        };
+        let scan = || relations.scan(relation, &self.constraints, cursor).map_err(stop);
+        let page = match known {
+            Some(rows) => Page { rows, next: None },
+            None => guard.callback(scan)?,
+        };
         if page.rows.iter().any(|row| row.len() != relation.columns.len()) {
             return Err(stop(failure::ragged(&relation.name)));
         }

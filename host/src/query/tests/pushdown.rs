@@ -108,3 +108,22 @@ fn branches_of_an_or_give_no_row_twice() {
     let sql = "SELECT n FROM test.numbers WHERE n = 1 OR day = '2024-01-07' OR n > 3 ORDER BY n";
     assert_eq!(answer(sql), ["1", "4"]);
 }
+
+#[test]
+fn a_long_list_needs_a_few_scans_and_one_pass() {
+    let absent: Vec<_> = (0..500).map(|number| format!("'n{number}'")).collect();
+    let list = format!("table_name IN ({}, 'V1', 't2')", absent.join(", "));
+    for (more, rows) in [
+        ("TRUE", &["T2", "v1"][..]),
+        ("table_schema = 'd1'", &["v1"]),
+        ("table_schema IN ('d1', 'd2')", &["T2", "v1"]),
+    ] {
+        let fake = fake();
+        let sql = format!(
+            "SELECT table_name FROM information_schema.tables WHERE {list} AND {more} ORDER BY 1"
+        );
+        assert_eq!(shown(&run_on(&fake, &sql)), rows, "{more}");
+        let scans = fake.scans.lock().len();
+        assert!(scans < 20, "{more}: {scans} scans");
+    }
+}
