@@ -166,7 +166,7 @@ pub struct Document {
     pub content: Option<Vec<u8>>,
 }
 
-/// Documents to write, and what follows. At most 256 folders and documents, with 64 MiB together.
+/// Documents to write, and what follows. At most 256 folders and documents, with 128 MiB together.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Writing<C> {
     /// Folders that the module begins to use, as URLs. The host marks each with the id of the
@@ -205,7 +205,7 @@ pub enum Evaluation<C> {
     /// logged.
     Listing(Listing),
     /// The locations of documents that the module needs. The host reads them and calls `evaluate`
-    /// again. One request can read 256 documents with 64 MiB together, in 8 rounds. Nothing is
+    /// again. One request can read 256 documents with 128 MiB together, in 8 rounds. Nothing is
     /// logged.
     Read(Vec<String>),
     /// Documents to write, and then a reply or a command.

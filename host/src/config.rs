@@ -14,11 +14,12 @@ mod dynamic;
 mod file;
 mod keys;
 pub mod networks;
+mod places;
 mod tls;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::num::{NonZeroU16, NonZeroUsize};
+use std::num::{NonZeroU16, NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -97,6 +98,8 @@ pub struct Config {
     /// A file whose first line becomes the password of `root` if `root` has none when this frontend
     /// starts. Default: none.
     pub root_password_file: Option<PathBuf>,
+    /// The lifetime of login tokens in seconds. Default 3600.
+    pub login_token_seconds: NonZeroU32,
     /// The port for traffic between frontends. Default 9010.
     pub edit_log_port: u16,
     /// The port for gRPC clients. Default 9020.
@@ -125,6 +128,8 @@ pub struct Config {
     /// A file with keys and endpoints of object stores, as lines `NAME=value`. It overrides the
     /// environment and is read again when it changes. Default: none.
     pub storage_keys_file: Option<PathBuf>,
+    /// True if the metadata service of the cloud is asked for missing keys. Default: true.
+    pub storage_keys_from_metadata: bool,
     /// A file with the keys of object stores that engines can get: see
     /// [`EngineKeys`](crate::documents::EngineKeys). Default: none.
     pub engine_keys_file: Option<PathBuf>,
@@ -247,6 +252,7 @@ impl Config {
                 get("tls").wrong("off, prefer or require; for one port http_port=prefer")
             })?,
             root_password_file: get("root_password_file").path(),
+            login_token_seconds: get("login_token_seconds").parsed("a number above 0")?,
             edit_log_port: get("edit_log_port").port()?,
             rpc_port: get("rpc_port").port()?,
             query_port: get("query_port").port()?,
@@ -261,6 +267,8 @@ impl Config {
             client_mem_limit: get("client_mem_limit").parsed("a number of bytes")?,
             document_cache_bytes: get("document_cache_bytes").parsed("a number of bytes")?,
             storage_keys_file: get("storage_keys_file").path(),
+            storage_keys_from_metadata: get("storage_keys_from_metadata")
+                .parsed("true or false")?,
             engine_keys_file: get("engine_keys_file").path(),
             sys_log_level: get("sys_log_level").log_filter()?,
             sys_log_dir: get("sys_log_dir").text().into(),

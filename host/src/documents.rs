@@ -9,6 +9,7 @@
 //! [`DocumentStore`] is the client of the stores: [`Stores`] for real ones, [`MemoryDocuments`] for
 //! tests and the simulation. [`EngineKeys`] are for clients that use the stores themselves.
 
+mod buckets;
 mod calls;
 mod claims;
 mod client;
@@ -20,6 +21,7 @@ mod keys;
 mod location;
 mod marker;
 mod memory;
+mod own_places;
 mod store;
 mod stores;
 #[cfg(test)]
@@ -38,4 +40,4 @@ pub use stores::Stores;
 use client::limit;
 
 /// Maximum size of a document in bytes.
-pub const DOCUMENT_BYTES_MAX: usize = 32 << 20;
+pub const DOCUMENT_BYTES_MAX: usize = 64 << 20;

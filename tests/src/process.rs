@@ -14,6 +14,8 @@ use crate::program::{Ended, binary, run_program, send_signal};
 use crate::{Mariadb, eventually, free_ports};
 
 const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The beginnings of the environment variables with keys and endpoints of object stores.
+const CLOUD_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
 /// A frontend, running or not. Killed when dropped.
 pub struct Frontend {
@@ -260,6 +262,13 @@ impl Frontend {
             }
         };
         command.args(["start", "--stop-with-stdin"]).args(self.setting_arguments());
+        // No test may reach a cloud with the keys of the developer or of the machine.
+        for (name, _) in std::env::vars_os() {
+            if CLOUD_PREFIXES.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+                command.env_remove(name);
+            }
+        }
+        command.env("AWS_EC2_METADATA_DISABLED", "true");
         command.envs(self.environment.iter().cloned());
         if let Some(helper) = &self.helper {
             command.args(["--helper", helper]);

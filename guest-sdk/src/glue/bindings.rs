@@ -1185,7 +1185,7 @@ pub mod exports {
                         }
                     }
                 }
-                /// Documents to write, and what follows. At most 256 folders and documents, with 64 MiB
+                /// Documents to write, and what follows. At most 256 folders and documents, with 128 MiB
                 /// together.
                 #[derive(Clone)]
                 pub struct Writing {
@@ -1197,7 +1197,8 @@ pub mod exports {
                     /// reached is no error, so a command that needs no file works while a store is away.
                     pub owned: _rt::Vec<_rt::String>,
                     /// Locations and contents. Each location must be new. The host writes all documents before
-                    /// the next step.
+                    /// the next step. A location that ends with `/` and has no content makes an empty folder on
+                    /// a disk, and nothing in a bucket. The folder may exist, and is never deleted.
                     pub documents: _rt::Vec<(_rt::String, _rt::Vec<u8>)>,
                     /// The step after the documents are written.
                     pub then: NextStep,
@@ -1228,7 +1229,7 @@ pub mod exports {
                     Listing(_rt::Vec<u8>),
                     /// The locations of documents that the module needs. The host reads them and calls
                     /// `evaluate` again, with these documents and those of earlier calls. One request can read
-                    /// 256 documents with 64 MiB together, in 8 rounds. Nothing is logged.
+                    /// 256 documents with 128 MiB together, in 8 rounds. Nothing is logged.
                     Read(_rt::Vec<_rt::String>),
                     /// Documents to write, and then a reply or a command.
                     Write(Writing),

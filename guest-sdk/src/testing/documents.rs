@@ -9,7 +9,7 @@ use crate::machine::Document;
 /// The maximum number of documents that one request can read, and that it can write at once.
 const DOCUMENTS_MAX: usize = 256;
 /// The maximum bytes of these documents.
-const DOCUMENT_BYTES_MAX: usize = 64 << 20;
+const DOCUMENT_BYTES_MAX: usize = 128 << 20;
 
 /// The documents of a test, and the folders that the module has claimed.
 ///
@@ -78,6 +78,10 @@ impl MemoryDocuments {
         claims.iter().for_each(|folder| self.claim(folder));
         for (location, content) in documents {
             assert!(self.is_claimed(location), "'{location}' is in no claimed folder");
+            // It stands for an empty folder, and this store has no folders, like a bucket.
+            if location.ends_with('/') && content.is_empty() {
+                continue;
+            }
             let previous = self.documents.insert(location.clone(), content.clone());
             assert!(previous.is_none(), "'{location}' was written twice");
         }

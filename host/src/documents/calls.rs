@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -13,24 +16,47 @@ use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
 /// Maximum number of calls that run at once for one folder. Each call to a folder on a disk needs a
 /// thread until the disk answers.
 const CALLS_MAX: usize = 32;
-/// Time limit for one call.
+/// Time limit for the first attempt of a call. It doubles after each attempt that has reached it,
+/// because the size of a document is unknown before it is read.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum number of attempts of one call.
-const ATTEMPTS_MAX: u32 = 4;
-/// Pause after the first failed attempt. Each further pause is four times as long.
+/// A write has one more second for each this many bytes.
+const BYTES_PER_SECOND: usize = 3 << 20;
+/// Maximum pause after the first failed attempt. It doubles up to [`PAUSE_MAX`].
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
+/// Maximum pause between two attempts.
+const PAUSE_MAX: Duration = Duration::from_secs(4);
 
 /// The calls for one folder. Clones share the limit.
 #[derive(Clone)]
-pub struct Calls(Arc<Semaphore>);
+pub struct Calls {
+    running: Arc<Semaphore>,
+    /// Shortens pauses at random, so that calls that have failed together do not return together.
+    jitter: Arc<Mutex<StdRng>>,
+}
 
 impl Default for Calls {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(CALLS_MAX)))
+        Self::seeded(rand::random())
     }
 }
 
 impl Calls {
+    /// Creates calls whose pauses depend on `seed` alone, as the simulation needs it.
+    pub(super) fn seeded(seed: u64) -> Self {
+        let jitter = Arc::new(Mutex::new(StdRng::seed_from_u64(seed)));
+        Self { running: Arc::new(Semaphore::new(CALLS_MAX)), jitter }
+    }
+
+    /// Creates calls with a limit of their own.
+    pub(super) fn sibling(&self) -> Self {
+        Self { running: Arc::new(Semaphore::new(CALLS_MAX)), jitter: Arc::clone(&self.jitter) }
+    }
+
+    fn attempts(&self, deadline: Instant, bytes: usize) -> Attempts<'_> {
+        let timeout = CALL_TIMEOUT + Duration::from_secs((bytes / BYTES_PER_SECOND) as u64);
+        Attempts { jitter: &self.jitter, deadline, timeout, pause: FIRST_PAUSE, throttled: None }
+    }
+
     /// Makes one call. A call that is not answered in time continues in the background and counts
     /// towards the limit until it ends.
     async fn once<T: Send + 'static>(
@@ -38,8 +64,7 @@ impl Calls {
         deadline: Instant,
         call: impl FnOnce() -> BoxFuture<'static, Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        let deadline = deadline.min(Instant::now() + CALL_TIMEOUT);
-        let permit = timeout_at(deadline, Arc::clone(&self.0).acquire_owned()).await;
+        let permit = timeout_at(deadline, Arc::clone(&self.running).acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
             let reason = format!("{CALLS_MAX} earlier calls still wait for an answer");
             return Err(StoreError::new(StoreErrorKind::Unavailable, reason));
@@ -59,15 +84,16 @@ impl Calls {
         }
     }
 
-    /// Makes a call that changes nothing, or has the same effect when it is repeated.
+    /// Makes a call that changes nothing, or has the same effect when it is repeated. Repeats it
+    /// until the deadline, as long as its errors may pass.
     pub async fn make<T: Send + 'static>(
         &self,
         deadline: Instant,
         call: impl Fn() -> BoxFuture<'static, Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        let mut attempts = Attempts::new(deadline);
+        let mut attempts = self.attempts(deadline, 0);
         loop {
-            match self.once(deadline, &call).await {
+            match self.once(attempts.end(), &call).await {
                 Err(error) => attempts.after(error).await?,
                 done => return done,
             }
@@ -85,15 +111,16 @@ impl Calls {
         content: &Bytes,
         deadline: Instant,
     ) -> Result<bool, StoreError> {
-        let mut attempts = Attempts::new(deadline);
+        let mut attempts = self.attempts(deadline, content.len());
         // True if an earlier attempt may have written the document, although no answer said so.
         let mut is_unclear = false;
         let create = || match claim {
             Some(claim) => store.create_in(claim, location, content.clone()),
             None => store.create(location, content.clone()),
         };
+        let read = || store.get(location);
         loop {
-            let error = match self.once(deadline, create).await {
+            let error = match self.once(attempts.end(), create).await {
                 Ok(()) => return Ok(true),
                 Err(error) => error,
             };
@@ -103,7 +130,7 @@ impl Calls {
                 return Err(error);
             }
             let error = match error.kind {
-                StoreErrorKind::Exists => match self.once(deadline, || store.get(location)).await {
+                StoreErrorKind::Exists => match self.once(attempts.end(), read).await {
                     Ok(Some(found)) if found == *content => return Ok(is_unclear),
                     Ok(Some(_other)) => return Err(error),
                     // Some stores answer that a document exists while another call writes it.
@@ -118,26 +145,39 @@ impl Calls {
 }
 
 /// The attempts of one call.
-struct Attempts {
+struct Attempts<'a> {
+    jitter: &'a Mutex<StdRng>,
     deadline: Instant,
-    left: u32,
+    /// The time limit of the next attempt.
+    timeout: Duration,
+    /// The maximum of the next pause.
     pause: Duration,
+    /// The error of the previous attempt, if the store has throttled it.
+    throttled: Option<StoreError>,
 }
 
-impl Attempts {
-    fn new(deadline: Instant) -> Self {
-        Self { deadline, left: ATTEMPTS_MAX - 1, pause: FIRST_PAUSE }
+impl Attempts<'_> {
+    /// Returns the end of an attempt that begins now.
+    fn end(&self) -> Instant {
+        self.deadline.min(Instant::now() + self.timeout)
     }
 
     /// Waits before the next attempt. Returns the error if there is none.
     async fn after(&mut self, error: StoreError) -> Result<(), StoreError> {
-        let may_pass = matches!(error.kind, StoreErrorKind::Unavailable | StoreErrorKind::Unknown);
-        if !may_pass || self.left == 0 || Instant::now() + self.pause >= self.deadline {
+        use StoreErrorKind::{Throttled, Unavailable, Unknown};
+        if !matches!(error.kind, Unavailable | Throttled | Unknown) {
             return Err(error);
         }
-        sleep(self.pause).await;
-        self.left -= 1;
-        self.pause *= 4;
+        let is_late = error == StoreError::late();
+        let pause = self.jitter.lock().random_range(self.pause / 2..=self.pause);
+        if Instant::now() + pause >= self.deadline {
+            // The deadline has cut the last attempt short, so the one before tells the cause.
+            return Err(self.throttled.take().filter(|_| is_late).unwrap_or(error));
+        }
+        sleep(pause).await;
+        self.pause = PAUSE_MAX.min(self.pause * 2);
+        self.timeout *= if is_late { 2 } else { 1 };
+        self.throttled = (error.kind == Throttled).then_some(error);
         Ok(())
     }
 }

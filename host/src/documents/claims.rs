@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 
-use super::folders::{Folder, failed, unclaimed};
+use super::folders::{Folder, OWNER_FRESH, failed, unclaimed};
 use super::marker::{MARKERS_MAX, Marker};
 use super::{Documents, Location, Scheme, StoreErrorKind, limit};
 
@@ -41,9 +41,11 @@ impl Documents {
     ///
     /// # Errors
     /// If another cluster or generation has marked it, if it cannot be written, or if it is on a
-    /// disk and a frontend does not see it under the same path.
+    /// disk and a frontend does not see it under the same path. Also if it overlaps the folders of
+    /// a frontend, or if its store overwrites documents.
     pub async fn claim(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
         let (folder, deadline) = (parse(folder)?, limit(deadline));
+        self.check_folder(&folder, deadline).await?;
         if let Some(known) = self.inner.folders.known(&folder).filter(|known| known.is_confirmed())
         {
             match self.inner.folders.check_owner(&known, deadline).await {
@@ -67,8 +69,38 @@ impl Documents {
                 found
             }
         };
+        self.check_overwriting(&found, deadline).await?;
         found.confirm();
         Ok(())
+    }
+
+    async fn check_folder(&self, folder: &Location, deadline: Instant) -> Result<(), Failure> {
+        let calls = self.inner.folders.searches(folder);
+        let checked = calls.make(deadline, || self.inner.store.check_folder(folder)).await;
+        checked.map_err(|error| failed(folder, &error))
+    }
+
+    /// Checks that an object store refuses to create a document that exists. Some ignore the header
+    /// that asks for this. Writes the last marker again with the same content, which harms nothing.
+    async fn check_overwriting(&self, folder: &Folder, deadline: Instant) -> Result<(), Failure> {
+        if folder.location.scheme() == Scheme::File {
+            return Ok(());
+        }
+        let claim = self.inner.folders.own_claim(folder, OWNER_FRESH, deadline).await?;
+        let again = || self.inner.store.create(&claim.marker, claim.content.clone());
+        let Err(error) = folder.calls.make(deadline, again).await else {
+            let message = format!(
+                "the store of {} ignores If-None-Match and overwrites files, so two clusters could \
+                 both own the folder. Use a store, or a release of it, with conditional writes",
+                folder.location
+            );
+            return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+        };
+        match error.kind {
+            // The keys may open only a part of the marked folder.
+            StoreErrorKind::Exists | StoreErrorKind::Refused => Ok(()),
+            _ => Err(failed(&claim.marker, &error)),
+        }
     }
 
     /// Checks that every frontend sees a folder on a disk under the same path, before the folder
@@ -182,7 +214,8 @@ impl Documents {
     /// Reads a marker of a folder for another frontend.
     ///
     /// # Errors
-    /// If the folder cannot be read.
+    /// If the folder cannot be read, or if the marker is a probe and this frontend must not use the
+    /// folder.
     pub async fn marker(
         &self,
         folder: &str,
@@ -190,6 +223,9 @@ impl Documents {
         deadline: Instant,
     ) -> Result<Option<Bytes>, Failure> {
         let folder = Location::parse(folder)?;
+        if number >= PROBES {
+            self.check_folder(&folder, limit(deadline)).await?;
+        }
         let folders = &self.inner.folders;
         let calls = folders.searches(&folder);
         let read = folders.marker(calls, &folder, number, limit(deadline)).await;

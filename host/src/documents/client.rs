@@ -16,9 +16,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
-use super::folders::{Folders, OWNER_FRESH, failed};
+use super::folders::{Folder, Folders, OWNER_FRESH, failed};
 use super::marker::Marker;
-use super::{DOCUMENT_BYTES_MAX, DocumentStore, Location, StoreError, StoreErrorKind};
+use super::{Claim, DOCUMENT_BYTES_MAX, DocumentStore, Location, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
 /// Maximum time for reading or writing the documents of a statement, whatever its own deadline.
@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Maximum number of documents that one statement reads or writes at once.
 const PARALLEL_MAX: usize = 16;
 /// Maximum size of all documents that one call reads, in bytes.
-const READ_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
+const READ_BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 /// Maximum number of documents that wait for their deletion. Further ones stay.
 const DISCARDS_MAX: usize = 1000;
 /// Expected size of a document in bytes, from which the cache estimates their number.
@@ -100,7 +100,7 @@ impl Documents {
             .expect("both capacities are set");
         let (hasher, lifecycle) = Default::default();
         let inner = Inner {
-            folders: Folders::new(Arc::clone(&store), owner),
+            folders: Folders::new(Arc::clone(&store), owner, start_number),
             store,
             owner,
             start_number,
@@ -151,7 +151,10 @@ impl Documents {
         let add = |(mut all, bytes): (Vec<_>, usize), next: Option<Bytes>| async move {
             let bytes = bytes + next.as_ref().map_or(0, Bytes::len);
             if bytes > READ_BYTES_MAX {
-                let message = format!("the request needs documents of over {READ_BYTES_MAX} bytes");
+                let message = format!(
+                    "the request needs documents of over {READ_BYTES_MAX} bytes; use fewer objects \
+                     in one request"
+                );
                 return Err(Failure::of(errors::TOO_LARGE, message));
             }
             all.push(next);
@@ -206,6 +209,9 @@ impl Documents {
     /// exists with the same content, because the answer to its first write may have been lost.
     /// Returns the locations of those that this call has surely written.
     ///
+    /// A location that ends with a slash and has no content stands for an empty folder. Only disks
+    /// have folders. They are never deleted, because another request may need the same folder.
+    ///
     /// # Errors
     /// If one cannot be written, if another document has its location, or if the folder belongs to
     /// another cluster. Then deletes those that this call has surely written. One whose write has
@@ -217,13 +223,20 @@ impl Documents {
     ) -> Result<Vec<String>, Failure> {
         let deadline = limit(deadline);
         let parse = |(location, content): (String, Bytes)| {
+            let location = Location::parse(&location)?;
             if content.len() > DOCUMENT_BYTES_MAX {
-                let message = format!("{location} would have over {DOCUMENT_BYTES_MAX} bytes");
-                return Err(Failure::of(errors::TOO_LARGE, message));
+                return Err(failed(&location, &StoreError::too_large(content.len() as u64)));
             }
-            Ok((Location::parse(&location)?, content))
+            Ok((location, content))
         };
+        let (empty, documents): (Vec<_>, Vec<_>) = documents
+            .into_iter()
+            .partition(|(location, content)| location.ends_with('/') && content.is_empty());
         let documents = documents.into_iter().map(parse).collect::<Result<Vec<_>, _>>()?;
+        for (folder, _) in empty {
+            let made = self.make_folder(Location::parse(&folder)?, deadline).await;
+            made.inspect_err(|_| self.inner.counters.failed.add(1))?;
+        }
         let writes = documents
             .iter()
             .map(|(location, content)| self.write_one(location, content, deadline).boxed());
@@ -258,18 +271,36 @@ impl Documents {
         let Inner { store, folders, .. } = &*self.inner;
         self.wait_discarded(location, deadline).await;
         let folder = folders.of(location, deadline).await?;
-        let create = async |fresh| {
-            let claim = folders.own_claim(&folder, fresh, deadline).await?;
-            let created = folder.calls.create(&**store, Some(&claim), location, content, deadline);
-            Ok::<_, Failure>(created.await)
+        let create = |claim: Claim| {
+            let calls = &folder.calls;
+            async move { calls.create(&**store, Some(&claim), location, content, deadline).await }
         };
-        let written = match create(OWNER_FRESH).await? {
-            Err(error) if error.kind == StoreErrorKind::ClaimChanged => {
-                create(Duration::ZERO).await?
-            }
-            written => written,
+        self.as_owner(&folder, deadline, create).await?.map_err(|error| failed(location, &error))
+    }
+
+    async fn make_folder(&self, place: Location, deadline: Instant) -> Result<(), Failure> {
+        let Inner { store, folders, .. } = &*self.inner;
+        let folder = folders.around(place.clone(), deadline).await?;
+        let create = |claim: Claim| {
+            let (calls, place) = (&folder.calls, &place);
+            async move { calls.make(deadline, || store.create_folder_in(&claim, place)).await }
         };
-        written.map_err(|error| failed(location, &error))
+        self.as_owner(&folder, deadline, create).await?.map_err(|error| failed(&place, &error))
+    }
+
+    /// Writes with the claim of this cluster, and once more if the markers have changed meanwhile.
+    async fn as_owner<T, F: Future<Output = Result<T, StoreError>>>(
+        &self,
+        folder: &Folder,
+        deadline: Instant,
+        write: impl Fn(Claim) -> F,
+    ) -> Result<Result<T, StoreError>, Failure> {
+        let claim = |fresh| self.inner.folders.own_claim(folder, fresh, deadline);
+        let written = write(claim(OWNER_FRESH).await?).await;
+        if written.as_ref().is_err_and(|error| error.kind == StoreErrorKind::ClaimChanged) {
+            return Ok(write(claim(Duration::ZERO).await?).await);
+        }
+        Ok(written)
     }
 
     /// Waits until a document is deleted, if it was discarded. Its location can then be used again.

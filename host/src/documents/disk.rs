@@ -32,7 +32,7 @@ pub fn get(location: &Location) -> Result<Option<Bytes>, StoreError> {
         return Ok(None);
     }
     if metadata.len() > DOCUMENT_BYTES_MAX as u64 {
-        return Err(StoreError::too_large());
+        return Err(StoreError::too_large(metadata.len()));
     }
     let mut content = Vec::with_capacity(metadata.len() as usize);
     file.take(metadata.len()).read_to_end(&mut content).map_err(refused)?;
@@ -64,6 +64,16 @@ pub fn create(location: &Location, content: &[u8]) -> Result<(), StoreError> {
         _ => refused(failed.error),
     })?;
     sync_folder(folder).map_err(refused)
+}
+
+/// Makes a folder if there is none, with its parents. Their names are durable when this returns.
+pub fn create_folder(location: &Location) -> Result<(), StoreError> {
+    create_folders(path(location)).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
+            StoreError::new(StoreErrorKind::Exists, "a file is in the place of the folder")
+        }
+        _ => refused(error),
+    })
 }
 
 /// Creates a folder and its missing parents, and makes their names durable.

@@ -8,6 +8,7 @@
 //! A section of the file has the keys for a folder or bucket. If it also names a role, its keys
 //! stay here, and engines get [`temporary`] ones for the folders of one table.
 
+mod policy;
 mod temporary;
 #[cfg(test)]
 mod tests;
@@ -24,7 +25,8 @@ use tokio::time::Instant;
 
 use self::temporary::{Issuer, ROLE, Wanted};
 use super::keys::{lines, read_file, unquoted};
-use super::{Location, limit};
+use super::{Location, Stores, limit};
+use crate::config::Config;
 
 /// The setting that tells engines at which path they get new keys before temporary ones expire.
 const RENEWAL: &str = "client.refresh-credentials-endpoint";
@@ -56,7 +58,17 @@ pub struct EngineKeys {
 impl EngineKeys {
     /// Creates the keys of a frontend. A change of `file` takes effect with the next answer.
     pub fn new(file: Option<PathBuf>) -> Self {
-        Self { file, read: Mutex::default(), issuer: Issuer::default() }
+        Self::with_stores(file, Stores::of_process(None))
+    }
+
+    /// Creates the keys of the frontend with this configuration.
+    pub fn of_frontend(config: &Config) -> Self {
+        Self::with_stores(config.engine_keys_file.clone(), Stores::of_frontend(config))
+    }
+
+    /// Creates keys whose sections with a role and without keys use the identity of `stores`.
+    fn with_stores(file: Option<PathBuf>, stores: Stores) -> Self {
+        Self { file, read: Mutex::default(), issuer: Issuer::new(stores) }
     }
 
     /// Returns the keys for the files in `folders`, as the members of a JSON object. With `writes`,
@@ -65,7 +77,7 @@ impl EngineKeys {
     ///
     /// # Errors
     /// If this frontend has no keys for one of the folders, or cannot read the file, or if nobody
-    /// issues temporary keys before the deadline.
+    /// issues temporary keys before the deadline, or if no policy can limit them to the folders.
     pub async fn members(
         &self,
         folders: &[String],
@@ -86,8 +98,7 @@ impl EngineKeys {
                     folders,
                     settings: section.settings.clone(),
                 };
-                let issued = self.issuer.keys(wanted, limit(deadline)).await;
-                let mut settings = issued.map_err(unavailable)?;
+                let mut settings = self.issuer.keys(wanted, limit(deadline)).await?;
                 settings.insert(RENEWAL.to_owned(), renewal.to_owned());
                 settings
             }

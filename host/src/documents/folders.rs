@@ -75,8 +75,11 @@ pub(super) struct Folders {
 }
 
 impl Folders {
-    pub fn new(store: Arc<dyn DocumentStore>, owner: (ClusterId, Generation)) -> Self {
-        let (known, searches, disk_searches, unseen, markers) = Default::default();
+    /// Creates the list. `seed` decides the pauses between attempts.
+    pub fn new(store: Arc<dyn DocumentStore>, owner: (ClusterId, Generation), seed: u64) -> Self {
+        let (known, unseen, markers) = Default::default();
+        let searches = Calls::seeded(seed);
+        let disk_searches = searches.sibling();
         Self { store, owner, known, searches, disk_searches, unseen, markers }
     }
 
@@ -129,9 +132,14 @@ impl Folders {
     /// Returns the claimed folder that contains a document.
     pub async fn of(&self, document: &Location, deadline: Instant) -> Result<Arc<Folder>, Failure> {
         let parent = document.parent().ok_or_else(|| unclaimed(document))?;
-        match self.find(&parent, deadline).await? {
+        self.around(parent, deadline).await
+    }
+
+    /// Returns the claimed folder that contains a place or is that place.
+    pub async fn around(&self, place: Location, deadline: Instant) -> Result<Arc<Folder>, Failure> {
+        match self.find(&place, deadline).await? {
             Some(folder) => Ok(folder),
-            None => Err(self.lost(parent)),
+            None => Err(self.lost(place)),
         }
     }
 
@@ -180,7 +188,7 @@ impl Folders {
         }
         let new = || {
             let seen = Seen { number: 1, content, at: None }.into();
-            let (calls, is_confirmed) = Default::default();
+            let (calls, is_confirmed) = (self.searches.sibling(), AtomicBool::new(false));
             Arc::new(Folder { location: location.clone(), calls, seen, is_confirmed })
         };
         Arc::clone(known.entry(location.clone()).or_insert_with(new))
@@ -325,19 +333,26 @@ pub(super) fn unclaimed(place: &Location) -> Failure {
 
 /// Returns the error for a call that has failed after all attempts.
 pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
-    if error.kind == StoreErrorKind::Exists {
-        return Failure::of(errors::CONFLICT, format!("cannot write {location}: {error}"));
-    }
-    if error.kind == StoreErrorKind::OutsideFolder {
-        return Failure::of(errors::INVALID_ARGUMENT, format!("cannot access {location}: {error}"));
-    }
-    let advice = match location.scheme() {
-        Scheme::File => "",
-        _ => {
-            " (check the endpoint and the keys of the store: AWS_.., GOOGLE_.. or AZURE_.. in the \
-             environment or in storage_keys_file)"
+    let (code, advice) = match error.kind {
+        StoreErrorKind::Exists => {
+            return Failure::of(errors::CONFLICT, format!("cannot write {location}: {error}"));
         }
+        StoreErrorKind::OutsideFolder | StoreErrorKind::Unsuitable => {
+            (errors::INVALID_ARGUMENT, "")
+        }
+        StoreErrorKind::TooLarge => (
+            errors::TOO_LARGE,
+            " (make it smaller: for an Iceberg table, expire old snapshots and remove unused schemas)",
+        ),
+        StoreErrorKind::Throttled => {
+            (errors::STORAGE_UNREACHABLE, " (try again later, with fewer requests at once)")
+        }
+        _ if location.scheme() == Scheme::File => (errors::STORAGE_UNREACHABLE, ""),
+        _ => (
+            errors::STORAGE_UNREACHABLE,
+            " (check the endpoint and the keys of the store: AWS_.., GOOGLE_.. or AZURE_.. in the \
+             environment or in storage_keys_file. Properties of a catalog are for engines only)",
+        ),
     };
-    let message = format!("cannot access {location}{advice}: {error}");
-    Failure::of(errors::STORAGE_UNREACHABLE, message)
+    Failure::of(code, format!("cannot access {location}{advice}: {error}"))
 }

@@ -4,6 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
+use super::buckets::METADATA_DISABLED;
+
 /// The beginnings of the names that concern object stores.
 const PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
@@ -13,12 +15,14 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 pub(super) struct Keys {
     environment: Vec<(String, String)>,
     file: Option<PathBuf>,
+    /// True if no metadata service may be asked for keys, whatever the variables say.
+    pub forbids_metadata: bool,
 }
 
 impl Keys {
     pub fn new(environment: impl Iterator<Item = (String, String)>, file: Option<PathBuf>) -> Self {
         let is_ours = |(name, _): &(String, String)| PREFIXES.iter().any(|p| name.starts_with(p));
-        Self { environment: environment.filter(is_ours).collect(), file }
+        Self { environment: environment.filter(is_ours).collect(), file, forbids_metadata: false }
     }
 
     /// Returns the names and values of the environment, followed by those of the file.
@@ -26,6 +30,9 @@ impl Keys {
         let mut settings = self.environment.clone();
         if let Some(file) = &self.file {
             settings.extend(read_file("storage_keys_file", file, parse).await?);
+        }
+        if self.forbids_metadata {
+            settings.push((METADATA_DISABLED.to_owned(), "true".to_owned()));
         }
         Ok(settings)
     }

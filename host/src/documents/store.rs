@@ -13,7 +13,7 @@ use super::{DOCUMENT_BYTES_MAX, Location};
 /// take effect even if it is dropped.
 pub trait DocumentStore: Send + Sync + 'static {
     /// Returns the content of a document, or `None` if there is none at the location. Fails with
-    /// [`StoreErrorKind::Refused`] if it is larger than [`DOCUMENT_BYTES_MAX`].
+    /// [`StoreErrorKind::TooLarge`] if it is larger than [`DOCUMENT_BYTES_MAX`].
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>>;
 
     /// Writes a document if there is none at the location. It is durable when this returns, and no
@@ -44,6 +44,23 @@ pub trait DocumentStore: Send + Sync + 'static {
         content: Bytes,
     ) -> BoxFuture<'static, Result<(), StoreError>> {
         self.create(location, content)
+    }
+
+    /// Makes a folder in a claimed folder, with the checks of [`create_in`](Self::create_in). It is
+    /// durable when this returns. Succeeds if it exists. Only disks have folders, so this does
+    /// nothing elsewhere.
+    fn create_folder_in(
+        &self,
+        _claim: &Claim,
+        _folder: &Location,
+    ) -> BoxFuture<'static, Result<(), StoreError>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Checks that the settings of this frontend let a cluster begin to use a folder. Fails with
+    /// [`StoreErrorKind::Unsuitable`] if they do not. Changes nothing.
+    fn check_folder(&self, _folder: &Location) -> BoxFuture<'static, Result<(), StoreError>> {
+        ready(Ok(())).boxed()
     }
 
     /// Deletes a document. Succeeds if there is none.
@@ -105,8 +122,14 @@ pub enum StoreErrorKind {
     ClaimChanged,
     /// Nothing was read or written, because a symbolic link leads out of the folder.
     OutsideFolder,
+    /// Nothing was read or written, because the place must not hold documents.
+    Unsuitable,
+    /// The document is larger than [`DOCUMENT_BYTES_MAX`].
+    TooLarge,
     /// Nothing was changed. A repetition may succeed.
     Unavailable,
+    /// The store asks for fewer requests. A repetition after a pause may succeed.
+    Throttled,
     /// No clear answer came. The call may have taken effect, or may still do so.
     Unknown,
 }
@@ -117,9 +140,10 @@ impl StoreError {
         Self { kind, reason: reason.into() }
     }
 
-    /// Returns the error for a document that is too large to be read.
-    pub(super) fn too_large() -> Self {
-        Self::new(StoreErrorKind::Refused, format!("it has more than {DOCUMENT_BYTES_MAX} bytes"))
+    /// Returns the error for a document that is too large.
+    pub(super) fn too_large(bytes: u64) -> Self {
+        let reason = format!("it has {bytes} bytes, at most {DOCUMENT_BYTES_MAX} are possible");
+        Self::new(StoreErrorKind::TooLarge, reason)
     }
 
     /// Returns the error for a call whose answer did not come in time.

@@ -11,21 +11,22 @@ use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
-use object_store::aws::AmazonS3Builder;
-use object_store::azure::MicrosoftAzureBuilder;
+use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use object_store::client::{HttpError, HttpErrorKind};
-use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions, RetryConfig};
-use tokio::sync::Mutex;
+use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
+use tokio::sync::{Mutex, MutexGuard};
 use tokio::task::spawn_blocking;
 
+use super::buckets::{NO_KEYS, Variables};
 use super::keys::Keys;
+use super::own_places::OwnPlaces;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
     disk,
 };
+use crate::config::Config;
 
 /// Time after which changed keys are noticed.
 const KEYS_FRESH: Duration = Duration::from_secs(5);
@@ -34,8 +35,6 @@ const BUCKETS_MAX: usize = 100;
 /// Maximum number of times that the request for one page of a listing is repeated. Callers cannot
 /// repeat it without the pages before.
 const LIST_RETRIES: usize = 5;
-/// Time limit for a request over HTTP, including the content.
-const REQUEST_TIMEOUT: &str = "20 seconds";
 /// Maximum length of the reason that a store gives, in bytes.
 const REASON_BYTES_MAX: usize = 500;
 
@@ -44,14 +43,17 @@ const REASON_BYTES_MAX: usize = 500;
 pub struct Stores {
     keys: Arc<Keys>,
     open: Arc<Mutex<Open>>,
+    own: Arc<OwnPlaces>,
 }
 
 /// Open clients, by bucket and number of retries, and the keys that they were opened with.
 #[derive(Default)]
 struct Open {
     checked: Option<Instant>,
-    settings: Vec<(String, String)>,
+    variables: Variables,
     clients: BTreeMap<(String, usize), Arc<dyn ObjectStore>>,
+    /// The source of this frontend's own keys for AWS, which renews those that expire.
+    identity: Option<AwsCredentialProvider>,
 }
 
 impl Stores {
@@ -59,16 +61,72 @@ impl Stores {
     /// `AWS_ACCESS_KEY_ID` or `AWS_ENDPOINT_URL`, and from lines `NAME=value` of `file`. The file
     /// overrides the environment, and a change of it is noticed after five seconds.
     pub fn new(environment: impl Iterator<Item = (String, String)>, file: Option<PathBuf>) -> Self {
-        Self { keys: Arc::new(Keys::new(environment, file)), open: Arc::default() }
+        Self {
+            keys: Arc::new(Keys::new(environment, file)),
+            open: Arc::default(),
+            own: Arc::default(),
+        }
     }
 
     /// Creates the client with the environment of this process.
     pub fn of_process(file: Option<PathBuf>) -> Self {
-        // `std::env::vars` panics if any variable is not UTF-8.
-        let variables = std::env::vars_os().filter_map(|(name, value)| {
-            Some((name.into_string().ok()?, value.into_string().ok()?))
-        });
-        Self::new(variables, file)
+        Self::new(environment(), file)
+    }
+
+    /// Creates the client of a frontend, which keeps documents out of the frontend's own folders.
+    pub fn of_frontend(config: &Config) -> Self {
+        let mut keys = Keys::new(environment(), config.storage_keys_file.clone());
+        keys.forbids_metadata = !config.storage_keys_from_metadata;
+        let own = Arc::new(OwnPlaces::new(config.own_places()));
+        Self { keys: Arc::new(keys), open: Arc::default(), own }
+    }
+
+    /// Returns the open clients. Closes them first if the keys have changed.
+    async fn open(&self) -> Result<MutexGuard<'_, Open>, StoreError> {
+        let mut open = self.open.lock().await;
+        if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
+            let variables = Variables(self.keys.read().await.map_err(refused)?);
+            if variables != open.variables || open.clients.len() > BUCKETS_MAX {
+                *open = Open { variables, ..Open::default() };
+            }
+            open.checked = Some(Instant::now());
+        }
+        Ok(open)
+    }
+
+    /// Returns the keys with which this frontend uses a bucket of S3, and its variables.
+    pub(super) async fn identity(
+        &self,
+        bucket: &str,
+    ) -> Result<(Arc<AwsCredential>, Variables), StoreError> {
+        let (provider, variables) = {
+            let mut open = self.open().await?;
+            let provider = match open.identity.clone() {
+                Some(provider) => provider,
+                None => {
+                    let client = open.variables.connect_s3(bucket, 0).map_err(refused)?;
+                    Arc::clone(open.identity.insert(Arc::clone(client.credentials())))
+                }
+            };
+            (provider, open.variables.clone())
+        };
+        Ok((provider.get_credential().await.map_err(translated)?, variables))
+    }
+
+    /// Checks the claim and the place, and then writes there, all on one thread.
+    fn write_on_disk(
+        &self,
+        claim: &Claim,
+        place: &Location,
+        write: impl FnOnce(&Location) -> Result<(), StoreError> + Send + 'static,
+    ) -> BoxFuture<'static, Result<(), StoreError>> {
+        let (own, claim, place) = (Arc::clone(&self.own), claim.clone(), place.clone());
+        on_disk(move || {
+            disk::check_claim(&claim)?;
+            own.check_document(&claim.folder, &place)?;
+            disk::check_links(&claim.folder, &place)?;
+            write(&place)
+        })
     }
 
     /// Returns the client for a location, and the path there. The client repeats each request up to
@@ -82,55 +140,27 @@ impl Stores {
         if location.scheme() == Scheme::File {
             return Ok((Arc::new(LocalFileSystem::new()), path));
         }
-        let mut open = self.open.lock().await;
-        if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
-            let refused = |reason| StoreError::new(StoreErrorKind::Refused, reason);
-            let settings = self.keys.read().await.map_err(refused)?;
-            open.checked = Some(Instant::now());
-            if settings != open.settings || open.clients.len() > BUCKETS_MAX {
-                *open = Open { settings, clients: BTreeMap::new(), ..*open };
-            }
-        }
+        let mut open = self.open().await?;
         let bucket = (location.bucket().to_owned(), retries);
         if let Some(client) = open.clients.get(&bucket) {
             return Ok((Arc::clone(client), path));
         }
-        let client = connect(location.scheme(), &bucket, &open.settings).map_err(translated)?;
+        let client = open.variables.connect(location.scheme(), &bucket.0, retries);
+        let client = client.map_err(refused)?;
         open.clients.insert(bucket, Arc::clone(&client));
         Ok((client, path))
     }
 }
 
-/// Creates the client for a bucket. It connects at the first request.
-fn connect(
-    scheme: Scheme,
-    (bucket, retries): &(String, usize),
-    settings: &[(String, String)],
-) -> Result<Arc<dyn ObjectStore>, Error> {
-    let retry = RetryConfig { max_retries: *retries, ..RetryConfig::default() };
-    let timeout = ("timeout".to_owned(), REQUEST_TIMEOUT.to_owned());
-    let settings = || [&timeout].into_iter().chain(settings);
-    // Each client ignores the variables of the others.
-    macro_rules! build {
-        ($builder:ty, $prefix:literal) => {{
-            let builder = <$builder>::new().with_url(bucket).with_retry(retry);
-            let set = |builder: $builder, (name, value): &(String, String)| {
-                let name = name.to_ascii_lowercase();
-                let is_own = name == "timeout" || name.starts_with($prefix);
-                match name.parse() {
-                    Ok(key) if is_own => builder.with_config(key, value),
-                    _ => builder,
-                }
-            };
-            Arc::new(settings().fold(builder, set).build()?)
-        }};
-    }
-    Ok(match scheme {
-        Scheme::File => Arc::new(LocalFileSystem::new()),
-        Scheme::S3 => build!(AmazonS3Builder, "aws_"),
-        Scheme::Google => build!(GoogleCloudStorageBuilder, "google_"),
-        Scheme::Azure => build!(MicrosoftAzureBuilder, "azure_"),
-    })
+/// Returns the variables of this process. `std::env::vars` would panic if one is not UTF-8.
+fn environment() -> impl Iterator<Item = (String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+}
+
+/// Returns the error for settings with which no client can be made.
+fn refused(reason: impl ToString) -> StoreError {
+    StoreError::new(StoreErrorKind::Refused, reason.to_string())
 }
 
 /// Repeats only listings. The caller repeats all other requests, because it must know if an earlier
@@ -148,7 +178,7 @@ impl DocumentStore for Stores {
                 found => found.map_err(translated)?,
             };
             if found.meta.size > DOCUMENT_BYTES_MAX as u64 {
-                return Err(StoreError::too_large());
+                return Err(StoreError::too_large(found.meta.size));
             }
             found.bytes().await.map(Some).map_err(translated)
         };
@@ -181,8 +211,9 @@ impl DocumentStore for Stores {
         if location.scheme() != Scheme::File {
             return self.get(location);
         }
-        let (folder, location) = (folder.clone(), location.clone());
+        let (own, folder, location) = (Arc::clone(&self.own), folder.clone(), location.clone());
         on_disk(move || {
+            own.check_document(&folder, &location)?;
             disk::check_links(&folder, &location)?;
             disk::get(&location)
         })
@@ -197,12 +228,37 @@ impl DocumentStore for Stores {
         if location.scheme() != Scheme::File {
             return self.create(location, content);
         }
-        let (claim, location) = (claim.clone(), location.clone());
-        on_disk(move || {
-            disk::check_claim(&claim)?;
-            disk::check_links(&claim.folder, &location)?;
-            disk::create(&location, &content)
-        })
+        self.write_on_disk(claim, location, move |location| disk::create(location, &content))
+    }
+
+    fn create_folder_in(
+        &self,
+        claim: &Claim,
+        folder: &Location,
+    ) -> BoxFuture<'static, Result<(), StoreError>> {
+        if folder.scheme() != Scheme::File {
+            return ready(Ok(())).boxed();
+        }
+        self.write_on_disk(claim, folder, disk::create_folder)
+    }
+
+    fn check_folder(&self, folder: &Location) -> BoxFuture<'static, Result<(), StoreError>> {
+        let (stores, folder) = (self.clone(), folder.clone());
+        if folder.scheme() == Scheme::File {
+            return on_disk(move || stores.own.check_folder(&folder));
+        }
+        let check = async move {
+            if folder.scheme() != Scheme::S3 || stores.open().await?.variables.mention_s3() {
+                return Ok(());
+            }
+            // The library would choose AWS, although the user may mean another store.
+            let reason = "this frontend does not know where the store is. Set AWS_REGION for \
+                          Amazon S3, or AWS_ENDPOINT_URL for another store, and the keys, in the \
+                          environment or in storage_keys_file. Properties of a catalog, such as \
+                          aws.s3.endpoint, are for engines only";
+            Err(StoreError::new(StoreErrorKind::Unsuitable, reason))
+        };
+        check.boxed()
     }
 
     fn delete(&self, location: &Location) -> BoxFuture<'static, Result<(), StoreError>> {
@@ -253,6 +309,10 @@ fn on_disk<T: Send + 'static>(
 
 /// Translates an error, so that it tells if the call may have taken effect.
 fn translated(error: Error) -> StoreError {
+    let mut reason = error.to_string();
+    if reason.contains(NO_KEYS) {
+        return StoreError::new(StoreErrorKind::Refused, NO_KEYS);
+    }
     let kind = match &error {
         Error::AlreadyExists { .. } | Error::Precondition { .. } => StoreErrorKind::Exists,
         Error::NotFound { .. }
@@ -262,13 +322,33 @@ fn translated(error: Error) -> StoreError {
         | Error::NotImplemented { .. }
         | Error::InvalidPath { .. }
         | Error::UnknownConfigurationKey { .. } => StoreErrorKind::Refused,
-        _ => kind_of(&error),
+        _ => kind_of_answer(&reason).unwrap_or_else(|| kind_of(&error)),
     };
-    let mut reason = error.to_string();
+    if kind == StoreErrorKind::Throttled {
+        reason.insert_str(0, "the store throttles requests or is overloaded: ");
+    }
     // S3 adds the keys of the request, even a session token.
     let end = reason.find("</Message>").unwrap_or(REASON_BYTES_MAX).min(REASON_BYTES_MAX);
     reason.truncate(reason.floor_char_boundary(end));
     StoreError::new(kind, reason)
+}
+
+/// Returns the kind of an error by the store's answer, if there was one. The library keeps the type
+/// with the status to itself, so this reads its text.
+fn kind_of_answer(text: &str) -> Option<StoreErrorKind> {
+    if text.contains("Received redirect without LOCATION") {
+        return Some(StoreErrorKind::Refused);
+    }
+    let (_, answer) = text.split_once("non-2xx status code: ")?;
+    Some(match answer.get(..3)?.parse::<u16>().ok()? {
+        429 | 503 => StoreErrorKind::Throttled,
+        // S3 and its KMS give these the status 400.
+        400 if answer.contains("Throttling") => StoreErrorKind::Throttled,
+        400 if answer.contains("RequestTimeout") => StoreErrorKind::Unknown,
+        408 | 499 => StoreErrorKind::Unknown,
+        300..=498 | 501 | 507 => StoreErrorKind::Refused,
+        _ => StoreErrorKind::Unknown,
+    })
 }
 
 /// Returns the kind of an error by its causes: a request over HTTP, or a system call.
@@ -324,6 +404,7 @@ mod tests {
             ("GOOGLE_SKIP_SIGNATURE", "true"),
             ("AZURE_STORAGE_ACCOUNT_NAME", "c"),
             ("AZURE_SKIP_SIGNATURE", "true"),
+            ("AWS_EC2_METADATA_DISABLED", "true"),
         ];
         let keys = keys.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let stores = Stores::new(keys.into_iter(), None);

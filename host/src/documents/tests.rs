@@ -2,8 +2,10 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod bucket;
 mod folder;
 mod scripted;
+pub(super) mod server;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -76,7 +76,7 @@ impl Services {
         let evaluator = evaluator::Evaluator::start(cluster.environment().execution_mode)?;
         let barrier = barrier::Barrier::new(cluster.clone());
         let config = cluster.config().get();
-        let engine_keys = EngineKeys::new(config.engine_keys_file.clone());
+        let engine_keys = EngineKeys::of_frontend(&config);
         let documents = documents.with_charge(charge(&memory, config.document_cache_bytes));
         Ok(Self {
             cluster,

@@ -138,7 +138,7 @@ impl Frontend {
             state,
             snapshots: Arc::clone(&snapshots),
             runtime,
-            documents: Arc::new(Stores::of_process(config.storage_keys_file.clone())),
+            documents: Arc::new(Stores::of_frontend(config)),
             disk: Arc::new(disk),
             check_folders: Some(CheckFolders {
                 copies: directory.shadow(),
@@ -478,7 +478,7 @@ async fn identity(
             options.progress.send_replace(waiting.to_owned());
         };
         let nonce = directory.join_nonce(rand::random())?;
-        let documents = Arc::new(Stores::of_process(options.config.storage_keys_file.clone()));
+        let documents = Arc::new(Stores::of_frontend(&options.config));
         let token = options.join_token.clone();
         let entrant = Entrant { nonce, token, documents: Some(documents) };
         let helpers = &options.helpers;

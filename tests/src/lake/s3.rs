@@ -47,6 +47,7 @@ impl S3 {
             ("AWS_SECRET_ACCESS_KEY", "secret"),
             ("AWS_REGION", "us-east-1"),
             ("AWS_ALLOW_HTTP", "true"),
+            ("AWS_EC2_METADATA_DISABLED", "true"),
             ("PYICEBERG_CATALOG__LAKE__S3__ENDPOINT", &self.url),
             ("PYICEBERG_CATALOG__LAKE__S3__REGION", "us-east-1"),
         ];

@@ -4,8 +4,10 @@
 //! compatible with S3 offer the same. A policy in the request limits the rights of the role to the
 //! folders, and to reading if the engine only reads.
 
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
+use futures_util::FutureExt;
 use http_body_util::{BodyExt, Limited};
 use object_store::aws::{AwsAuthorizer, AwsCredential};
 use object_store::client::{
@@ -13,21 +15,25 @@ use object_store::client::{
 };
 use object_store::{ClientOptions, HeaderValue};
 use quick_cache::sync::Cache;
-use quorate_wire::percent_encode;
-use reqwest::{Method, Url};
-use serde_json::json;
+use quorate_wire::{Failure, errors, percent_encode};
+use reqwest::{Method, StatusCode, Url};
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 
 use super::Settings;
-use crate::documents::{Location, Scheme};
+use super::policy::Rights;
+use crate::documents::buckets::Variables;
+use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// The setting with the ARN of the role whose rights the keys get.
 pub const ROLE: &str = "assume-role";
-/// The setting with the URL of the service. Default: that of AWS in the region.
+/// The setting with the URL of the service. For the default, see [`Wanted::service`].
 const SERVICE: &str = "sts.endpoint";
+/// The setting with the text that the role demands from those who assume it.
+const EXTERNAL_ID: &str = "sts.external-id";
+/// The setting with the ARN of the key with which the bucket encrypts files.
+const KMS_KEY: &str = "kms.key-arn";
 const REGION: &str = "client.region";
-const DEFAULT_REGION: &str = "us-east-1";
 const KEY_ID: &str = "s3.access-key-id";
 const SECRET: &str = "s3.secret-access-key";
 const TOKEN: &str = "s3.session-token";
@@ -37,12 +43,14 @@ const EXPIRY: &str = "s3.session-token-expires-at-ms";
 const LIFETIME: Duration = Duration::from_secs(60 * 60);
 /// Time for which engines get the same keys. Each engine has at least the rest of [`LIFETIME`].
 const SHARED: Duration = Duration::from_secs(30 * 60);
-/// Time limit for the request to the service.
+/// Time limit for getting keys, including all attempts.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Maximum number of keys that are kept for other engines.
 const KEPT_MAX: usize = 1000;
 /// Maximum size of an answer of the service, in bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// The code with which AWS refuses a policy that is too long after its own compression.
+const TOO_LONG: &str = "PackedPolicyTooLarge";
 
 /// The keys that an engine needs.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -51,7 +59,8 @@ pub struct Wanted {
     pub writes: bool,
     /// The folders that they open, all in one bucket.
     pub folders: Vec<Location>,
-    /// The settings of the section, with the keys of the user who may assume the role.
+    /// The settings of the section, with the keys of the user who may assume the role. Without
+    /// keys, the frontend assumes it with its own identity.
     pub settings: Settings,
 }
 
@@ -64,139 +73,201 @@ struct Issued {
 
 /// Gets temporary keys and keeps them for further engines.
 pub struct Issuer {
+    /// The source of the frontend's own identity.
+    stores: Stores,
     client: OnceCell<HttpClient>,
+    calls: Calls,
     issued: Cache<Wanted, Issued>,
 }
 
-impl Default for Issuer {
-    fn default() -> Self {
-        Self { client: OnceCell::new(), issued: Cache::new(KEPT_MAX) }
-    }
-}
-
 impl Issuer {
+    pub fn new(stores: Stores) -> Self {
+        let (client, calls) = Default::default();
+        Self { stores, client, calls, issued: Cache::new(KEPT_MAX) }
+    }
+
     /// Returns settings with temporary keys, which are valid for at least half an hour.
     ///
     /// # Errors
     /// The reason why there are none, without any key.
-    pub async fn keys(&self, wanted: Wanted, deadline: Instant) -> Result<Settings, String> {
+    pub async fn keys(&self, wanted: Wanted, deadline: Instant) -> Result<Settings, Failure> {
+        let deadline = deadline.min(Instant::now() + PATIENCE);
         self.issued.remove_if(&wanted, |issued| issued.at.elapsed() >= SHARED);
         // Only one of several concurrent requests asks the service.
-        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted));
-        let issued = timeout_at(deadline.min(Instant::now() + PATIENCE), issue).await;
-        let issued = issued.unwrap_or_else(|_elapsed| Err("it does not answer".to_owned()));
-        let failed =
-            |reason: String| format!("no temporary keys for engines come from {SERVICE}: {reason}");
-        issued.map(|issued| issued.settings).map_err(failed)
+        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, deadline));
+        let issued = timeout_at(deadline, issue).await;
+        Ok(issued.unwrap_or_else(|_elapsed| Err(failed(StoreError::late())))?.settings)
     }
 
-    async fn issue(&self, wanted: &Wanted) -> Result<Issued, String> {
+    async fn issue(&self, wanted: &Wanted, deadline: Instant) -> Result<Issued, Failure> {
         let at = Instant::now();
-        let (request, region) = request(wanted)?;
-        let request = signed(request, wanted, &region)?;
+        let Some(first) = wanted.folders.first().filter(|one| one.scheme() == Scheme::S3) else {
+            return Err(failed(format!("{ROLE} works for s3:// only")));
+        };
+        let policies = wanted.rights().policies()?;
+        let (keys, own) = match wanted.keys().map_err(failed)? {
+            Some(keys) => (Arc::new(keys), Variables::default()),
+            None => {
+                let identity = || {
+                    let (stores, bucket) = (self.stores.clone(), first.bucket().to_owned());
+                    async move { stores.identity(&bucket).await }.boxed()
+                };
+                self.calls.make(deadline, identity).await.map_err(failed)?
+            }
+        };
         let connect = || async {
             let options = ClientOptions::new().with_allow_http(true).with_timeout(PATIENCE);
             ReqwestConnector::default().connect(&options)
         };
-        let client = self.client.get_or_try_init(connect).await;
-        let client = client.map_err(|error| error.to_string())?;
-        let answer = client.execute(request).await.map_err(|error| error.to_string())?;
-        let status = answer.status();
-        let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| error.to_string())?.to_bytes();
-        let body = String::from_utf8_lossy(&body);
-        if !status.is_success() {
-            // The message beside the code may repeat a token of the request.
-            let code = element(&body, "Code").unwrap_or("no reason");
-            return Err(format!("it answers {status} with {code}"));
+        let client = self.client.get_or_try_init(connect).await.map_err(failed)?;
+        for policy in policies {
+            let request = wanted.request(&policy, &keys, &own).map_err(failed)?;
+            let attempt = || ask(client.clone(), request.clone()).boxed();
+            let answer = match self.calls.make(deadline, attempt).await {
+                Err(error) if error.kind == StoreErrorKind::TooLarge => continue,
+                answer => answer.map_err(failed)?,
+            };
+            let settings = issued(wanted.settings.clone(), &answer);
+            let settings = settings.ok_or_else(|| failed("the answer has no keys"))?;
+            return Ok(Issued { settings, at });
         }
-        let settings = issued(wanted.settings.clone(), &body);
-        let settings = settings.ok_or("its answer has no keys")?;
-        Ok(Issued { settings, at })
+        let message = format!(
+            "AWS refuses the policy for the folders of this table ({TOO_LONG}): copy the table to \
+             a folder with a short name, or give the engine keys of its own"
+        );
+        Err(Failure::of(errors::TOO_LARGE, message))
     }
 }
 
-/// Returns the request for keys, without a signature, and the region of the service.
-fn request(wanted: &Wanted) -> Result<(HttpRequest, String), String> {
-    let setting = |name: &str| wanted.settings.get(name).map(String::as_str);
-    let role = setting(ROLE).unwrap_or_default();
-    let region = setting(REGION).unwrap_or(DEFAULT_REGION).to_owned();
-    let service = setting(SERVICE).map(str::to_owned);
-    let service = service.unwrap_or_else(|| format!("https://sts.{region}.amazonaws.com"));
-    let url = Url::parse(&service).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
-    let url = url.ok_or_else(|| format!("'{service}' is no URL"))?;
-    let (policy, lifetime) = (policy(role, wanted)?, LIFETIME.as_secs().to_string());
-    let fields = [
-        ("Action", "AssumeRole"),
-        ("Version", "2011-06-15"),
-        ("RoleArn", role),
-        ("RoleSessionName", "quorate"),
-        ("DurationSeconds", &lifetime),
-        ("Policy", &policy),
-    ];
-    let fields = fields.map(|(name, value)| format!("{name}={}", percent_encode(value.as_bytes())));
-    let mut request = HttpRequest::new(HttpRequestBody::from(fields.join("&")));
-    *request.method_mut() = Method::POST;
-    *request.uri_mut() = url.as_str().parse().map_err(|_| format!("'{service}' is no URL"))?;
-    let form = HeaderValue::from_static("application/x-www-form-urlencoded");
-    request.headers_mut().insert("content-type", form);
-    Ok((request, region))
+fn failed(reason: impl std::fmt::Display) -> Failure {
+    let message = format!("no temporary keys for engines come from {SERVICE}: {reason}");
+    Failure::of(errors::STORAGE_UNREACHABLE, message)
 }
 
-/// Signs a request with the keys of the section.
-fn signed(mut request: HttpRequest, wanted: &Wanted, region: &str) -> Result<HttpRequest, String> {
-    let setting = |name: &str| match wanted.settings.get(name) {
-        // The signature is a header, which can have no other characters.
-        Some(value) if !value.bytes().all(|byte| byte.is_ascii_graphic()) => {
-            Err(format!("{name} has a blank or a character that is not ASCII"))
-        }
-        value => Ok(value.cloned()),
-    };
-    let needed = |name: &str| {
-        setting(name)?.ok_or_else(|| format!("{name} is missing beside {ROLE} in engine_keys_file"))
-    };
-    setting(REGION)?;
-    let (key_id, secret_key, token) = (needed(KEY_ID)?, needed(SECRET)?, setting(TOKEN)?);
-    let credential = AwsCredential { key_id, secret_key, token };
-    let signed = AwsAuthorizer::new(&credential, "sts", region).try_authorize(&mut request, None);
-    signed.map_err(|error| error.to_string())?;
-    Ok(request)
-}
-
-/// Returns the policy that limits the keys to the folders.
-fn policy(role: &str, wanted: &Wanted) -> Result<String, String> {
-    let Some(first) = wanted.folders.first().filter(|one| one.scheme() == Scheme::S3) else {
-        return Err(format!("{ROLE} works for s3:// only"));
-    };
-    // In a policy, these characters stand for others.
-    if let Some(wide) = wanted.folders.iter().find(|one| one.as_str().contains(['*', '?', '$'])) {
-        return Err(format!("no policy can name the folder {wide}, because of a *, ? or $ in it"));
+/// Sends a request once. Returns the body of an answer that reports success.
+async fn ask(client: HttpClient, request: HttpRequest) -> Result<String, StoreError> {
+    let unavailable = |reason: String| StoreError::new(StoreErrorKind::Unavailable, reason);
+    let answer = client.execute(request).await.map_err(|error| unavailable(error.to_string()))?;
+    let status = answer.status();
+    let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await;
+    let body = body.map_err(|error| unavailable(error.to_string()))?.to_bytes();
+    let body = String::from_utf8_lossy(&body).into_owned();
+    if status.is_success() {
+        return Ok(body);
     }
-    // In China, for example, it is `aws-cn`.
-    let partition = role.split(':').nth(1).filter(|part| part.starts_with("aws"));
-    let store = format!("arn:{}:s3:::", partition.unwrap_or("aws"));
-    let named = |location: &Location| location.as_str().trim_start_matches("s3://").to_owned();
-    let files = wanted.folders.iter().map(|one| format!("{store}{}/*", named(one)));
-    let names = wanted.folders.iter().map(|one| format!("{}/*", one.path().trim_matches('/')));
-    let actions = match wanted.writes {
-        false => vec!["s3:GetObject"],
-        true => {
-            vec!["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"]
+    // The message beside the code may repeat a token of the request.
+    let code = element(&body, "Code").unwrap_or("no reason");
+    let kind = match code {
+        TOO_LONG => StoreErrorKind::TooLarge,
+        _ if code.contains("Throttl") || status == StatusCode::TOO_MANY_REQUESTS => {
+            StoreErrorKind::Throttled
         }
+        _ if status.is_server_error() => StoreErrorKind::Unavailable,
+        _ => StoreErrorKind::Refused,
     };
-    let policy = json!({
-        "Version": "2012-10-17",
-        "Statement": [
-            { "Effect": "Allow", "Action": actions, "Resource": files.collect::<Vec<_>>() },
-            {
-                "Effect": "Allow",
-                "Action": "s3:ListBucket",
-                "Resource": format!("{store}{}", first.bucket().trim_start_matches("s3://")),
-                "Condition": { "StringLike": { "s3:prefix": names.collect::<Vec<_>>() } },
-            },
-        ],
-    });
-    Ok(policy.to_string())
+    Err(StoreError::new(kind, format!("it answers {status} with {code}")))
+}
+
+impl Wanted {
+    fn setting(&self, name: &str) -> Option<&str> {
+        self.settings.get(name).map(String::as_str)
+    }
+
+    /// Returns the part of AWS that has the role.
+    fn partition(&self) -> &str {
+        let partition = self.setting(ROLE).and_then(|role| role.split(':').nth(1));
+        partition.filter(|part| part.starts_with("aws")).unwrap_or("aws")
+    }
+
+    fn rights(&self) -> Rights<'_> {
+        // Engines that name the key in each request get it as `s3.sse.key`. MinIO needs no right to
+        // it, and refuses a policy that names one.
+        let is_usable = |key: &&str| key.starts_with("arn:");
+        let named = self.setting("s3.sse.key").filter(is_usable);
+        let named = named.filter(|_| self.setting("s3.endpoint").is_none_or(is_aws));
+        let (folders, kms_key) = (&self.folders, self.setting(KMS_KEY).or(named));
+        Rights { partition: self.partition(), folders, writes: self.writes, kms_key }
+    }
+
+    /// Returns the keys of the section, if it has any.
+    fn keys(&self) -> Result<Option<AwsCredential>, String> {
+        let [key_id, secret_key, token] =
+            [KEY_ID, SECRET, TOKEN].map(|name| self.settings.get(name).cloned());
+        match (key_id, secret_key, token) {
+            (None, None, None) => Ok(None),
+            (Some(key_id), Some(secret_key), token) => {
+                Ok(Some(AwsCredential { key_id, secret_key, token }))
+            }
+            _ => Err(format!("a section of engine_keys_file needs both {KEY_ID} and {SECRET}")),
+        }
+    }
+
+    /// Returns URL and region of the service. A store that is not AWS issues its keys itself, and
+    /// must not have its requests sent to AWS. `own` are the variables of the frontend, if it asks
+    /// with its own identity.
+    fn service<'a>(&'a self, own: &'a Variables) -> (String, &'a str) {
+        let region = self.setting(REGION).or(self.setting("s3.region"));
+        let region = region.or(own.get(&["AWS_REGION", "AWS_DEFAULT_REGION"]));
+        let region = region.unwrap_or(match self.partition() {
+            "aws-cn" => "cn-north-1",
+            "aws-us-gov" => "us-gov-west-1",
+            _ => "us-east-1",
+        });
+        let store = own.get(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]);
+        let store = self.setting("s3.endpoint").or(store).filter(|url| !is_aws(url));
+        let named = self.setting(SERVICE).or(own.get(&["AWS_ENDPOINT_URL_STS"])).or(store);
+        let country = if region.starts_with("cn-") { ".cn" } else { "" };
+        let of_aws = || format!("https://sts.{region}.amazonaws.com{country}");
+        (named.map_or_else(of_aws, str::to_owned), region)
+    }
+
+    /// Returns the request for temporary keys, signed with `keys`.
+    fn request(
+        &self,
+        policy: &str,
+        keys: &AwsCredential,
+        own: &Variables,
+    ) -> Result<HttpRequest, String> {
+        let (service, region) = self.service(own);
+        // These become parts of headers, which can have no other characters.
+        let token = keys.token.as_deref().unwrap_or_default();
+        for (name, value) in [(REGION, region), (KEY_ID, &keys.key_id), (TOKEN, token)] {
+            if !value.bytes().all(|byte| byte.is_ascii_graphic()) {
+                return Err(format!("{name} has a blank or a character that is not ASCII"));
+            }
+        }
+        let url = Url::parse(&service).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
+        let url = url.and_then(|url| url.as_str().parse().ok());
+        let lifetime = LIFETIME.as_secs().to_string();
+        let fields = [
+            ("Action", Some("AssumeRole")),
+            ("Version", Some("2011-06-15")),
+            ("RoleArn", self.setting(ROLE)),
+            ("RoleSessionName", Some("quorate")),
+            ("DurationSeconds", Some(&*lifetime)),
+            ("ExternalId", self.setting(EXTERNAL_ID)),
+            ("Policy", Some(policy)),
+        ];
+        let field = |(name, value): (&str, Option<&str>)| {
+            Some(format!("{name}={}", percent_encode(value?.as_bytes())))
+        };
+        let fields: Vec<_> = fields.into_iter().filter_map(field).collect();
+        let mut request = HttpRequest::new(HttpRequestBody::from(fields.join("&")));
+        *request.method_mut() = Method::POST;
+        *request.uri_mut() = url.ok_or_else(|| format!("'{service}' is no URL"))?;
+        let form = HeaderValue::from_static("application/x-www-form-urlencoded");
+        request.headers_mut().insert("content-type", form);
+        let signed = AwsAuthorizer::new(keys, "sts", region).try_authorize(&mut request, None);
+        signed.map_err(|error| error.to_string())?;
+        Ok(request)
+    }
+}
+
+/// Returns whether an endpoint belongs to AWS, where S3 issues no keys.
+fn is_aws(endpoint: &str) -> bool {
+    let host = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest);
+    let host = host.split([':', '/']).next().unwrap_or_default();
+    [".amazonaws.com", ".amazonaws.com.cn", ".api.aws"].iter().any(|end| host.ends_with(end))
 }
 
 /// Replaces the keys in the settings by those in an answer of the service.
@@ -211,8 +282,7 @@ fn issued(mut settings: Settings, answer: &str) -> Option<Settings> {
     ] {
         settings.insert(name.to_owned(), value.to_owned());
     }
-    settings.remove(ROLE);
-    settings.remove(SERVICE);
+    settings.retain(|name, _| ![ROLE, SERVICE, EXTERNAL_ID, KMS_KEY].contains(&name.as_str()));
     Some(settings)
 }
 
@@ -238,32 +308,34 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_a_policy_would_read_as_a_pattern_gets_no_keys() {
-        for folder in ["s3://b/lake/*", "s3://b/lake/${aws:username}", "gs://b/lake/t", "file:///t"]
-        {
-            assert!(policy("", &wanted(true, folder)).is_err(), "{folder}");
+    fn the_service_is_that_of_the_store_or_of_the_region() {
+        let minio = "http://127.0.0.1:9000";
+        for (settings, service) in [
+            (&[][..], "https://sts.cn-north-1.amazonaws.com.cn"),
+            (&[(REGION, "eu-central-1")], "https://sts.eu-central-1.amazonaws.com"),
+            (&[("s3.endpoint", minio)], minio),
+            (&[("s3.endpoint", "http://127.0.0.1:1"), (SERVICE, minio)], minio),
+            (
+                &[("s3.endpoint", "https://s3.amazonaws.com.cn/"), (REGION, "cn-northwest-1")],
+                "https://sts.cn-northwest-1.amazonaws.com.cn",
+            ),
+        ] {
+            let mut wanted = wanted(false, "s3://b/lake/t");
+            let settings = settings.iter().map(|(name, value)| ((*name).into(), (*value).into()));
+            wanted.settings.extend(settings);
+            assert_eq!(wanted.service(&Variables::default()).0, service);
         }
-    }
-
-    #[test]
-    fn keys_open_the_folder_of_the_table_and_write_only_if_wanted() {
-        let of = |writes| policy("arn:aws-cn:iam::1:role/x", &wanted(writes, "s3://b/lake/t"));
-        let (read, write) = (of(false).unwrap(), of(true).unwrap());
-        for text in [r#""arn:aws-cn:s3:::b/lake/t/*""#, r#""arn:aws-cn:s3:::b""#, r#"["lake/t/*"]"#]
-        {
-            assert!(read.contains(text) && write.contains(text), "{text}: {read}");
-        }
-        assert!(write.contains("s3:PutObject") && !read.contains("s3:PutObject"));
     }
 
     #[test]
     fn a_value_that_no_header_can_have_is_refused_without_being_shown() {
+        let request = |wanted: &Wanted| {
+            wanted.request("{}", &wanted.keys().unwrap().unwrap(), &Variables::default())
+        };
         let mut wanted = wanted(false, "s3://b/lake/t");
-        let (unsigned, region) = request(&wanted).unwrap();
-        assert!(signed(unsigned, &wanted, &region).is_ok());
+        assert!(request(&wanted).is_ok());
         wanted.settings.insert(KEY_ID.to_owned(), "gehe\u{ef}m".to_owned());
-        let (unsigned, region) = request(&wanted).unwrap();
-        let refused = signed(unsigned, &wanted, &region).unwrap_err();
+        let refused = request(&wanted).unwrap_err();
         assert!(refused.contains(KEY_ID) && !refused.contains("gehe"), "{refused}");
     }
 

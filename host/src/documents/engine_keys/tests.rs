@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::*;
+use crate::documents::tests::server::Server;
 
 const FILE: &str = "
 # Readers of everything
@@ -83,4 +84,36 @@ async fn readers_never_get_keys_that_write() {
         let found = keys(FILE, folder, writes).await.unwrap();
         assert_eq!(found, format!(r#""s3.access-key-id":"{wanted}""#), "{folder}");
     }
+}
+
+#[tokio::test]
+async fn a_frontend_assumes_a_role_with_its_own_identity_and_shortens_a_refused_policy() {
+    let server = Server::start(|asked| match asked.len() {
+        1 => (400, "<Code>Throttling</Code>".to_owned()),
+        2 => (400, "<Code>PackedPolicyTooLarge</Code>".to_owned()),
+        _ => {
+            let keys = "<AccessKeyId>new</AccessKeyId><SecretAccessKey>other</SecretAccessKey>\
+                        <SessionToken>t</SessionToken><Expiration>2030-01-01T00:00:00Z</Expiration>";
+            (200, keys.to_owned())
+        }
+    })
+    .await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let section = format!(
+        "[write s3://b]\nassume-role = r\nsts.external-id = tenant7\nkms.key-arn = arn:key7\n\
+         s3.endpoint = {}",
+        server.url
+    );
+    std::fs::write(&file, section).unwrap();
+    let keys = EngineKeys::with_stores(Some(file.path().to_owned()), server.stores());
+    let deadline = Instant::now() + Duration::from_secs(10);
+    let found = keys.members(&["s3://b/t".to_owned()], true, "", deadline).await.unwrap();
+    let found = String::from_utf8(found.to_vec()).unwrap();
+    assert!(found.contains(r#""s3.access-key-id":"new""#), "{found}");
+    assert!(!found.contains("tenant7") && !found.contains("key7"), "{found}");
+    let asked = server.asked.lock();
+    let [_, long, short] = &asked[..] else { panic!("{} requests", asked.len()) };
+    assert!(short.body.len() < long.body.len());
+    assert!(short.body.contains("ExternalId=tenant7") && short.body.contains("key7"));
+    assert!(short.headers["authorization"].to_str().unwrap().contains("Credential=frontend/"));
 }

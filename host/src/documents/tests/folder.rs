@@ -244,3 +244,34 @@ async fn a_listing_has_documents_of_all_depths_with_their_sizes() {
     assert_eq!(found, wanted);
     assert!(listed.iter().all(|listed| listed.created_us > 1_700_000_000_000_000));
 }
+
+#[tokio::test]
+async fn a_location_with_a_slash_and_no_content_makes_a_folder_that_stays() {
+    let folder = tempfile::tempdir().unwrap();
+    let (lake, documents) = (folder.path().join("lake"), cluster(1, disk()));
+    documents.claim(&url(&lake), soon()).await.unwrap();
+    let make = |name: &str| {
+        documents.write(vec![(format!("{}/{name}/", url(&lake)), Bytes::new())], soon())
+    };
+    for _ in 0..2 {
+        documents.discard(make("t/data").await.unwrap());
+        discarded(&documents).await;
+        assert_eq!(fs::read_dir(lake.join("t/data")).unwrap().count(), 0);
+    }
+    symlink(folder.path(), lake.join("link")).unwrap();
+    assert!(errors::INVALID_ARGUMENT.is(&make("link/out").await.unwrap_err()));
+    assert!(errors::CONFLICT.is(&make(".quorate.json").await.unwrap_err()));
+}
+
+#[tokio::test]
+async fn a_document_may_have_64_mib_and_a_larger_one_is_refused_for_good() {
+    let folder = tempfile::tempdir().unwrap();
+    let (file, documents) = (folder.path().join("1"), cluster(1, disk()));
+    documents.claim(&url(folder.path()), soon()).await.unwrap();
+    let large = fs::File::create(&file).unwrap();
+    large.set_len((64 << 20) + 1).unwrap();
+    let refused = read(&documents, &url(&file)).await.unwrap_err();
+    assert!(errors::TOO_LARGE.is(&refused) && refused.message.contains("expire"), "{refused}");
+    large.set_len(64 << 20).unwrap();
+    assert_eq!(read(&documents, &url(&file)).await.unwrap().unwrap().len(), 64 << 20);
+}

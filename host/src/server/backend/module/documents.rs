@@ -5,6 +5,7 @@ use futures_util::future::try_join_all;
 use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
 
 use super::Services;
+use crate::documents::DOCUMENT_BYTES_MAX;
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, Writing};
 
@@ -12,8 +13,11 @@ use crate::wasm::{Document, Writing};
 /// that an answer can contain. Also the maximum number of folders that it can claim.
 const DOCUMENTS_MAX: usize = 256;
 /// Maximum number of bytes of the documents that the evaluation of one request can read, and of
-/// those that it can write. A module has 256 MiB of memory for them and for its work.
-const BYTES_MAX: usize = 64 << 20;
+/// those that it can write. The module needs memory for both, and for its work.
+const BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
+
+/// The advice for a request beyond these limits.
+const ADVICE: &str = "use fewer objects in one request";
 
 /// The documents that were written for a command.
 #[derive(Default)]
@@ -57,7 +61,8 @@ fn check_count(what: &str, count: usize) -> Result<(), Failure> {
     if count <= DOCUMENTS_MAX {
         return Ok(());
     }
-    let message = format!("the request must {what} {count} documents, at most {DOCUMENTS_MAX}");
+    let message =
+        format!("the request must {what} {count} documents, at most {DOCUMENTS_MAX}; {ADVICE}");
     Err(Failure::of(errors::MEMORY_LIMIT, message))
 }
 
@@ -65,8 +70,9 @@ fn check_bytes(what: &str, bytes: usize) -> Result<(), Failure> {
     if bytes <= BYTES_MAX {
         return Ok(());
     }
-    let message =
-        format!("the request must {what} documents with {bytes} bytes, at most {BYTES_MAX}");
+    let message = format!(
+        "the request must {what} documents with {bytes} bytes, at most {BYTES_MAX}; {ADVICE}"
+    );
     Err(Failure::of(errors::MEMORY_LIMIT, message))
 }
 

@@ -1,0 +1,127 @@
+//! Creates the clients of object stores, and decides where they get their keys.
+//!
+//! Without keys, the library asks the metadata service of the cloud for those of the machine. It
+//! has no switch against that. All three services demand a header of their own. So a request to
+//! them is recognised, whatever has led to it, and is never sent if that is forbidden.
+
+use std::sync::Arc;
+
+use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+    ReqwestConnector,
+};
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::{ClientOptions, Error, ObjectStore, RetryConfig};
+
+use super::Scheme;
+
+/// Time limit for a request over HTTP, including the content.
+const REQUEST_TIMEOUT: &str = "30 seconds";
+/// The variable that forbids requests to metadata services.
+pub(super) const METADATA_DISABLED: &str = "AWS_EC2_METADATA_DISABLED";
+/// The headers of requests to the metadata services of AWS, Google Cloud and Azure.
+const METADATA_HEADERS: [&str; 3] =
+    ["x-aws-ec2-metadata-token-ttl-seconds", "metadata-flavor", "metadata"];
+/// The reason for a request that needs a metadata service although that is forbidden.
+pub(super) const NO_KEYS: &str = "there are no keys for the store, and AWS_EC2_METADATA_DISABLED or \
+                                  storage_keys_from_metadata forbids asking the metadata service \
+                                  of the cloud for them";
+
+/// Variables such as `AWS_REGION`, with their values. A later one overrides an earlier one.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(super) struct Variables(pub Vec<(String, String)>);
+
+/// Returns a builder with those of the variables that concern its store.
+macro_rules! builder {
+    ($builder:ty, $prefix:literal, $variables:expr, $bucket:expr, $retries:expr) => {{
+        let retry = RetryConfig { max_retries: $retries, ..RetryConfig::default() };
+        let connector = Connector { may_ask_metadata: $variables.may_ask_metadata() };
+        let builder = <$builder>::new().with_url($bucket).with_retry(retry);
+        let set = |builder: $builder, (name, value): (String, &str)| match name.parse() {
+            Ok(key) => builder.with_config(key, value),
+            Err(_) => builder,
+        };
+        $variables.of_store($prefix).fold(builder.with_http_connector(connector), set)
+    }};
+}
+
+impl Variables {
+    /// Returns the value of the first of these variables that is set and not empty.
+    pub fn get(&self, names: &[&str]) -> Option<&str> {
+        let value = |wanted: &&str| self.0.iter().rev().find(|(name, _)| name == *wanted);
+        names.iter().filter_map(value).map(|(_, value)| &**value).find(|value| !value.is_empty())
+    }
+
+    /// Returns whether any variable says where S3 is, or which keys open it.
+    pub fn mention_s3(&self) -> bool {
+        self.0.iter().any(|(name, _)| name.starts_with("AWS_") && name != METADATA_DISABLED)
+    }
+
+    fn may_ask_metadata(&self) -> bool {
+        let is_false = |value: &str| value.eq_ignore_ascii_case("false") || value == "0";
+        self.get(&[METADATA_DISABLED]).is_none_or(is_false)
+    }
+
+    /// Returns the settings of the client whose variables begin with `prefix`, in lower case.
+    fn of_store(&self, prefix: &'static str) -> impl Iterator<Item = (String, &str)> {
+        let all = self.0.iter().map(|(name, value)| (name.to_ascii_lowercase(), &**value));
+        let own = all.filter(move |(name, _)| name.starts_with(prefix));
+        [("timeout".to_owned(), REQUEST_TIMEOUT)].into_iter().chain(own)
+    }
+
+    /// Creates the client for a bucket. It connects at the first request, and repeats each request
+    /// up to `retries` times.
+    pub fn connect(
+        &self,
+        scheme: Scheme,
+        bucket: &str,
+        retries: usize,
+    ) -> Result<Arc<dyn ObjectStore>, Error> {
+        Ok(match scheme {
+            Scheme::File => Arc::new(LocalFileSystem::new()),
+            Scheme::S3 => Arc::new(self.connect_s3(bucket, retries)?),
+            Scheme::Google => Arc::new(
+                builder!(GoogleCloudStorageBuilder, "google_", self, bucket, retries).build()?,
+            ),
+            Scheme::Azure => {
+                Arc::new(builder!(MicrosoftAzureBuilder, "azure_", self, bucket, retries).build()?)
+            }
+        })
+    }
+
+    /// Works as [`connect`](Self::connect) for S3.
+    pub fn connect_s3(&self, bucket: &str, retries: usize) -> Result<AmazonS3, Error> {
+        builder!(AmazonS3Builder, "aws_", self, bucket, retries).build()
+    }
+}
+
+/// Creates the connections of a client.
+#[derive(Debug)]
+struct Connector {
+    may_ask_metadata: bool,
+}
+
+impl HttpConnector for Connector {
+    fn connect(&self, options: &ClientOptions) -> Result<HttpClient, Error> {
+        let client = ReqwestConnector::default().connect(options)?;
+        Ok(if self.may_ask_metadata { client } else { HttpClient::new(WithoutMetadata(client)) })
+    }
+}
+
+/// Sends all requests but those to metadata services.
+#[derive(Debug)]
+struct WithoutMetadata(HttpClient);
+
+#[tonic::async_trait]
+impl HttpService for WithoutMetadata {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        if METADATA_HEADERS.iter().any(|name| request.headers().contains_key(*name)) {
+            // The library does not repeat errors of this kind.
+            return Err(HttpError::new(HttpErrorKind::Unknown, std::io::Error::other(NO_KEYS)));
+        }
+        self.0.execute(request).await
+    }
+}
