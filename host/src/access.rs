@@ -49,8 +49,8 @@ pub use token::new_api_token;
 /// Maximum length of the name of a user, in bytes.
 pub const USER_BYTES_MAX: usize = ACCOUNT_NAME_BYTES_MAX;
 
-/// The time for which a login token is valid, in microseconds: an hour.
-const LOGIN_TOKEN_US: u64 = 3_600_000_000;
+/// The default time for which a login token is valid, in seconds.
+const LOGIN_TOKEN_SECONDS: u32 = 3600;
 /// Maximum number of passwords and tokens that a frontend has seen and remembers.
 const KNOWN_MAX: usize = 10_000;
 /// Maximum number of threads that compute slow hashes at the same time.
@@ -70,7 +70,7 @@ pub struct Login {
     pub token: Option<u64>,
     /// The time at which the login token expires with which the client logged in, in microseconds
     /// since 1970. `None` if it logged in in another way. The client gets no further token for it,
-    /// so that a stolen one is of no use after an hour.
+    /// so that a stolen one is of no use after that time.
     pub until_us: Option<u64>,
 }
 
@@ -127,6 +127,8 @@ struct Known {
 /// Checks credentials for one frontend.
 pub struct Logins {
     source: Arc<dyn AccountSource>,
+    /// The time for which a login token is valid, in microseconds.
+    token_us: u64,
     pauses: Pauses,
     known: Cache<Credential, Arc<Known>>,
     workers: Arc<Semaphore>,
@@ -140,8 +142,15 @@ pub struct Logins {
 impl Logins {
     /// Creates the check of credentials for a frontend.
     pub fn new(source: Arc<dyn AccountSource>) -> Arc<Self> {
+        Self::with_token_seconds(source, LOGIN_TOKEN_SECONDS)
+    }
+
+    /// Works as [`new`](Self::new), with another lifetime of login tokens.
+    pub fn with_token_seconds(source: Arc<dyn AccountSource>, seconds: u32) -> Arc<Self> {
         Arc::new(Self {
             source,
+            // Java's clients read the lifetime as a signed number with 32 bits.
+            token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
             pauses: Pauses::new(),
             known: Cache::new(KNOWN_MAX),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
@@ -233,7 +242,7 @@ impl Logins {
         self.look_up(find).await.ok_or_else(|| self.deny("", address, false))
     }
 
-    /// Returns a token with which the client of a login can log in again during the next hour,
+    /// Returns a token with which the client of a login can log in again for a limited time,
     /// also at other frontends. Returns also the time for which it is valid. It becomes invalid
     /// earlier if the user's password is changed, or the API token with which the client logged in
     /// is dropped.
@@ -270,11 +279,16 @@ impl Logins {
         }
     }
 
+    /// Returns the time for which the login token of a login is still valid, if it had one.
+    pub fn remaining(&self, login: &Login) -> Option<Duration> {
+        Some(Duration::from_micros(login.until_us?.saturating_sub(self.source.now_us())))
+    }
+
     /// Returns the end of a login token that is issued now, in microseconds since 1970, and the
     /// time until then.
     fn validity(&self, credential: Credential, accounts: &Accounts) -> (u64, Duration) {
         let now_us = self.source.now_us();
-        let expires_us = now_us.saturating_add(LOGIN_TOKEN_US).min(credential.expires_us(accounts));
+        let expires_us = now_us.saturating_add(self.token_us).min(credential.expires_us(accounts));
         (expires_us, Duration::from_micros(expires_us.saturating_sub(now_us)))
     }
 

@@ -35,6 +35,9 @@ use crate::session::{FrontendServices, HttpReply};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
+/// The bytes of a body that do not count towards `client_mem_limit`, so that small requests work
+/// while large ones use it up.
+const BODY_BYTES_FREE: usize = 16 << 10;
 
 /// Serves clients until `stop` is cancelled, then waits for running requests to end.
 pub async fn serve(
@@ -88,7 +91,8 @@ async fn reply(
     let login = log_in(services.sessions(), peer, &parts.headers).await?;
     let mut session = services.sessions().open(peer.address)?;
     session.authenticate(login);
-    let mut held = Held::none(&services.sessions().settings().memory);
+    let memory = &services.sessions().settings().memory;
+    let mut held = Held::none(&memory.part("a request", usize::MAX, BODY_BYTES_FREE));
     let killed = session.killed();
     let body = tokio::select! {
         body = body::receive(body, &parts.headers, &mut held, session.read_timeout()) => body?,

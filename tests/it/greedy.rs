@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_tests::Cluster;
+use quorate_tests::{Cluster, Frontend, modules};
 
 /// Time within which a statement must end. Without a guard, some would run for hours.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -53,4 +53,17 @@ fn many_listings_at_once_do_not_keep_a_client_from_writing() {
         }
         frontend.mariadb().ok("CREATE DATABASE written_meanwhile");
     });
+}
+
+#[test]
+fn the_memory_of_a_module_counts_towards_the_limit_for_clients() {
+    for (limit, error) in [(8 << 20, "client_mem_limit"), (1 << 30, "ERROR 1041")] {
+        let dir = crate::folder();
+        let mut frontend = Frontend::new(dir.path(), None, Some(modules::FAULTY));
+        frontend.configure("client_mem_limit", limit);
+        frontend.start_and_wait();
+        let client = frontend.mariadb();
+        client.error("EVALUATE ALLOCATE", error);
+        client.ok("PUT a 1; SELECT REPEAT('x', 1000000)");
+    }
 }

@@ -1,7 +1,7 @@
 //! Modules answer HTTP requests.
 
 use quorate_cli::Appends;
-use quorate_tests::{Cluster, lake, modules};
+use quorate_tests::{Cluster, eventually, lake, modules};
 use serde_json::{Value, json};
 
 #[test]
@@ -87,4 +87,38 @@ fn commits_through_changing_frontends_neither_conflict_nor_get_lost() {
     let metadata = &loaded["metadata"];
     assert_eq!(metadata["snapshots"].as_array().map(Vec::len), Some(COMMITS));
     assert!((0..COMMITS).all(|round| metadata["properties"][round.to_string()] == ""));
+}
+
+#[test]
+fn a_change_that_is_ended_before_it_is_proposed_can_be_repeated() {
+    let warehouse = crate::folder();
+    let mut cluster = Cluster::start(3);
+    lake::create(&cluster, warehouse.path());
+    let [leader, follower, other] = cluster.leader_and_followers();
+    cluster.frontends[leader].kill();
+    cluster.frontends[other].kill();
+    let frontend = &cluster.frontends[follower];
+    std::thread::scope(|scope| {
+        let body = r#"{"namespace": ["shop"]}"#;
+        let request = scope.spawn(move || frontend.ask("POST", "/v1/lake/namespaces", body));
+        let id = eventually("the request waits for a leader", || {
+            let shown = frontend.mariadb().ok("SHOW PROCESSLIST");
+            shown.cell(("Info", "POST /v1/lake/namespaces"), "Id").map(str::to_owned)
+        });
+        frontend.mariadb().ok(&format!("KILL QUERY {id}"));
+        let (status, answer) = request.join().expect("the request is answered");
+        assert!(status == 503 && answer.contains("nothing was changed"), "{status} {answer}");
+    });
+}
+
+#[test]
+fn the_lifetime_of_login_tokens_is_a_setting() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
+        frontend.configure("login_token_seconds", 86_400);
+    });
+    cluster.frontends[0].mariadb().ok("CREATE USER etl IDENTIFIED BY 'secret'");
+    let form = "grant_type=client_credentials&client_id=etl&client_secret=secret";
+    let (_, answer) = cluster.frontends[0].ask("POST", "/v1/oauth/tokens", form);
+    assert!(answer.contains(r#""expires_in":86400"#), "{answer}");
 }

@@ -3,17 +3,17 @@
 //! An **API token** (`qrt_..`) has 256 random bits. The replicated state contains its SHA-256, its
 //! roles and its expiry.
 //!
-//! A **login token** (`qrl_..`) is valid for an hour. Clients get it for a password or an API
-//! token, as OAuth2 demands. The state does not contain it. Instead, every frontend can check it,
-//! also right after a failover, because it carries all that is needed, encrypted:
+//! A **login token** (`qrl_..`) is valid for `login_token_seconds`. Clients get it for a
+//! password, as OAuth2 demands. The state does not contain it. Instead, every frontend can check
+//! it, also right after a failover, because it carries all that is needed, encrypted:
 //!
 //! - The key is derived from the stored hash of the password or API token. So the login token ends
 //!   when the password is changed or the API token is dropped.
 //! - It contains the proof of the password (see `password`). The proof cannot be derived from the
 //!   state. So a thief of a backup cannot make login tokens, as he could if they were only signed
 //!   with a key from the state.
-//! - A thief of a login token cannot read the proof in it, and can use the token for an hour at
-//!   most. Only with both, a token and the state, could he log in until the password is changed.
+//! - A thief of a login token cannot read the proof in it, and can use the token only until it
+//!   ends. Only with both, a token and the state, could he log in until the password is changed.
 //!
 //! The proof of an empty password is empty, so anybody can make a login token for a user without a
 //! password. Such a user needs no token to log in either.

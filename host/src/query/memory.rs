@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use quorate_wire::{Failure, errors};
 
+/// Changes a charge to a number of bytes, as [`Held::resize`] does.
+type Meter = Box<dyn FnMut(usize) -> Result<(), Failure> + Send + Sync>;
+
 /// An account with a limit.
 #[derive(Debug)]
 pub struct Memory {
@@ -42,6 +45,15 @@ impl Memory {
     ) -> Arc<Self> {
         let whole = Some(Arc::clone(self));
         Arc::new(Self { limit, used: AtomicUsize::new(0), bytes_max, bytes_free, whole })
+    }
+
+    /// Returns a source of charges to this account, for layers that cannot import it.
+    pub fn meters(self: &Arc<Self>) -> Arc<dyn Fn() -> Meter + Send + Sync> {
+        let memory = Arc::clone(self);
+        Arc::new(move || -> Meter {
+            let mut held = Held::none(&memory);
+            Box::new(move |bytes| held.resize(bytes))
+        })
     }
 
     /// Charges memory before it is allocated.

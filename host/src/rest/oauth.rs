@@ -9,7 +9,11 @@
 //!
 //! A token that was issued here cannot be exchanged, or a thief could renew it for ever. Iceberg's
 //! Java library (from 1.2 on) then asks again with user and password, some minutes before the token
-//! expires.
+//! expires. It never asks again after a renewal has failed, and goes on with the token that it has.
+//! So a client with an API token gets that token itself, which outlives a failed renewal.
+//!
+//! Trino can send a JWT that names its user, to be exchanged. Nobody has signed it, so it proves
+//! nothing: the client gets a token with its own rights.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,7 +27,7 @@ use quorate_wire::{Failure, Header, errors};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::session::credentials::{Credentials, Peer};
+use crate::session::credentials::{Credentials, Peer, log_in};
 use crate::session::{HttpReply, Sessions, shortened};
 
 /// The path at which clients of Iceberg ask for tokens, unless they are configured otherwise.
@@ -33,6 +37,8 @@ const CREDENTIALS: &str = "client_credentials";
 const EXCHANGE: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 /// The type of all tokens.
 const ACCESS_TOKEN: &str = "urn:ietf:params:oauth:token-type:access_token";
+/// The type of the token with which Trino names its user.
+const JWT: &str = "urn:ietf:params:oauth:token-type:jwt";
 /// The scope of all tokens: that of the specification.
 const SCOPE: &str = "catalog";
 /// Maximum size of a request's body, in bytes.
@@ -91,6 +97,8 @@ async fn issue(
     let mut form = parameters(&body).ok_or(Refusal::Invalid(wrong))?;
     let client = client(request, &mut form)?;
     let grant = form.remove("grant_type");
+    let is_for_user = grant.as_deref() == Some(EXCHANGE)
+        && form.get("subject_token_type").is_some_and(|kind| kind == JWT);
     let client = match (grant.as_deref(), client) {
         (None, _) => return Err(Refusal::Invalid("the parameter grant_type is missing")),
         (Some(CREDENTIALS), None) => {
@@ -99,17 +107,25 @@ async fn issue(
         (Some(CREDENTIALS), Some(client)) => client,
         // Clients send a token that has expired together with user and password.
         (Some(EXCHANGE), Some(client @ Credentials::Password { .. })) => client,
+        (Some(EXCHANGE), client) if is_for_user => {
+            match form.remove("actor_token").map(Credentials::Token).or(client) {
+                Some(actor) => actor,
+                None => {
+                    let login = log_in(sessions, peer, &request.headers).await?;
+                    return Ok(sessions.logins().issue(&login).await?);
+                }
+            }
+        }
         (Some(EXCHANGE), _) => Credentials::Token(old_token(&mut form)?),
         (Some(_), _) => return Err(Refusal::Grant),
     };
-    let token = match &client {
-        Credentials::Password { .. } => None,
-        Credentials::Token(token) => Some(token.clone()),
-    };
-    let login = client.log_in(sessions, peer).await?;
-    Ok(match token {
-        None => sessions.logins().issue(&login).await?,
-        Some(token) => sessions.logins().renew(&login, token)?,
+    let (Credentials::Password { password: secret, .. } | Credentials::Token(secret)) = &client;
+    let secret = secret.clone();
+    let (logins, login) = (sessions.logins(), client.log_in(sessions, peer).await?);
+    Ok(match logins.remaining(&login) {
+        Some(remaining) if is_for_user => (secret, remaining),
+        _ if login.is_by_token() => logins.renew(&login, secret)?,
+        _ => logins.issue(&login).await?,
     })
 }
 
@@ -133,7 +149,7 @@ fn client(
 /// the client gets no other rights than it had.
 fn old_token(form: &mut BTreeMap<String, String>) -> Result<String, Refusal> {
     if form.get("subject_token_type").is_some_and(|kind| kind != ACCESS_TOKEN) {
-        return Err(Refusal::Invalid("the subject_token must be an access token"));
+        return Err(Refusal::Invalid("the subject_token must be an access token or a JWT"));
     }
     form.remove("subject_token").ok_or(Refusal::Invalid("the parameter subject_token is missing"))
 }

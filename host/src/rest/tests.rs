@@ -261,9 +261,48 @@ async fn clients_of_iceberg_with_nothing_but_an_api_token_keep_it() {
     *client.fake.accounts.lock() = Arc::new(accounts);
     for form in [
         format!("grant_type=client_credentials&client_secret={text}"),
+        format!("grant_type=client_credentials&client_id=etl&client_secret={text}"),
         format!("grant_type={EXCHANGE}&subject_token={text}"),
+        format!("{}&actor_token={text}", for_user()),
     ] {
         let (line, answer) = token(&mut client, "", &form).await;
         assert!(line.contains("200") && answer["access_token"] == text, "{line} {answer}");
+    }
+}
+
+/// Returns the form with which Trino names its user, here `root`.
+fn for_user() -> String {
+    let jwt = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJyb290In0.";
+    let kind = "urn:ietf:params:oauth:token-type:jwt";
+    format!("grant_type={EXCHANGE}&subject_token={jwt}&subject_token_type={kind}")
+}
+
+#[tokio::test]
+async fn a_jwt_that_names_a_user_gives_a_client_neither_more_rights_nor_more_time() {
+    let mut client = Client::connect().await;
+    assert!(token(&mut client, "", &for_user()).await.0.contains("200"), "root has no password");
+    client.fake.close(&[]);
+    assert!(token(&mut client, "", &for_user()).await.0.contains("401"));
+    let (_, own) = token(&mut client, &format!("\r\n{}", basic("etl:p w%")), &for_user()).await;
+    let bearer = format!("\r\nAuthorization: Bearer {}", own["access_token"].as_str().unwrap());
+    let (line, again) = token(&mut client, &bearer, &for_user()).await;
+    assert!(line.contains("200") && again["access_token"] == own["access_token"], "{again}");
+    assert!(again["expires_in"].as_u64() <= own["expires_in"].as_u64());
+    client.ask(&format!("GET /echo HTTP/1.1{bearer}"), b"").await;
+    assert_eq!(client.fake.last().caller.name, "etl");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_is_in_doubt_if_the_backend_cannot_tell_and_a_read_can_be_repeated() {
+    let (_fake, sessions) = Fake::sessions(1);
+    let address = std::net::Ipv4Addr::LOCALHOST.into();
+    for (method, code) in [("POST", errors::OUTCOME_UNKNOWN), ("GET", errors::BUSY)] {
+        let mut session = sessions.open(address).unwrap();
+        session.authenticate(sessions.logins().anonymous(address).await.unwrap());
+        let (method, path) = (method.to_owned(), "/hang".to_owned());
+        let request = HttpRequest { method, path, ..HttpRequest::default() };
+        let reply = session.execute_http(&request).await;
+        let errno = reply.headers.iter().find(|header| header.name == "errno").unwrap();
+        assert_eq!(errno.value, code.number.to_string());
     }
 }

@@ -202,7 +202,9 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         Health::new(cluster.clone(), Arc::clone(&timeline), Arc::clone(&record), documents.clone());
     let operations = Operations::new(health.clone());
     let memory = Memory::of_frontend(config.client_mem_limit);
-    let logins = Logins::new(Arc::new(AppliedAccounts::new(cluster.clone())));
+    runtime.meter_reads(memory.meters());
+    let accounts = Arc::new(AppliedAccounts::new(cluster.clone()));
+    let logins = Logins::with_token_seconds(accounts, config.login_token_seconds.get());
     let services =
         Services::new(health.clone(), operations.clone(), shadows, Arc::clone(&memory), documents)?;
     let backend = decorator.backend(services);

@@ -5,6 +5,8 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, FusedFuture};
 use parking_lot::Mutex;
 use quorate_wire::{
     Body, BodyPart, Codec, Failure, Header, HttpAnswer, HttpRequest, Reply, errors,
@@ -12,7 +14,7 @@ use quorate_wire::{
 
 use crate::session::diagnostics::shortened;
 use crate::session::execute::Ended;
-use crate::session::running::Effect;
+use crate::session::running::{Effect, Running};
 use crate::session::{Answer, Consistency, Request, Session, Sessions, Statement};
 
 /// The status if the client must log in.
@@ -138,11 +140,7 @@ impl Session {
         let context = super::StatementContext { consistency, ..self.context(&running) };
         let backend = self.sessions.backend();
         let answer = backend.execute(context, Statement::Module(Request::Http(request.pack())));
-        let answer = running.wait(effect, answer).await;
-        let Answer { reply, lsn, documents } = answer.map_err(|failure| match effect {
-            Effect::None => failure,
-            Effect::Possible => in_doubt(failure),
-        })?;
+        let Answer { reply, lsn, documents } = wait(&running, effect, statement, answer).await?;
         self.take_over(lsn, &reply.session);
         match reply {
             Reply { body: Body::Http(answer), .. } => Ok(HttpReply::new(answer, documents)),
@@ -157,13 +155,39 @@ impl Session {
     }
 }
 
-/// Returns the error for a request that may have changed something. A time limit or `KILL` can end
-/// the wait for an outcome, and then a client must not take the error for a "no".
-fn in_doubt(failure: Failure) -> Failure {
-    match errors::TIMEOUT.is(&failure) || errors::INTERRUPTED.is(&failure) {
-        true => Failure::of(errors::OUTCOME_UNKNOWN, failure.message),
-        false => failure,
+/// Waits for the answer of the backend. A time limit or `KILL` can end the wait for an outcome, and
+/// then a client must not take the error for a "no". A backend that has proposed nothing says so at
+/// once when it is cancelled.
+async fn wait(
+    running: &Running,
+    effect: Effect,
+    statement: &str,
+    answer: BoxFuture<'_, Result<Answer, Failure>>,
+) -> Result<Answer, Failure> {
+    let mut answer = answer.fuse();
+    let stopped = match running.wait(Effect::None, &mut answer).await {
+        Err(stopped) if effect == Effect::Possible && !answer.is_terminated() => stopped,
+        answered => return answered,
+    };
+    running.cancel.cancel();
+    match answer.now_or_never() {
+        Some(Err(failure)) if errors::INTERRUPTED.is(&failure) => Err(stopped),
+        Some(answered) => answered,
+        None => {
+            let message = format!("{}; whether it took effect is unknown", stopped.message);
+            tracing::warn!(statement, "a statement has an unknown outcome: {message}");
+            Err(Failure::of(errors::OUTCOME_UNKNOWN, message))
+        }
     }
+}
+
+/// Returns the error for a request that was ended before it changed anything. Modules cannot know
+/// that from the codes of a time limit and of `KILL`.
+fn repeatable(failure: Failure) -> Failure {
+    if !errors::TIMEOUT.is(&failure) && !errors::INTERRUPTED.is(&failure) {
+        return failure;
+    }
+    Failure::of(errors::BUSY, format!("{}; nothing was changed. Try again later", failure.message))
 }
 
 impl Sessions {
@@ -171,7 +195,7 @@ impl Sessions {
     /// Without a module the answer is a text, with status 500 if the outcome is unknown, else 503.
     /// Clients without a valid login always get status 401, and those without a privilege 403.
     pub async fn http_failure(&self, failure: Failure) -> HttpReply {
-        let failure = shortened(failure);
+        let failure = shortened(repeatable(failure));
         let message = failure.message.clone();
         let status = if errors::OUTCOME_UNKNOWN.is(&failure) { UNKNOWN } else { UNAVAILABLE };
         // Older modules give these errors another status.

@@ -3,13 +3,16 @@
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, Listing, Reply, errors};
 
-use super::abi::{Evaluated, NextStep};
+use super::abi::{Evaluated, NextStep, Request};
 use super::call_error::ReadError;
 use super::read::unreadable;
+use crate::documents::DOCUMENT_BYTES_MAX;
 
 /// The maximum size of a packed reply. The host needs several times as much memory for its values.
 /// A longer answer can be a listing, which is read in pages.
 const REPLY_BYTES_MAX: usize = 32 << 20;
+/// The same for the answer to an HTTP request, which may be made from a whole document.
+const HTTP_REPLY_BYTES_MAX: usize = DOCUMENT_BYTES_MAX + REPLY_BYTES_MAX;
 
 /// A document that `evaluate` has asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,9 +68,12 @@ impl Evaluation {
     /// Decodes what a component has returned, and adds the documents that it wants deleted.
     pub(super) fn of(
         (evaluated, mut deletions): (Evaluated, Vec<String>),
+        request: &Request,
     ) -> Result<Self, ReadError> {
+        let is_http = matches!(request, Request::Http(_));
+        let bytes_max = if is_http { HTTP_REPLY_BYTES_MAX } else { REPLY_BYTES_MAX };
         Ok(match evaluated {
-            Evaluated::Reply(packed) => Self::Reply(reply(&packed)?),
+            Evaluated::Reply(packed) => Self::Reply(reply(&packed, bytes_max)?),
             Evaluated::Command(command) if deletions.is_empty() => Self::Command(command.into()),
             Evaluated::Command(command) => {
                 let (claims, owned, documents) = Default::default();
@@ -90,7 +96,7 @@ impl Evaluation {
                     owned: writing.owned,
                     documents: documents.map(|(at, content)| (at, content.into())).collect(),
                     then: match writing.then {
-                        NextStep::Reply(packed) => Then::Reply(reply(&packed)?),
+                        NextStep::Reply(packed) => Then::Reply(reply(&packed, bytes_max)?),
                         NextStep::Command(command) => Then::Command(command.into()),
                     },
                     deletions,
@@ -100,11 +106,10 @@ impl Evaluation {
     }
 }
 
-fn reply(packed: &[u8]) -> Result<Reply, ReadError> {
-    if packed.len() > REPLY_BYTES_MAX {
+fn reply(packed: &[u8], bytes_max: usize) -> Result<Reply, ReadError> {
+    if packed.len() > bytes_max {
         let bytes = packed.len();
-        let message =
-            format!("the answer has {bytes} bytes, at most {REPLY_BYTES_MAX} are possible");
+        let message = format!("the answer has {bytes} bytes, at most {bytes_max} are possible");
         return Err(Failure::of(errors::MEMORY_LIMIT, message).into());
     }
     Reply::unpack(packed).map_err(unreadable)

@@ -2,21 +2,27 @@
 //!
 //! A call waits for a slot until its deadline. While a slot is taken, one thread advances the epoch
 //! of the read engine every few milliseconds. At each advance, running calls compare their deadline
-//! with the time. The thread sleeps while there are no calls, and ends with the runtime.
+//! with the time, and charge their memory. The thread sleeps while there are no calls, and ends
+//! with the runtime.
 //!
 //! A call that reads from a disk notices its deadline only after the read. If it runs on a thread
 //! of tokio, no other thread may be waiting for sockets and timers: tokio leaves that to the next
 //! thread that has nothing to do, and all others may sleep already. So the clock thread wakes one.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
+use quorate_wire::Failure;
 use tokio::runtime::Handle;
-use wasmtime::Engine;
+use wasmtime::{Engine, UpdateDeadline};
 
-use super::program::CallEnd;
+use super::Runtime;
+use super::call_error::ImportError;
+use super::program::{CallEnd, RunningInstance};
+use super::read::IDLE_BYTES_MAX;
+use crate::types::Caller;
 
 /// The interval at which running calls check the time, and so the maximum delay of a deadline.
 const TICK: Duration = Duration::from_millis(5);
@@ -31,10 +37,27 @@ const CANCEL_TICK: Duration = Duration::from_millis(100);
 /// calls in a row must not wake it each time.
 const IDLE_TICKS: u32 = 20;
 
+/// Sets the charge for one instance to a number of bytes, or refuses that. Dropping it releases the
+/// charge.
+type Meter = Box<dyn FnMut(usize) -> Result<(), Failure> + Send + Sync>;
+/// Creates meters.
+type Meters = Arc<dyn Fn() -> Meter + Send + Sync>;
+
+impl Runtime {
+    /// Charges the memory of read-only calls beyond their first 16 MiB to meters from `meters`. A
+    /// call fails with the error of its meter. Only the first call of this function has an effect.
+    pub fn meter_reads(&self, meters: Meters) {
+        for engines in self.engines.values() {
+            engines.limiter.meters.get_or_init(|| Arc::clone(&meters));
+        }
+    }
+}
+
 /// The slots of one read engine.
 pub(in crate::wasm) struct ReadLimiter {
     shared: Arc<Shared>,
     ticker: Option<JoinHandle<()>>,
+    meters: OnceLock<Meters>,
 }
 
 struct Shared {
@@ -53,6 +76,8 @@ struct State {
     /// The calls that run on threads of tokio: their numbers, the times from which on another
     /// thread is woken, and their runtimes.
     on_tokio: Vec<(u64, Instant, Handle)>,
+    /// The calls that read pages: their numbers and their users.
+    pages: Vec<(u64, u64)>,
     /// True if the clock thread waits to be woken.
     asleep: bool,
     ended: bool,
@@ -73,6 +98,7 @@ impl ReadLimiter {
             free: total,
             calls: 0,
             on_tokio: Vec::new(),
+            pages: Vec::new(),
             asleep: false,
             ended: false,
         };
@@ -82,16 +108,25 @@ impl ReadLimiter {
             let shared = Arc::clone(&shared);
             move || shared.tick(&engine)
         })?;
-        Ok(Self { shared, ticker: Some(ticker) })
+        Ok(Self { shared, ticker: Some(ticker), meters: OnceLock::new() })
     }
 
-    /// Takes a slot. Returns `None` if no slot became free before `end`. An eighth of the
-    /// slots (rounded down) is only for calls of `evaluate`, because every write begins with such a
-    /// call.
+    /// Works as [`take_for`](Self::take_for) for a call of the host itself.
     pub fn take(&self, end: &CallEnd, is_evaluation: bool) -> Option<ReadPermit<'_>> {
+        self.take_for(end, (!is_evaluation).then_some(Caller::HOST.id))
+    }
+
+    /// Takes a slot. Returns `None` if no slot became free before `end`. `reader` is the user of a
+    /// call that reads a page. Such calls leave an eighth of the slots to `evaluate`, because every
+    /// write begins with it. A user who reads a page already leaves half of them to others.
+    pub fn take_for(&self, end: &CallEnd, reader: Option<u64>) -> Option<ReadPermit<'_>> {
         let mut state = self.shared.state.lock();
-        let reserved = if is_evaluation { 0 } else { state.total / 8 };
-        while state.free <= reserved {
+        let reserved = |state: &State| match reader {
+            None => 0,
+            Some(user) if state.pages.iter().any(|(_, other)| *other == user) => state.total / 2,
+            Some(_) => state.total / 8,
+        };
+        while state.free <= reserved(&state) {
             if end.is_reached() {
                 return None;
             }
@@ -109,7 +144,24 @@ impl ReadLimiter {
             let wake = end.thread_time.map_or(end.deadline, |_| Instant::now() + BLOCKED_TIME);
             state.on_tokio.push((call, wake, runtime));
         }
+        state.pages.extend(reader.map(|user| (call, user)));
         Some(ReadPermit { shared: &self.shared, call })
+    }
+
+    /// Lets the next call of an instance charge its memory whenever it checks its end. The charge
+    /// lasts as long as the instance, which is not kept if it has one.
+    pub fn meter(&self, live: &mut RunningInstance, end: CallEnd) {
+        let Some(meters) = self.meters.get().cloned() else { return };
+        let mut meter: Option<Meter> = None;
+        live.store.epoch_deadline_callback(move |store| {
+            if end.is_reached() {
+                return Err(ImportError::Deadline.into());
+            }
+            if let bytes @ 1.. = store.data().memory.held_bytes.saturating_sub(IDLE_BYTES_MAX) {
+                meter.get_or_insert_with(|| meters())(bytes)?;
+            }
+            Ok(UpdateDeadline::Continue(1))
+        });
     }
 }
 
@@ -140,6 +192,7 @@ impl Drop for ReadPermit<'_> {
         let mut state = self.shared.state.lock();
         state.free += 1;
         state.on_tokio.retain(|(call, ..)| *call != self.call);
+        state.pages.retain(|(call, _)| *call != self.call);
         drop(state);
         // Wakes all waiting calls: some may not use the slot because it is reserved for `evaluate`.
         self.shared.freed.notify_all();
@@ -209,12 +262,14 @@ mod tests {
     }
 
     #[test]
-    fn other_calls_leave_slots_for_evaluations() {
+    fn pages_leave_slots_for_other_users_and_for_evaluations() {
         let engine = engine(Purpose::Read(8), Codegen::Native, Level::FIRST).unwrap();
         let limiter = ReadLimiter::new(8, engine).unwrap();
         let soon = || after(Duration::from_millis(20));
-        let scans: Vec<_> = std::iter::from_fn(|| limiter.take(&soon(), false)).collect();
-        assert_eq!(scans.len(), 7);
+        let of_one: Vec<_> = std::iter::from_fn(|| limiter.take_for(&soon(), Some(0))).collect();
+        let of_others: Vec<_> =
+            (1..).map_while(|user| limiter.take_for(&soon(), Some(user))).collect();
+        assert_eq!((of_one.len(), of_others.len()), (4, 3));
         assert!(limiter.take(&soon(), true).is_some());
     }
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use quorate_wire::{
     Codec, Constraint, DecodeError, Failure, Finding, HttpAnswer, Limits, Relation, RelationName,
-    Value, unpack_rows,
+    Value, errors, unpack_rows,
 };
 
 use super::abi::{self, CheckPage, ClientSession, RelationPage, Request};
@@ -30,7 +30,7 @@ use crate::types::{Cancel, View};
 /// The maximum number of idle instances of a module. Further ones are dropped.
 pub(super) const IDLE_MAX: usize = 4;
 /// The maximum memory of an idle instance. An instance whose memory has grown beyond it is dropped.
-const IDLE_BYTES_MAX: usize = 16 << 20;
+pub(super) const IDLE_BYTES_MAX: usize = 16 << 20;
 /// The number of calls after which an instance is dropped, to free the memory that it has
 /// collected.
 const CALLS_MAX: u32 = 10_000;
@@ -92,7 +92,7 @@ impl Module {
         let evaluated = self.read(call, Purpose::Evaluation, kind, |live, exports| {
             exports.evaluate(live, (session, request, &documents[..]))
         })?;
-        Evaluation::of(evaluated)
+        Evaluation::of(evaluated, request)
     }
 
     /// Returns the answer to an HTTP request that failed. It depends on the failure only.
@@ -187,13 +187,13 @@ impl Module {
         let end = CallEnd { deadline, cancel, thread_time };
         let lsn = context.lsn.0;
         let compiled = self.compiled()?;
-        let is_reserved = purpose != Purpose::Page;
+        let reader = (purpose == Purpose::Page).then_some(context.caller.id);
         let mode = if purpose == Purpose::Failure { Mode::Describe } else { Mode::Read };
-        let _slot = compiled.limiter.take(&end, is_reserved).ok_or(ReadError::Deadline)?;
+        let _slot = compiled.limiter.take_for(&end, reader).ok_or(ReadError::Deadline)?;
         let idle = compiled.idle.lock().pop();
         let live = match idle {
             Some(mut live) => {
-                live.renew(end);
+                live.renew(end.clone());
                 live.store.data_mut().begin(mode, Overlay::new(view), context);
                 Ok(live)
             }
@@ -204,10 +204,21 @@ impl Module {
                 let limits = Limits { memory_bytes, ..self.description().limits };
                 let mut call = Call::new(Arc::clone(&self.name), prefix, &limits, false);
                 call.begin(mode, Overlay::new(view), context);
-                compiled.read.start(call, Some(end))
+                compiled.read.start(call, Some(end.clone()))
             }
         };
-        match live.and_then(|mut live| run(&mut live, &compiled.read.exports).map(|a| (live, a))) {
+        let mut held_bytes = 0;
+        let ran = live.and_then(|mut live| {
+            compiled.limiter.meter(&mut live, end);
+            let answer = run(&mut live, &compiled.read.exports);
+            held_bytes = live.store.data().memory.held_bytes;
+            answer.map(|answer| (live, answer))
+        });
+        if let Some(refusal) = ran.as_ref().err().and_then(|error| error.downcast_ref::<Failure>())
+        {
+            return Err(refusal.clone().into());
+        }
+        match ran {
             Ok((live, answer)) => {
                 compiled.keep(live);
                 answer.map_err(|refusal| ReadError::Failure(refusal.into()))
@@ -219,7 +230,7 @@ impl Module {
                         %module, lsn, kind, within = why.within(),
                         "a read-only call was ended: {}", why.reason
                     );
-                    ReadError::Trap(why.reason)
+                    trapped(why.reason, held_bytes)
                 }
                 CallError::Deadline => ReadError::Deadline,
                 CallError::Fault(fault) => ReadError::Fault(fault),
@@ -238,6 +249,19 @@ impl Compiled {
             idle.push(live);
         }
     }
+}
+
+/// Returns the error for a trap. A module traps if it gets no more memory, and it may have asked
+/// for as much again as it has.
+fn trapped(reason: String, held_bytes: usize) -> ReadError {
+    if held_bytes as u64 <= MEMORY_BYTES_MAX / 2 {
+        return ReadError::Trap(reason);
+    }
+    let message = format!(
+        "the module aborted while it used {held_bytes} of its {MEMORY_BYTES_MAX} bytes of memory \
+         ({reason}); send less at once, or make the object smaller"
+    );
+    Failure::of(errors::MEMORY_LIMIT, message).into()
 }
 
 /// Returns the kind of a request for the local log: its first words, which contain no values.

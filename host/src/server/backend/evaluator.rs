@@ -6,28 +6,35 @@
 //! there is work. An evaluation can begin again because it only reads. The simulation has no
 //! threads and evaluates statements in place.
 //!
+//! Users take turns at the threads, and some threads are only for users who have none yet. So no
+//! user can make the statements of another one wait.
+//!
 //! The time limit ends a module, but not a read from a disk that hangs. So one thread of the
 //! callers' runtime never evaluates, and serves the sockets and timers of all clients meanwhile.
 
-use std::collections::VecDeque;
+mod queue;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use quorate_wire::{Failure, errors};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
+use self::queue::{Queue, THREADS, Work};
 use crate::raft::ExecutionMode;
 
 /// Time limit of an evaluation in the simulation. Only an evaluation that never ends reaches it.
 const INLINE_LIMIT: Duration = Duration::from_secs(600);
 /// Maximum time of an evaluation, however long the statement may take. Clients choose that time,
-/// and a few long evaluations could occupy all threads, so that no other statement is evaluated.
+/// and a few long evaluations could occupy the threads of their user for good.
 const EVALUATION_TIME_MAX: Duration = Duration::from_secs(30);
+/// Maximum time that an evaluation waits for a thread.
+const WAITING_TIME_MAX: Duration = Duration::from_secs(30);
 /// Maximum processor time of an evaluation on the thread of the caller, which serves other clients
 /// too. The module notices the end up to five milliseconds later.
 pub const SHORT_PROCESSOR_TIME: Duration = Duration::from_millis(2);
@@ -38,15 +45,8 @@ const SHORT_TIME: Duration = Duration::from_millis(25);
 /// Number of evaluations that go to the other threads at once after one has reached these limits.
 /// So slow modules and very slow disks rarely occupy the threads of clients.
 const LONG_EXPECTED: u32 = 100;
-/// Number of threads. A module can occupy a thread until the deadline, so this may exceed the
-/// number of processors.
-const THREADS: usize = 8;
-/// Maximum number of evaluations that wait for a thread. Further statements are refused.
-const WAITING_MAX: usize = 16_384;
 /// Stack size of a thread in bytes, for the module and the host.
 const STACK_BYTES: usize = 4 * crate::wasm::STACK_BYTES;
-
-type Work = Box<dyn FnOnce() + Send>;
 
 /// Runs evaluations. After it is dropped, its threads end as soon as the queue is empty.
 pub struct Evaluator {
@@ -69,13 +69,6 @@ pub struct Short<'a> {
 struct Shared {
     queue: Mutex<Queue>,
     work: Condvar,
-}
-
-#[derive(Default)]
-struct Queue {
-    waiting: VecDeque<Work>,
-    sleeping: usize,
-    ended: bool,
 }
 
 impl Evaluator {
@@ -131,26 +124,45 @@ impl Evaluator {
         Some(Short { evaluator: self, limit: std::time::Instant::now() + SHORT_TIME })
     }
 
-    /// Runs `work` on one of the threads. Dropping the future does not stop it.
+    /// Runs `work` of a user on one of the threads, and passes it the time at which it must end.
+    /// Dropping the future does not stop work that has begun.
     ///
     /// # Errors
-    /// The error of `work`; 1040 if too many evaluations wait; 1105 if `work` panics.
+    /// The error of `work`; 1040 if too many evaluations wait, or if it cannot begin in time; 1105
+    /// if `work` panics.
     pub async fn run<T: Send + 'static>(
         &self,
-        work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+        user: u64,
+        deadline: Instant,
+        work: impl FnOnce(std::time::Instant) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
-        let Some(threads) = &self.threads else { return work() };
-        let (reply, answer) = oneshot::channel();
+        let Some(threads) = &self.threads else { return work(self.limit(deadline)) };
+        let (reply, mut answer) = oneshot::channel();
+        // Set by the thread when it begins, or here when the wait ends, whichever is first.
+        let is_decided = Arc::new(AtomicBool::new(false));
+        let is_too_late = Arc::clone(&is_decided);
         let work: Work = Box::new(move || {
+            if reply.is_closed() || is_too_late.swap(true, Ordering::Relaxed) {
+                return;
+            }
+            let limit = deadline.into_std().min(std::time::Instant::now() + EVALUATION_TIME_MAX);
             // A panic drops `reply`, which ends the wait on the other side with an error.
-            let run = catch_unwind(AssertUnwindSafe(work));
-            if let Ok(result) = run {
+            if let Ok(result) = catch_unwind(AssertUnwindSafe(|| work(limit))) {
                 // Fails if the caller no longer waits for the answer.
                 let _ = reply.send(result);
             }
         });
-        threads.push(work)?;
-        answer.await.unwrap_or_else(|_| Err(panicked()))
+        if !threads.queue.lock().push(user, work) {
+            return Err(busy());
+        }
+        threads.work.notify_one();
+        let latest = deadline.min(Instant::now() + WAITING_TIME_MAX);
+        let answer = match timeout_at(latest, &mut answer).await {
+            Ok(answer) => answer,
+            Err(_elapsed) if is_decided.swap(true, Ordering::Relaxed) => answer.await,
+            Err(_elapsed) => return Err(busy()),
+        };
+        answer.unwrap_or_else(|_| Err(panicked()))
     }
 }
 
@@ -179,38 +191,24 @@ fn panicked() -> Failure {
     Failure::of(errors::OTHER, "a bug in this frontend ended the statement")
 }
 
-impl Shared {
-    fn push(&self, work: Work) -> Result<(), Failure> {
-        let mut queue = self.queue.lock();
-        if queue.waiting.len() >= WAITING_MAX {
-            let message = "too many statements wait for evaluation on this frontend; nothing was \
-                           changed. Run the statement again later, or on another frontend";
-            return Err(Failure::of(errors::BUSY, message));
-        }
-        queue.waiting.push_back(work);
-        if queue.sleeping > 0 {
-            self.work.notify_one();
-        }
-        Ok(())
-    }
+fn busy() -> Failure {
+    let message = "too many statements wait for evaluation on this frontend; nothing was changed. \
+                   Run the statement again later, or on another frontend";
+    Failure::of(errors::BUSY, message)
+}
 
+impl Shared {
     fn run(&self) {
+        let mut queue = self.queue.lock();
         loop {
-            let work = {
-                let mut queue = self.queue.lock();
-                loop {
-                    if let Some(work) = queue.waiting.pop_front() {
-                        break work;
-                    }
-                    if queue.ended {
-                        return;
-                    }
-                    queue.sleeping += 1;
-                    self.work.wait(&mut queue);
-                    queue.sleeping -= 1;
+            match queue.begin() {
+                Some((user, work)) => {
+                    MutexGuard::unlocked(&mut queue, work);
+                    queue.end(user);
                 }
-            };
-            work();
+                None if queue.is_closed => return,
+                None => self.work.wait(&mut queue),
+            }
         }
     }
 }
@@ -218,7 +216,7 @@ impl Shared {
 impl Drop for Evaluator {
     fn drop(&mut self) {
         if let Some(threads) = &self.threads {
-            threads.queue.lock().ended = true;
+            threads.queue.lock().is_closed = true;
             threads.work.notify_all();
         }
     }
@@ -229,14 +227,18 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
+    fn soon() -> Instant {
+        Instant::now() + Duration::from_secs(20)
+    }
+
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_panic_is_answered_and_the_thread_goes_on() {
         let evaluator = Evaluator::start(ExecutionMode::Thread).unwrap();
         for _ in 0..2 * THREADS {
-            let failure = evaluator.run::<()>(|| panic!("a defect")).await.unwrap_err();
-            assert_eq!(failure.code, 1105);
+            let failure = evaluator.run::<()>(1, soon(), |_| panic!("a defect")).await;
+            assert_eq!(failure.unwrap_err().code, 1105);
         }
-        assert_eq!(evaluator.run(|| Ok(7)).await, Ok(7));
+        assert_eq!(evaluator.run(1, soon(), |_| Ok(7)).await, Ok(7));
         for _ in 0..2 {
             let short = evaluator.short().unwrap();
             assert_eq!(short.run::<()>(|| panic!("a defect")).unwrap_err().code, 1105);
@@ -263,11 +265,25 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn more_than_may_wait_are_refused() {
-        let shared = Arc::new(Shared::default());
-        for _ in 0..WAITING_MAX {
-            shared.push(Box::new(|| {})).unwrap();
-        }
-        assert_eq!(shared.push(Box::new(|| {})).unwrap_err().code, 1040);
+    async fn a_user_with_endless_work_waits_until_the_deadline_and_another_one_does_not() {
+        let evaluator = Evaluator::start(ExecutionMode::Thread).unwrap();
+        let gate = Arc::new(tokio::sync::RwLock::new(()));
+        let closed = gate.write().await;
+        let endless = (0..2 * THREADS).map(|_| {
+            let gate = Arc::clone(&gate);
+            evaluator.run(1, soon(), move |_| {
+                drop(gate.blocking_read());
+                Ok(())
+            })
+        });
+        let others = async {
+            assert_eq!(evaluator.run(2, soon(), |_| Ok(7)).await, Ok(7));
+            let late = evaluator.run(1, Instant::now() + Duration::from_millis(50), |_| Ok(7));
+            assert!(errors::BUSY.is(&late.await.unwrap_err()));
+            drop(closed);
+        };
+        let all = futures_util::future::join_all(endless);
+        let (ended, ()) = futures_util::future::join(all, others).await;
+        assert!(ended.iter().all(Result::is_ok));
     }
 }

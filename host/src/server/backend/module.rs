@@ -7,8 +7,13 @@
 
 mod decide;
 mod documents;
+mod failures;
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Poll;
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, Reply, errors};
@@ -16,6 +21,7 @@ use tokio::time::Instant;
 
 use self::decide::{Decided, Decision, Evaluated};
 use self::documents::Written;
+use self::failures::{passing, rejected};
 use super::Services;
 use crate::raft::ProposeError;
 use crate::session::{Answer, Request, StatementContext};
@@ -40,24 +46,41 @@ enum Ended {
 }
 
 impl Services {
+    /// Executes a request. Once it is cancelled, the next poll ends it, unless its command may be
+    /// in the log. So a session that stops waiting can tell whether nothing was changed.
     pub(super) async fn run_module(
         &self,
         context: StatementContext,
         request: Request,
     ) -> Result<Answer, Failure> {
+        let (cancel, is_proposed) = (context.cancel.clone(), AtomicBool::new(false));
+        let mut steps = pin!(self.run_steps(context, Arc::new(request), &is_proposed));
+        poll_fn(|waker| match cancel.is_cancelled() && !is_proposed.load(Ordering::Relaxed) {
+            true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),
+            false => steps.as_mut().poll(waker),
+        })
+        .await
+    }
+
+    async fn run_steps(
+        &self,
+        context: StatementContext,
+        request: Arc<Request>,
+        is_proposed: &AtomicBool,
+    ) -> Result<Answer, Failure> {
+        let passing = |failure| passing(&request, failure);
         let mut is_deferred = self.barrier.may_defer(&context);
         if !is_deferred {
-            self.barrier.wait(&context).await?;
+            self.barrier.wait(&context).await.map_err(passing)?;
         }
         if self.cluster.machine().view().active().is_none() {
             // A frontend that has just joined may not have applied the first activation yet.
             self.barrier.catch_up(context.deadline).await?;
         }
-        let request = Arc::new(request);
         let (mut conflicts, mut missing) = (0, None);
         for _ in 0..EVALUATIONS_MAX {
             let began = Instant::now();
-            let evaluated = self.evaluate_with_documents(&context, &request).await;
+            let evaluated = self.evaluate_with_documents(&context, &request).await.map_err(passing);
             if is_deferred && !evaluated.as_ref().is_ok_and(Evaluated::replaces_documents) {
                 // `apply` does not check this result, so it must come from a confirmed state. Only
                 // a failure at the deadline is final, because no time is left to confirm it.
@@ -66,7 +89,7 @@ impl Services {
                 {
                     return Err(failure);
                 }
-                self.barrier.wait(&context).await?;
+                self.barrier.wait(&context).await.map_err(passing)?;
                 is_deferred = false;
                 continue;
             }
@@ -103,6 +126,7 @@ impl Services {
             // A command without documents is refused as it is: see `NextStep` of the interface.
             let may_repeat = written.is_some() && conflicts < CONFLICTS_MAX;
             let written = written.unwrap_or_default();
+            is_proposed.store(true, Ordering::Relaxed);
             let ended = self.propose(&context, &request, digest, command, &written).await;
             match ended? {
                 Ended::Applied(reply, lsn) => {
@@ -115,6 +139,7 @@ impl Services {
                     return Ok(Answer { reply, lsn: lsn.0, documents });
                 }
                 Ended::Again(lsn, failure) => {
+                    is_proposed.store(false, Ordering::Relaxed);
                     if errors::CONFLICT.is(&failure) {
                         if !may_repeat {
                             return Err(failure);
@@ -125,7 +150,7 @@ impl Services {
                 }
             }
         }
-        Err(Rejection::ModuleChanged.failure())
+        Err(rejected(&request, Rejection::ModuleChanged))
     }
 
     /// Proposes a command and waits for its outcome. Deletes the documents that were written for it
@@ -185,7 +210,8 @@ impl Services {
                 // this frontend knows the statement.
                 let statement = decide::excerpt(request);
                 tracing::warn!(lsn = lsn.0, ?rejection, statement, "a command was rejected");
-                Err(self.rejected(context, rejection, (lsn, &payload)))
+                let failure = self.rejected(context, rejection, (lsn, &payload));
+                Err(Failure { message: failure.message, ..rejected(request, rejection) })
             }
         }
     }

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::Services;
 use super::documents::{Reading, Written};
+use super::failures::{lasting, passing};
 use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
 use crate::server::backend::permission::check_module;
 use crate::session::{Request, StatementContext};
@@ -128,15 +129,15 @@ impl Services {
             Ok(Evaluation::Read(_)) => {
                 let message =
                     format!("the module asked for documents more than {ROUNDS_MAX} times");
-                return Err(Failure::of(errors::OTHER, message));
+                return Err(lasting(request, Failure::of(errors::OTHER, message)));
             }
-            Err(error) => {
-                if let ReadError::Trap(why) = &error {
-                    let statement = excerpt(request);
-                    tracing::warn!(lsn, statement, "a statement trapped: {why}");
-                }
-                return Err(self.unevaluated(context, &error));
+            Err(ReadError::Failure(refusal)) => return Err(refusal),
+            Err(ref error @ ReadError::Trap(ref why)) => {
+                let statement = excerpt(request);
+                tracing::warn!(lsn, statement, "a statement trapped: {why}");
+                return Err(lasting(request, self.unevaluated(context, error)));
             }
+            Err(error) => return Err(passing(request, error.failure())),
         };
         Ok(Decided { lsn, digest, decision })
     }
@@ -183,7 +184,8 @@ impl Services {
             short.was_cut_off();
             documents = evaluated.documents;
         }
-        Box::pin(self.evaluator.run(move || evaluation((deadline, None), view, documents))).await
+        let evaluation = move |limit| evaluation((limit, None), view, documents);
+        Box::pin(self.evaluator.run(context.caller.id, context.deadline, evaluation)).await
     }
 
     /// Lets the active module turn a failure into the answer to an HTTP request. Returns `None` if
@@ -193,15 +195,16 @@ impl Services {
         failure: Failure,
     ) -> Option<HttpAnswer> {
         let machine = self.cluster.machine().clone();
-        let deadline = self.evaluator.limit(Instant::now() + FAILURE_TIMEOUT);
-        let rendering = move || {
+        let rendering = move |deadline| {
             let view = machine.view();
             let call = view.read_call(Caller::root(), deadline, &Cancel::default());
             let Some((active, call)) = view.active().zip(call) else { return Ok(None) };
             let rendered = active.module.http_failure(call, &failure);
             rendered.map(Some).map_err(|error| error.failure())
         };
-        self.evaluator.run(rendering).await.unwrap_or_else(|error| {
+        // The evaluations of the client's user may wait, and this must not wait behind them.
+        let deadline = Instant::now() + FAILURE_TIMEOUT;
+        self.evaluator.run(Caller::HOST.id, deadline, rendering).await.unwrap_or_else(|error| {
             tracing::warn!(%error, "the module cannot answer a failed HTTP request");
             None
         })
