@@ -57,7 +57,7 @@ fn many_listings_at_once_do_not_keep_a_client_from_writing() {
 
 #[test]
 fn the_memory_of_a_module_counts_towards_the_limit_for_clients() {
-    for (limit, error) in [(8 << 20, "client_mem_limit"), (1 << 30, "ERROR 1041")] {
+    for (limit, error) in [(8 << 20, "client_mem_limit"), (1 << 30, "aborted")] {
         let dir = crate::folder();
         let mut frontend = Frontend::new(dir.path(), None, Some(modules::FAULTY));
         frontend.configure("client_mem_limit", limit);

@@ -1,13 +1,13 @@
 //! The folders and files that a configuration gives to its frontend.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::Config;
 
 impl Config {
     /// Returns the folders and files of the frontend itself, each with its name for messages.
     pub fn own_places(&self) -> Vec<(&'static str, PathBuf)> {
-        let set = |path: &PathBuf| Some(path.clone()).filter(|path| !path.as_os_str().is_empty());
+        let set = |path: &Path| Some(path.to_owned()).filter(|path| !path.as_os_str().is_empty());
         // The source of a setting from a file is the path and a line.
         let file = self.settings.values().find_map(|setting| {
             let (source, _line) = setting.source_name.rsplit_once(':')?;

@@ -61,6 +61,8 @@ pub struct ReadCall {
 enum Purpose {
     /// `evaluate`, with which every write begins. Some slots are reserved for it.
     Evaluation,
+    /// The same for an HTTP request, whose client needs a status that tells if it is too large.
+    Http,
     /// `http-failure`, which ends a request. It may use the reserved slots, but not the store.
     Failure,
     /// One page of rows or findings, or the description of a relation.
@@ -89,7 +91,9 @@ impl Module {
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
-        let evaluated = self.read(call, Purpose::Evaluation, kind, |live, exports| {
+        let is_http = matches!(request, Request::Http(_));
+        let purpose = if is_http { Purpose::Http } else { Purpose::Evaluation };
+        let evaluated = self.read(call, purpose, kind, |live, exports| {
             exports.evaluate(live, (session, request, &documents[..]))
         })?;
         Evaluation::of(evaluated, request)
@@ -230,7 +234,7 @@ impl Module {
                         %module, lsn, kind, within = why.within(),
                         "a read-only call was ended: {}", why.reason
                     );
-                    trapped(why.reason, held_bytes)
+                    trapped(purpose, why.reason, held_bytes)
                 }
                 CallError::Deadline => ReadError::Deadline,
                 CallError::Fault(fault) => ReadError::Fault(fault),
@@ -253,8 +257,8 @@ impl Compiled {
 
 /// Returns the error for a trap. A module traps if it gets no more memory, and it may have asked
 /// for as much again as it has.
-fn trapped(reason: String, held_bytes: usize) -> ReadError {
-    if held_bytes as u64 <= MEMORY_BYTES_MAX / 2 {
+fn trapped(purpose: Purpose, reason: String, held_bytes: usize) -> ReadError {
+    if purpose != Purpose::Http || held_bytes as u64 <= MEMORY_BYTES_MAX / 2 {
         return ReadError::Trap(reason);
     }
     let message = format!(
