@@ -9,7 +9,7 @@ use wasmtime::ResourceLimiter;
 use super::abi::{self, Context};
 use super::accounts::CallAccounts;
 use super::call_error::{Fault, ImportError, panic_in};
-use super::engine::{MEMORY_BYTES_MAX, TABLE_ELEMENTS};
+use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::overlay::Overlay;
 use super::rules::Prices;
 use super::tracer::Tracer;
@@ -137,6 +137,7 @@ impl Call {
     /// Creates the state of an instance before its first call. The instance cannot use the store
     /// yet.
     pub fn new(module: Arc<str>, prefix: Bytes, limits: &Limits, metered: bool) -> Self {
+        let bytes_max = if metered { MEMORY_BYTES_MAX } else { READ_MEMORY_BYTES_MAX };
         Self {
             mode: Mode::Describe,
             space: Overlay::default(),
@@ -150,7 +151,7 @@ impl Call {
             prefix,
             metered,
             prices: Prices::FIRST,
-            memory: MemoryLimit { bytes: limits.memory_bytes.min(MEMORY_BYTES_MAX), held_bytes: 0 },
+            memory: MemoryLimit { bytes: limits.memory_bytes.min(bytes_max), held_bytes: 0 },
             module,
             scratch: Vec::new(),
             tracer: None,

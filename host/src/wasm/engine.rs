@@ -22,6 +22,9 @@ use crate::types::Level;
 /// depends on it.
 pub const MEMORY_BYTES_MAX: u64 = 256 << 20;
 
+/// The maximum linear memory of a read-only call. It holds documents, and decides no outcome.
+pub(super) const READ_MEMORY_BYTES_MAX: u64 = 512 << 20;
+
 /// The maximum fuel per command that a module can be granted: about ten seconds.
 pub const FUEL_MAX: u64 = 20_000_000_000;
 
@@ -145,11 +148,11 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     // Outcome: memory slots are reserved ahead, so growing a memory never fails because the machine
     // lacks address space. Only the limiter refuses growth, by constants. If the machine runs out
     // of memory, the process dies.
-    config.allocation_strategy(InstanceAllocationStrategy::Pooling(pool(match purpose {
-        Purpose::Apply => APPLY_INSTANCES,
+    config.allocation_strategy(InstanceAllocationStrategy::Pooling(match purpose {
+        Purpose::Apply => pool(APPLY_INSTANCES, MEMORY_BYTES_MAX),
         // Idle instances need slots too.
-        Purpose::Read(limiter) => limiter + IDLE_INSTANCES,
-    })));
+        Purpose::Read(limiter) => pool(limiter + IDLE_INSTANCES, READ_MEMORY_BYTES_MAX),
+    }));
     config.memory_reservation(RESERVED_BYTES);
     config.memory_may_move(false);
     // A new instance maps its initial memory instead of copying it.
@@ -190,7 +193,7 @@ fn features(config: &mut Config) {
     config.wasm_extended_const(true);
 }
 
-fn pool(instances: u32) -> PoolingAllocationConfig {
+fn pool(instances: u32, memory_bytes: u64) -> PoolingAllocationConfig {
     let mut pool = PoolingAllocationConfig::new();
     pool.total_component_instances(instances);
     pool.total_core_instances(instances * CORE_INSTANCES);
@@ -201,7 +204,7 @@ fn pool(instances: u32) -> PoolingAllocationConfig {
     pool.max_tables_per_component(TABLES);
     pool.max_core_instance_size(INSTANCE_BYTES);
     pool.max_component_instance_size(INSTANCE_BYTES);
-    pool.max_memory_size(MEMORY_BYTES_MAX as usize);
+    pool.max_memory_size(memory_bytes as usize);
     pool.table_elements(TABLE_ELEMENTS);
     pool.linear_memory_keep_resident(RESIDENT_BYTES);
     pool.table_keep_resident(TABLE_ELEMENTS * size_of::<usize>());

@@ -18,7 +18,7 @@ use super::abi::{self, CheckPage, ClientSession, RelationPage, Request};
 use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, ReadError};
 use super::description;
-use super::engine::MEMORY_BYTES_MAX;
+use super::engine::READ_MEMORY_BYTES_MAX;
 use super::evaluation::{Document, Evaluation};
 use super::exports::Exports;
 use super::module::{Code, Compiled, Module};
@@ -204,7 +204,7 @@ impl Module {
             None => {
                 // No outcome depends on a read-only call, so it may have more memory than a
                 // command.
-                let memory_bytes = MEMORY_BYTES_MAX;
+                let memory_bytes = READ_MEMORY_BYTES_MAX;
                 let limits = Limits { memory_bytes, ..self.description().limits };
                 let mut call = Call::new(Arc::clone(&self.name), prefix, &limits, false);
                 call.begin(mode, Overlay::new(view), context);
@@ -258,11 +258,11 @@ impl Compiled {
 /// Returns the error for a trap. A module traps if it gets no more memory, and it may have asked
 /// for as much again as it has.
 fn trapped(purpose: Purpose, reason: String, held_bytes: usize) -> ReadError {
-    if purpose != Purpose::Http || held_bytes as u64 <= MEMORY_BYTES_MAX / 2 {
+    if purpose != Purpose::Http || held_bytes as u64 <= READ_MEMORY_BYTES_MAX / 2 {
         return ReadError::Trap(reason);
     }
     let message = format!(
-        "the module aborted while it used {held_bytes} of its {MEMORY_BYTES_MAX} bytes of memory \
+        "the module aborted while it used {held_bytes} of its {READ_MEMORY_BYTES_MAX} bytes of memory \
          ({reason}); send less at once, or make the object smaller"
     );
     Failure::of(errors::MEMORY_LIMIT, message).into()
