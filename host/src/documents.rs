@@ -18,6 +18,7 @@ mod disk;
 mod engine_keys;
 mod folders;
 mod keys;
+mod listing;
 mod location;
 mod marker;
 mod memory;

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
-use futures_util::stream::{self, BoxStream};
-use futures_util::{FutureExt, StreamExt, TryStreamExt};
+use futures_util::stream::BoxStream;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use object_store::client::{HttpError, HttpErrorKind};
 use object_store::local::LocalFileSystem;
@@ -24,7 +24,7 @@ use super::keys::Keys;
 use super::own_places::OwnPlaces;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
-    disk,
+    disk, listing,
 };
 use crate::config::Config;
 
@@ -131,7 +131,7 @@ impl Stores {
 
     /// Returns the client for a location, and the path there. The client repeats each request up to
     /// `retries` times.
-    async fn client(
+    pub(super) async fn client(
         &self,
         location: &Location,
         retries: usize,
@@ -274,20 +274,7 @@ impl DocumentStore for Stores {
     }
 
     fn list(&self, folder: &Location) -> BoxStream<'static, Result<Listed, StoreError>> {
-        let (stores, folder) = (self.clone(), folder.clone());
-        let open = async move {
-            let (client, path) = stores.client(&folder, LIST_RETRIES).await?;
-            let found = client.list(Some(&path)).map_err(translated);
-            let listed = move |meta: object_store::ObjectMeta| {
-                let location = format!("{}/{}", folder.bucket(), meta.location);
-                // Skip names that no document can have.
-                let location = Location::parse(&location).ok();
-                let (bytes, created_us) = (meta.size, meta.last_modified.timestamp_micros());
-                ready(Ok(location.map(|location| Listed { location, bytes, created_us })))
-            };
-            Ok(found.try_filter_map(listed))
-        };
-        stream::once(open).try_flatten().boxed()
+        listing::list(self, folder)
     }
 
     fn resolve(&self, location: &Location) -> BoxFuture<'static, Result<Location, StoreError>> {
@@ -308,7 +295,7 @@ fn on_disk<T: Send + 'static>(
 }
 
 /// Translates an error, so that it tells if the call may have taken effect.
-fn translated(error: Error) -> StoreError {
+pub(super) fn translated(error: Error) -> StoreError {
     let mut reason = error.to_string();
     if reason.contains(NO_KEYS) {
         return StoreError::new(StoreErrorKind::Refused, NO_KEYS);
