@@ -23,6 +23,7 @@ mod location;
 mod marker;
 mod memory;
 mod own_places;
+mod parts;
 mod store;
 mod stores;
 #[cfg(test)]
@@ -33,6 +34,7 @@ pub use claims::Peers;
 pub use client::{Charge, Documents};
 pub use counts::DocumentCounts;
 pub use engine_keys::EngineKeys;
+pub use listing::ListedPart;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};

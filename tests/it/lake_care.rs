@@ -2,10 +2,12 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use quorate_tests::lake::{self, CATALOG, Python};
-use quorate_tests::{Cluster, Ended, run_program};
+use quorate_tests::lake::{self, CATALOG, Python, S3};
+use quorate_tests::{Cluster, Ended, Frontend, binary, run_program};
+use tempfile::TempDir;
 
 /// Creates tables in the SQLite catalog of PyIceberg, one of them in another folder.
 const OLD: &str = "
@@ -48,6 +50,15 @@ fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     files.filter(|path| path.to_string_lossy().ends_with(ending)).collect()
 }
 
+/// Makes all files below a folder a week old.
+fn age(folder: &Path) {
+    let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
+    for file in files(folder, "") {
+        let file = File::options().append(true).open(file).expect("the file exists");
+        file.set_modified(week_ago).expect("a test may change times");
+    }
+}
+
 #[test]
 fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     let dir = crate::folder();
@@ -64,7 +75,14 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
 
     let database = format!("{folder}/old.db");
     let from = ["--from", &database];
-    quorate("import", &from).expect(1, &["stop everything", "repeat it with --yes"]);
+    quorate("import", &from).expect(
+        1,
+        &[
+            "2 to take over, 0 taken over before, 1 skipped",
+            "stop everything",
+            "repeat it with --yes",
+        ],
+    );
     let yes = [&from[..], &["--yes"]].concat();
     let skipped = "shop.far: its metadata is at";
     quorate("import", &yes).expect(1, &["2 taken over, 0 taken over before, 1 skipped", skipped]);
@@ -74,12 +92,8 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     python.run("-c", &[WORK]);
     quorate("check", &[]).expect(0, &[]);
     quorate("clean", &[]).expect(0, &["these 0 files"]);
-    let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
     let all = files(&warehouse, "");
-    for file in &all {
-        let file = File::options().append(true).open(file).expect("the file exists");
-        file.set_modified(week_ago).expect("a test may change times");
-    }
+    age(&warehouse);
     let listed = quorate("clean", &[]).expect(0, &["repeat the command with --delete"]);
     assert!(listed.lines().count() > 5 && files(&warehouse, "") == all, "{listed}");
     quorate("clean", &["--delete", "--older-than", "1h"]).expect(2, &["24h"]);
@@ -95,4 +109,198 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     }
     let missing = quorate("check", &[]).expect(65, &["MISSING: a table needs these files"]);
     assert_eq!(missing.matches("MISSING").count(), 2, "{missing}");
+}
+
+/// The beginning of the scripts of a [`Site`].
+const PRELUDE: &str = "
+import json, sys
+from pathlib import Path
+from clients import *
+folder = sys.argv[1]
+lake = pyiceberg(0)
+lake.create_namespace_if_not_exists('shop')
+def create(name, catalog=lake, **options):
+    table = catalog.create_table(f'shop.{name}', COLUMNS, **options)
+    table.append(rows(1, 2))
+    return table
+def ids(name, catalog=lake):
+    print(sorted(catalog.load_table(f'shop.{name}').scan().to_arrow()['id'].to_pylist()))
+def path(url):
+    return Path(url.removeprefix('file://'))
+def put(url):
+    path(url).parent.mkdir(parents=True, exist_ok=True)
+    path(url).write_text('x')
+def old(warehouse=f'file://{folder}/lake'):
+    catalog = load_catalog('old', type='sql', uri=f'sqlite:///{folder}/old.db', warehouse=warehouse)
+    catalog.create_namespace_if_not_exists('shop')
+    return catalog
+";
+
+/// A cluster with the catalog `lake` in a folder.
+struct Site {
+    cluster: Cluster,
+    python: Python,
+    dir: TempDir,
+}
+
+impl Site {
+    fn new() -> Self {
+        let (dir, cluster) = (crate::folder(), Cluster::start(1));
+        lake::create(&cluster, &dir.path().join("lake"));
+        Self { python: Python::of(&cluster), cluster, dir }
+    }
+
+    fn sql(&self, statement: &str) {
+        self.cluster.frontends[0].mariadb().ok(statement);
+    }
+
+    fn python(&self, script: &str) -> String {
+        let folder = self.dir.path().display().to_string();
+        self.python.run("-c", &[&format!("{PRELUDE}{script}"), &folder])
+    }
+
+    /// Makes all files of the warehouse old, and runs a verb of `quorate lake`.
+    fn quorate(&self, verb: &str, more: &[&str]) -> Ended {
+        age(&self.dir.path().join("lake"));
+        let endpoint = self.cluster.frontends[0].rpc();
+        run_program([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
+    }
+
+    fn import(&self, more: &[&str]) -> Ended {
+        let database = self.dir.path().join("old.db").display().to_string();
+        self.quorate("import", &[&["--from", &database], more].concat())
+    }
+
+    /// Returns the number of files in the warehouse whose names end like this.
+    fn count(&self, ending: &str) -> usize {
+        files(&self.dir.path().join("lake"), ending).len()
+    }
+}
+
+#[test]
+fn a_clean_up_spares_tables_of_other_catalogs_whatever_the_select_limit_is() {
+    let site = Site::new();
+    let second = site.dir.path().join("second");
+    fs::create_dir(&second).expect("a test may create folders");
+    site.sql(&format!(
+        "CREATE EXTERNAL CATALOG second PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}'); CREATE DATABASE second.shop",
+        second.display()
+    ));
+    let second = "second = load_catalog('second', uri=URIS[0], warehouse='second')";
+    site.python(&format!(
+        "{second}
+import pyarrow.parquet
+for name in 'abc':
+    location = create(name).location()
+    put(location + '/data/orphan')
+adopted = path(location + '/data/adopted.parquet')
+pyarrow.parquet.write_table(rows(3), adopted)
+create('far', second).add_files([str(adopted)])"
+    ));
+    let all = ["--delete", "--unknown-tables", "--other-files"];
+    site.sql("SET GLOBAL sql_select_limit = 0");
+    site.quorate("clean", &all).expect(1, &["sql_select_limit"]);
+    site.sql("SET GLOBAL sql_select_limit = 2");
+    site.quorate("clean", &all).expect(0, &["3 files with 3 B were deleted"]);
+    let read = format!("{second}\nfor name in 'abc': ids(name)\nids('far', second)");
+    assert_eq!(site.python(&read), "[1, 2]\n[1, 2]\n[1, 2]\n[1, 2, 3]\n");
+}
+
+#[test]
+fn files_of_other_programs_and_of_tables_without_gc_stay() {
+    let site = Site::new();
+    site.python(
+        "put(create('shared', properties={'gc.enabled': 'False'}).location() + '/data/expired')
+location = create('orders').location()
+for name in ['data/orphan', '_temporary/part', 'metadata/version-hint.text']:
+    put(f'{location}/{name}')
+for name in ['shop/hive/dt=1/000000_0', 'delta/_delta_log/0.json', '_checkpoints/chk-7/_metadata']:
+    put(f'{folder}/lake/{name}')",
+    );
+    let told = ["1 files with 1 B were deleted", "5 files with 5 B are kept", "gc.enabled off"];
+    site.quorate("clean", &["--delete"]).expect(0, &told);
+    assert_eq!(["orphan", "000000_0"].map(|name| site.count(name)), [0, 1]);
+    site.quorate("clean", &["--delete", "--other-files"]).expect(0, &["5 files with 5 B were"]);
+    assert_eq!(["expired", "000000_0"].map(|name| site.count(name)), [1, 0]);
+}
+
+#[test]
+fn a_table_in_doubt_keeps_its_files_and_the_rest_is_cleaned() {
+    let site = Site::new();
+    site.python(
+        "put(create('orders').location() + '/data/orphan')
+table = create('broken')
+put(table.location() + '/data/unsure')
+manifests = path(table.current_snapshot().manifest_list)
+manifests.rename(f'{folder}/outside.avro')
+manifests.symlink_to(f'{folder}/outside.avro')",
+    );
+    let told = ["1 files with 1 B were deleted", "lake.shop.broken: cannot use", "was not read"];
+    site.quorate("clean", &["--delete"]).expect(1, &told);
+    assert_eq!(["orphan", "unsure", ".parquet"].map(|name| site.count(name)), [0, 1, 2]);
+    site.quorate("check", &[]).expect(1, &["UNCHECKED lake.shop.broken"]);
+}
+
+#[test]
+fn the_trial_run_of_an_import_names_what_is_skipped_and_a_clean_up_keeps_that() {
+    let site = Site::new();
+    site.python(
+        "create('orders', old()).append(rows(3))
+old().rename_table('shop.orders', 'shop.orders_2025')
+create('orders', old())
+create('plain', old(f'{folder}/lake'))
+large = path(create('large', old()).metadata_location)
+large.write_text(large.read_text() + ' ' * (65 << 20))",
+    );
+    let skipped = ["skipped shop.large: its metadata has", "overlaps with the folder of table"];
+    let trial = site.import(&[]).expect(1, &skipped);
+    let real = site.import(&["--yes"]).expect(1, &["2 taken over, 0 taken over before, 2 skipped"]);
+    assert_eq!(trial.replace("to take over", "taken over"), real);
+    site.quorate("clean", &["--delete"]).expect(0, &["0 files with 0 B were", "not know 2 tables"]);
+    let found = site.quorate("check", &[]).expect(0, &[]);
+    assert_eq!(found.matches("UNKNOWN").count(), 2, "{found}");
+    let read = "ids('orders'); ids('plain'); ids('orders_2025', old()); ids('large', old())";
+    assert_eq!(site.python(read), "[1, 2]\n[1, 2]\n[1, 2, 3]\n[1, 2]\n");
+}
+
+#[test]
+fn the_file_of_a_hadoop_catalog_is_not_newer_than_the_commits_after_it() {
+    let site = Site::new();
+    site.python(
+        "document = path(create('orders', old()).metadata_location)
+hadoop = document.rename(document.with_name('v57.metadata.json'))
+lake.register_table('shop.orders', f'file://{hadoop}').append(rows(3))",
+    );
+    assert_eq!(site.quorate("check", &[]).expect(0, &[]), "");
+}
+
+#[test]
+fn odd_keys_of_a_bucket_cost_one_table_and_markers_of_folders_are_no_garbage() {
+    let (server, dir) = (S3::start(&Python::new()), crate::folder());
+    let cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend: &mut Frontend| {
+        for (name, value) in server.environment() {
+            frontend.set_environment(&name, &value);
+        }
+    });
+    lake::create_at(&cluster, &format!("s3://{}/lake", lake::BUCKET));
+    let script = format!(
+        "{PRELUDE}
+import boto3
+s3 = boto3.client('s3', endpoint_url=os.environ['AWS_ENDPOINT_URL'], region_name='us-east-1')
+for name, keys in [('a', ['data/dir/']), ('odd', ['data/x//y']), ('z', [])]:
+    bucket, table = create(name).location().removeprefix('s3://').split('/', 1)
+    for key in keys + ['data/orphan']:
+        s3.put_object(Bucket=bucket, Key=f'{{table}}/{{key}}', Body=b'')"
+    );
+    Python::of(&cluster).with(server.environment()).run("-c", &[&script, ""]);
+    let mut clean = Command::new(binary());
+    clean.env_clear().envs(server.environment());
+    clean.args(["lake", "clean", CATALOG, "--older-than", "0s", "--endpoints"]);
+    let told = ["these 2 files", "data/x//", "Rename or delete"];
+    let listed = Ended::of(clean.arg(cluster.frontends[0].rpc())).expect(1, &told);
+    assert!(
+        listed.lines().all(|line| line.ends_with("/orphan") && !line.contains("/odd")),
+        "{listed}"
+    );
 }

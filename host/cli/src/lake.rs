@@ -1,29 +1,28 @@
 //! `quorate lake`: looks after the warehouse of an Iceberg catalog.
 //!
 //! These commands are clients. They ask a frontend for the tables, and read and delete files with
-//! the keys of the machine on which they run. [`iceberg`] knows the files of a table.
+//! the keys of the machine on which they run. The library `quorate_lake` does the work.
 
 mod catalog;
 mod check;
 mod clean;
 mod files;
-mod iceberg;
 mod import;
 mod inventory;
-mod paths;
 mod register;
 mod rest;
-mod survey;
-#[cfg(test)]
-mod testing;
 
 use clap::{Args, Subcommand};
+use indicatif::ProgressBar;
+use quorate_lake::Progress;
 
 use super::Exit;
 pub use catalog::rest;
-pub use clean::clean_up;
-pub use inventory::{Inventory, State, Table};
+pub use inventory::{Inventory, State, Table, clean_up};
 pub use rest::{Properties, Rest};
+
+/// The template of the bar for [`progress`].
+const BAR: &str = "{spinner} {human_pos} {msg}";
 
 #[derive(Args)]
 pub struct Arguments {
@@ -41,6 +40,21 @@ enum Verb {
     Import(import::Arguments),
     /// Add a table whose metadata file exists
     Register(register::Arguments),
+}
+
+/// Returns a function that shows the progress of a command on standard error.
+fn progress(bar: &ProgressBar) -> impl FnMut(Progress) + Send + use<> {
+    let bar = bar.clone();
+    move |progress| {
+        let (what, done) = match progress {
+            Progress::Tables(tables) => ("tables read", tables as u64),
+            Progress::Files(files) => ("files listed", files),
+        };
+        if bar.message() != what {
+            bar.set_message(what);
+        }
+        bar.set_position(done);
+    }
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {

@@ -32,9 +32,6 @@ use crate::config::Config;
 const KEYS_FRESH: Duration = Duration::from_secs(5);
 /// Maximum number of buckets whose connections stay open.
 const BUCKETS_MAX: usize = 100;
-/// Maximum number of times that the request for one page of a listing is repeated. Callers cannot
-/// repeat it without the pages before.
-const LIST_RETRIES: usize = 5;
 /// Maximum length of the reason that a store gives, in bytes.
 const REASON_BYTES_MAX: usize = 500;
 

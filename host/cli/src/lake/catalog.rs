@@ -1,23 +1,24 @@
 //! Asks a frontend about a catalog.
 
+mod rows;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
 use clap::Args;
-use quorate::documents::{Documents, Location, Stores};
+use quorate::documents::{Documents, Stores};
+use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
-use quorate::proto::client::{Row, Rows, SubscribeRequest};
 use quorate::types::{ClusterId, Generation};
-use quorate_sql::quote_string;
+use quorate_lake::{Inventory, Place};
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
-use super::inventory::{Inventory, State, Table};
 use super::rest::Rest;
-use crate::client::{Client, Connector, Endpoints, latest_rows, message, port};
-use crate::{Exit, table};
+use crate::Exit;
+use crate::client::{Client, Connector, Endpoints, message, port};
 
 /// Time limit for one statement.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -47,10 +48,12 @@ pub struct Catalog {
     /// The address of the gRPC port.
     address: String,
     /// The folder of the catalog.
-    pub warehouse: Location,
+    pub warehouse: Place,
     pub files: Files,
     /// The warehouse as the frontends of this cluster see it.
     documents: Documents,
+    /// True if each look at the tables also checks the owner of the warehouse.
+    pub must_own: bool,
 }
 
 impl Source {
@@ -58,23 +61,23 @@ impl Source {
         let Self { catalog: name, endpoints, keys_file } = self;
         let connector = endpoints.login.connector().await?;
         let (mut client, address) = endpoints.reach(&connector).await?;
-        let warehouse = warehouse(&mut client, &name).await?;
-        let store = Arc::new(Stores::of_process(keys_file));
-        let documents = Documents::new(store.clone(), owner(&mut client).await?, 0, CACHE_BYTES);
-        let (address, files) = (address.to_owned(), Files::new(store));
-        Ok(Catalog { name, client, connector, address, warehouse, files, documents })
+        let (name, warehouse) = warehouse(&mut client, &name).await?;
+        let stores = Stores::of_process(keys_file);
+        let owner = owner(&mut client).await?;
+        let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES);
+        let (address, files, must_own) = (address.to_owned(), Files::real(stores), false);
+        Ok(Catalog { name, client, connector, address, warehouse, files, documents, must_own })
     }
 }
 
-/// Returns the folder of a catalog.
-async fn warehouse(client: &mut Client, name: &str) -> anyhow::Result<Location> {
-    let query =
-        format!("SELECT Location FROM quorate.warehouses WHERE Name = {}", quote_string(name));
-    let found = latest_rows(client, &query, TIMEOUT).await?;
-    let Some(row) = found.rows.first() else {
-        bail!("there is no Iceberg catalog '{name}'; SHOW CATALOGS lists all catalogs")
-    };
-    place(&found, row, "Location")
+/// Returns the name and the folder of a catalog.
+async fn warehouse(client: &mut Client, name: &str) -> anyhow::Result<(String, Place)> {
+    let (inventory, names) = rows::read(client).await?;
+    let similar = || names.iter().position(|known| known.eq_ignore_ascii_case(name));
+    let at = names.iter().position(|known| known == name).or_else(similar).with_context(|| {
+        format!("there is no Iceberg catalog '{name}'; SHOW CATALOGS lists all catalogs")
+    })?;
+    Ok((names[at].clone(), inventory.warehouses[at].clone()))
 }
 
 /// Returns the id and the generation of the cluster.
@@ -90,42 +93,20 @@ async fn owner(client: &mut Client) -> anyhow::Result<(ClusterId, Generation)> {
     Ok((ClusterId(first.cluster_id), Generation(first.generation)))
 }
 
-impl Catalog {
-    /// Returns the present tables and views. If `of_all` is true, adds those of other catalogs in
-    /// the same kind of store, because two URLs can lead to one folder.
-    pub async fn inventory(&mut self, of_all: bool) -> anyhow::Result<Inventory> {
-        let query = format!(
-            "SELECT Name, State, Location, MetadataLocation, Catalog = {name} AS IsOwn \
-             FROM quorate.warehouse_tables WHERE Catalog = {name} OR {of_all}",
-            name = quote_string(&self.name)
-        );
-        // An older state would lack tables whose files are old enough to be deleted.
-        let found = latest_rows(&mut self.client, &query, TIMEOUT).await?;
-        let table = |row| {
-            let state = match table::cell(&found, row, "State").as_deref() {
-                Some("LIVE") => State::Live,
-                Some("DROPPED") => State::Recoverable,
-                Some("PURGED") => State::Purged,
-                other => bail!("the frontend sent the unknown state {other:?}"),
-            };
-            let name = table::cell(&found, row, "Name").unwrap_or_default();
-            let folder = place(&found, row, "Location")?;
-            Ok(Table { name, state, folder, document: place(&found, row, "MetadataLocation")? })
-        };
-        let mut tables = Vec::new();
-        for row in &found.rows {
-            let (is_own, table) = (table::cell(&found, row, "IsOwn"), table(row)?);
-            if is_own.as_deref() == Some("1") || table.folder.scheme() == self.warehouse.scheme() {
-                tables.push(table);
-            }
+impl quorate_lake::Catalog for Catalog {
+    async fn look(&mut self) -> anyhow::Result<Inventory> {
+        if self.must_own {
+            self.check_owner().await?;
         }
-        Ok(Inventory { warehouse: self.warehouse.clone(), tables })
+        Ok(rows::read(&mut self.client).await?.0)
     }
+}
 
+impl Catalog {
     /// Checks that the warehouse belongs to this cluster and generation.
     pub async fn check_owner(&self) -> anyhow::Result<()> {
         let deadline = Instant::now() + OWNER_TIMEOUT;
-        let checked = self.documents.check_owner(&self.warehouse, deadline).await;
+        let checked = self.documents.check_owner(&location(&self.warehouse)?, deadline).await;
         checked.map_err(|failure| anyhow!(failure.message))
     }
 
@@ -148,8 +129,4 @@ pub async fn rest(
     })?;
     let (url, access) = connector.http(address, port)?;
     Rest::connect(&url, catalog, &access).await
-}
-
-fn place(rows: &Rows, row: &Row, column: &str) -> anyhow::Result<Location> {
-    location(&table::cell(rows, row, column).unwrap_or_default())
 }

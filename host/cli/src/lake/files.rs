@@ -1,72 +1,132 @@
-//! Reads, lists and deletes the files of a warehouse.
+//! Gives the library `quorate_lake` the stores of this machine.
 
-use std::borrow::Cow;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
-use futures_util::stream::BoxStream;
-use quorate::documents::{Calls, DocumentStore, Listed, Location, StoreError};
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, StreamExt, TryStreamExt};
+use quorate::documents::{
+    Calls, DocumentStore, ListedPart, Location, StoreError, StoreErrorKind, Stores,
+};
+use quorate_lake::{Entry, FILE_BYTES_MAX, Listed, Place, Store};
 use tokio::time::Instant;
 
-/// Time limit for a file, including all attempts.
-const TIMEOUT: Duration = Duration::from_secs(120);
+/// Time limit for a call, including all attempts.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit once this many calls in a row have failed. Else a store that is away would cost the
+/// long one for each file.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(5);
+const FAILURES_MAX: u32 = 16;
+/// Size in bytes of the parts in which a file is read that is too large for a frontend.
+const PART_BYTES: usize = 8 << 20;
 
 /// The files that the keys of this machine open. Repeats calls that were not answered.
 #[derive(Clone)]
 pub struct Files {
     store: Arc<dyn DocumentStore>,
+    /// The same store if it is a real one, which can have large files and odd keys.
+    real: Option<Stores>,
     calls: Calls,
+    /// The number of calls that have failed since the last success.
+    failures: Arc<AtomicU32>,
 }
 
 impl Files {
     pub fn new(store: Arc<dyn DocumentStore>) -> Self {
-        Self { store, calls: Calls::default() }
+        Self { store, real: None, calls: Calls::default(), failures: Arc::default() }
     }
 
-    /// Returns the files below a folder, at any depth and in any order.
-    pub fn list(&self, folder: &Location) -> BoxStream<'static, Result<Listed, StoreError>> {
-        self.store.list(folder)
+    pub fn real(stores: Stores) -> Self {
+        Self { real: Some(stores.clone()), ..Self::new(Arc::new(stores)) }
     }
 
-    /// Returns the content of a file that a table names, or `None` if it does not exist.
-    pub async fn read(&self, path: &str) -> anyhow::Result<Option<Bytes>> {
-        let location = location(path)?;
-        let deadline = Instant::now() + TIMEOUT;
-        let content = self.calls.make(deadline, || self.store.get(&location)).await;
-        content.with_context(|| format!("cannot read {location}"))
+    async fn call<T: Send + 'static>(
+        &self,
+        call: impl Fn() -> BoxFuture<'static, Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
+        let is_away = self.failures.load(Ordering::Relaxed) >= FAILURES_MAX;
+        let deadline = Instant::now() + if is_away { SHORT_TIMEOUT } else { TIMEOUT };
+        let answer = self.calls.make(deadline, call).await;
+        match answer {
+            Ok(_) => self.failures.store(0, Ordering::Relaxed),
+            Err(_) => drop(self.failures.fetch_add(1, Ordering::Relaxed)),
+        }
+        answer
     }
 
-    /// Returns whether a place is really in a folder, and no symbolic link leads out of it.
-    pub async fn is_inside(&self, place: &Location, folder: &Location) -> anyhow::Result<bool> {
-        let resolve = |place| async move {
-            let resolved = self.store.resolve(place).await;
-            resolved.with_context(|| format!("cannot access {place}"))
+    async fn content(&self, file: &Location) -> anyhow::Result<Option<Bytes>> {
+        let is_final = |error: &StoreError| {
+            !matches!(error.kind, StoreErrorKind::Unavailable | StoreErrorKind::Unknown)
         };
-        Ok(resolve(place).await?.is_in(&resolve(folder).await?))
-    }
-
-    /// Deletes a file. Succeeds if it does not exist.
-    pub async fn delete(&self, location: &Location) -> anyhow::Result<()> {
-        let deadline = Instant::now() + TIMEOUT;
-        let deleted = self.calls.make(deadline, || self.store.delete(location)).await;
-        deleted.with_context(|| format!("cannot delete {location}"))
+        let (error, stores) = match (self.call(|| self.store.get(file)).await, &self.real) {
+            (Err(error), Some(stores)) if is_final(&error) => (error, stores),
+            (found, _) => return Ok(found?),
+        };
+        let size = self.call(|| stores.size(file)).await.ok();
+        let size = size.filter(|size| *size > PART_BYTES as u64).ok_or(error)?;
+        ensure!(size <= FILE_BYTES_MAX as u64, "it has more than {FILE_BYTES_MAX} bytes");
+        let mut content = Vec::with_capacity(usize::try_from(size)?);
+        for begin in (0..size).step_by(PART_BYTES) {
+            let end = size.min(begin + PART_BYTES as u64);
+            content.extend_from_slice(&self.call(|| stores.part(file, begin..end)).await?);
+        }
+        ensure!(content.len() as u64 == size, "it has changed while it was read");
+        Ok(Some(content.into()))
     }
 }
 
-/// Returns the location of a path as clients write it. Some write `/x` for `file:///x`, and two
-/// slashes where file systems ignore one.
-pub fn location(path: &str) -> anyhow::Result<Location> {
-    let mut url = Cow::Borrowed(path);
-    if path.starts_with('/') {
-        url = Cow::Owned(format!("file://{path}"));
+impl Store for Files {
+    fn read<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<Bytes>>> {
+        async move { self.content(&location(file)?).await }.boxed()
     }
-    if let Some(path) = url.strip_prefix("file:")
-        && path.trim_start_matches('/').contains("//")
-    {
-        let parts: Vec<_> = path.split('/').filter(|part| !part.is_empty()).collect();
-        url = Cow::Owned(format!("file:///{}", parts.join("/")));
+
+    fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>> {
+        let parts = match (location(folder), &self.real) {
+            (Ok(folder), Some(stores)) => stores.list_parts(&folder),
+            (Ok(folder), None) => self.store.list(&folder).map_ok(ListedPart::File).boxed(),
+            (Err(error), _) => return stream::iter([Err(error)]).boxed(),
+        };
+        let entry = |part: Result<ListedPart, StoreError>| {
+            Ok(match part? {
+                ListedPart::File(file) => {
+                    let (bytes, created_us) = (file.bytes, file.created_us);
+                    Entry::File(Listed { place: place(&file.location)?, bytes, created_us })
+                }
+                ListedPart::Gap(folder, error) => Entry::Unlisted(place(&folder)?, error.reason),
+            })
+        };
+        parts.map(entry).boxed()
     }
-    Location::parse(&url).map_err(|failure| anyhow!(failure.message))
+
+    fn delete<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<()>> {
+        let delete = async move {
+            let file = location(file)?;
+            let deleted = self.call(|| self.store.delete(&file)).await;
+            deleted.with_context(|| format!("cannot delete {file}"))
+        };
+        delete.boxed()
+    }
+
+    fn resolve<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Place>> {
+        let resolve = async move {
+            let real = self.store.resolve(&location(at)?).await;
+            place(&real.with_context(|| format!("cannot access {at}"))?)
+        };
+        resolve.boxed()
+    }
+}
+
+pub fn location(place: &Place) -> anyhow::Result<Location> {
+    let url = format!("{place}/");
+    // The root of a disk needs its slash.
+    let url = if place.parent().is_none() { &url } else { place.as_str() };
+    Location::parse(url).map_err(|failure| anyhow!(failure.message))
+}
+
+pub fn place(location: &Location) -> anyhow::Result<Place> {
+    Place::parse(location.as_str())
 }

@@ -12,13 +12,13 @@ use anyhow::anyhow;
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
-use quorate::documents::Location;
+use quorate::documents::DOCUMENT_BYTES_MAX;
+use quorate_lake::import::{Decision, Offer, Target, decide};
+use quorate_lake::{Catalog as _, Place};
 use reqwest::StatusCode;
 
 use super::catalog::{Catalog, Source};
-use super::files::{Files, location};
-use super::iceberg::{Metadata, document_number};
-use super::rest::{Loaded, Object, Refused, Rest, is};
+use super::rest::{Kind, Loaded, Object, Refused, Rest, is};
 use crate::login::Access;
 use crate::{Exit, table};
 use old::{Content, Old};
@@ -63,7 +63,7 @@ enum Outcome {
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let Arguments { source, from, warehouse, token, credential, scope, yes } = arguments;
-    let catalog = source.connect().await?;
+    let mut catalog = source.connect().await?;
     let new = catalog.rest().await?;
     let access = Access { token, credential, scope, tls: None };
     let old = Old::open(&from, &warehouse, &access).await?;
@@ -74,12 +74,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     table::print_error(&format!(
         "the old catalog has {namespaces} namespaces with {objects} tables and views"
     ));
+    let decisions = plan(&new, &mut catalog, &content).await?;
     if !yes {
-        for (object, loaded) in &content.objects {
-            if let Err(reason) = find(loaded, &catalog.warehouse) {
-                skipped(object, &reason)?;
-            }
-        }
+        foretell(&decisions)?;
         table::print_error(
             "first stop everything that writes to these tables through the old catalog, and then use \
              only this one: later commits to the old catalog would be lost here, and each catalog \
@@ -89,7 +86,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     }
     let bar = table::progress_bar("{bar:40} {pos}/{len} tables and views {eta}");
     bar.set_length(objects as u64);
-    let outcomes = import(&new, &catalog, &content, &bar).await;
+    let outcomes = import(&new, &content, &decisions, &bar).await;
     bar.finish_and_clear();
     let outcomes = outcomes
         .map_err(|error| error.context("interrupted; repeat the command to take over the rest"))?;
@@ -102,14 +99,88 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     }
 }
 
+/// Decides about each table and view. Changes nothing.
+async fn plan(
+    new: &Rest,
+    catalog: &mut Catalog,
+    content: &Content,
+) -> anyhow::Result<BTreeMap<Object, Decision>> {
+    let offers = content.objects.iter().map(|(object, loaded)| async move {
+        anyhow::Ok((object.clone(), offer(new, object, loaded).await?))
+    });
+    let mut found = stream::iter(offers).buffered(PARALLEL);
+    let (mut decisions, mut objects, mut offers) = (BTreeMap::new(), Vec::new(), Vec::new());
+    while let Some((object, offer)) = found.try_next().await? {
+        match offer {
+            Ok(offer) => {
+                objects.push(object);
+                offers.push(offer);
+            }
+            Err(reason) => drop(decisions.insert(object, Decision::Skip(reason))),
+        }
+    }
+    let (inventory, warehouse) = (&catalog.look().await?, &catalog.warehouse);
+    let target = Target { inventory, warehouse, document_bytes_max: DOCUMENT_BYTES_MAX };
+    decisions.extend(objects.into_iter().zip(decide(&catalog.files, target, &offers).await));
+    Ok(decisions)
+}
+
+/// Looks an object up in this catalog. The inner error is a reason to skip it.
+async fn offer(
+    new: &Rest,
+    object: &Object,
+    loaded: &Result<Loaded, String>,
+) -> anyhow::Result<Result<Offer, String>> {
+    let document = match loaded {
+        Ok(loaded) => loaded.document.clone(),
+        Err(reason) => return Ok(Err(reason.clone())),
+    };
+    let mut namesake = None;
+    for kind in [Kind::Table, Kind::View] {
+        match new.load(&Object { kind, ..object.clone() }).await {
+            Ok(own) => namesake = Some(Place::parse(&own.document)?),
+            Err(error) if is(&error, StatusCode::NOT_FOUND) => {}
+            Err(error) => return refusal(error).map(Err),
+        }
+    }
+    Ok(Ok(Offer { name: object.to_string(), document, namesake }))
+}
+
+/// Prints the result of a trial run.
+fn foretell(decisions: &BTreeMap<Object, Decision>) -> std::io::Result<()> {
+    let (mut new, mut known, mut left, mut unread) = (0, 0, 0, Vec::new());
+    for (object, decision) in decisions {
+        match decision {
+            Decision::Take(_) => new += 1,
+            Decision::Try(_, reason) => {
+                new += 1;
+                unread.push(reason);
+            }
+            Decision::Known => known += 1,
+            Decision::Skip(reason) => {
+                left += 1;
+                skipped(object, reason)?;
+            }
+        }
+    }
+    if let Some(reason) = unread.first() {
+        table::print_error(&format!(
+            "the metadata of {} tables cannot be read on this machine, so the catalog may skip \
+             some of them: {reason}",
+            unread.len()
+        ));
+    }
+    table::print(&format!("{new} to take over, {known} taken over before, {left} skipped"))
+}
+
 /// Creates the namespaces, and registers the tables and views.
 ///
 /// # Errors
 /// If this catalog cannot be reached or does not work. Then some may be taken over.
 async fn import(
     new: &Rest,
-    catalog: &Catalog,
     content: &Content,
+    decisions: &BTreeMap<Object, Decision>,
     progress: &ProgressBar,
 ) -> anyhow::Result<BTreeMap<Object, Outcome>> {
     for (namespace, properties) in &content.namespaces {
@@ -117,10 +188,13 @@ async fn import(
             new.add(namespace, properties).await?;
         }
     }
-    let taken = content.objects.iter().map(|(object, loaded)| async move {
-        let outcome = match find(loaded, &catalog.warehouse) {
-            Ok(loaded) => take(new, &catalog.files, object, loaded).await?,
-            Err(reason) => Outcome::Skipped(reason),
+    let taken = decisions.iter().map(|(object, decision)| async move {
+        let outcome = match decision {
+            Decision::Take(document) | Decision::Try(document, _) => {
+                take(new, object, document).await?
+            }
+            Decision::Known => Outcome::Known,
+            Decision::Skip(reason) => Outcome::Skipped(reason.clone()),
         };
         progress.inc(1);
         anyhow::Ok((object.clone(), outcome))
@@ -128,55 +202,22 @@ async fn import(
     stream::iter(taken).buffer_unordered(PARALLEL).try_collect().await
 }
 
-/// Returns the document of a table, or the reason why it cannot be taken over.
-fn find<'a>(loaded: &'a Result<Loaded, String>, folder: &Location) -> Result<&'a Loaded, String> {
-    let loaded = loaded.as_ref().map_err(Clone::clone)?;
-    let document = location(&loaded.document).map_err(|error| error.to_string())?;
-    if document.is_in(folder) {
-        return Ok(loaded);
+async fn take(new: &Rest, object: &Object, document: &Place) -> anyhow::Result<Outcome> {
+    let Err(error) = new.register(object, document.as_str(), false).await else {
+        return Ok(Outcome::Taken);
+    };
+    // An attempt whose answer was lost may have registered it.
+    let is_own = |own: Loaded| own.document == document.as_str();
+    if is(&error, StatusCode::CONFLICT) && new.load(object).await.is_ok_and(is_own) {
+        return Ok(Outcome::Taken);
     }
-    Err(format!(
-        "its metadata is at {document}, outside of {folder}. Create another catalog for that folder, \
-         and take it over there"
-    ))
+    refusal(error).map(Outcome::Skipped)
 }
 
-async fn take(new: &Rest, files: &Files, object: &Object, old: &Loaded) -> anyhow::Result<Outcome> {
-    match new.register(object, &old.document, false).await {
-        Ok(()) => return Ok(Outcome::Taken),
-        Err(error) if is(&error, StatusCode::CONFLICT) => {}
-        Err(error) => return skip(error),
-    }
-    let own = match new.load(object).await {
-        Ok(own) => own,
-        Err(error) => return skip(error),
-    };
-    if own.document == old.document {
-        return Ok(Outcome::Known);
-    }
-    let mut uuid = old.uuid.clone();
-    if uuid.is_empty()
-        && let Some(document) = files.read(&old.document).await?
-    {
-        uuid = Metadata::parse(&document)?.uuid.unwrap_or_default();
-    }
-    let reason = if own.uuid != uuid {
-        "this catalog has another object with this name"
-    } else if document_number(&own.document) >= document_number(&old.document) {
-        return Ok(Outcome::Known);
-    } else {
-        "the old catalog has changed it since it was taken over. Drop it here without PURGE, and \
-         repeat the command"
-    };
-    Ok(Outcome::Skipped(reason.to_owned()))
-}
-
-/// Skips an object that the catalog has refused. Other errors would concern all objects.
-fn skip(error: anyhow::Error) -> anyhow::Result<Outcome> {
+/// Returns the reason why the catalog has refused an object. Other errors concern all objects.
+fn refusal(error: anyhow::Error) -> anyhow::Result<String> {
     match error.downcast_ref::<Refused>() {
-        Some(refused) if refused.status.is_client_error() => {
-            Ok(Outcome::Skipped(refused.message.clone()))
-        }
+        Some(refused) if refused.status.is_client_error() => Ok(refused.message.clone()),
         _ => Err(error),
     }
 }

@@ -90,7 +90,6 @@ impl Kind {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Loaded {
     pub document: String,
-    pub uuid: String,
 }
 
 impl Rest {
@@ -209,11 +208,9 @@ impl Rest {
         let path = if *kind == Kind::Table { path + "?snapshots=refs" } else { path };
         let answer = self.call(Method::GET, &path, None).await?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let metadata = &answer["metadata"];
-        let uuid = ["table-uuid", "view-uuid"].map(|name| text(&metadata[name])).concat();
         let document = text(&answer["metadata-location"]);
         ensure!(!document.is_empty(), "the catalog does not say where the metadata is");
-        Ok(Loaded { document, uuid })
+        Ok(Loaded { document })
     }
 
     /// Adds a table or view whose metadata document exists. With `replaces`, an existing one gets

@@ -45,7 +45,7 @@ fn read_from(database: &Connection, name: &str) -> anyhow::Result<Content> {
         let namespace = levels(&row.get::<_, String>("table_namespace")?);
         let object = Object { kind, namespace, name: row.get("table_name")? };
         let document: Option<String> = row.get("metadata_location")?;
-        let loaded = document.map(|document| Loaded { document, uuid: String::new() });
+        let loaded = document.map(|document| Loaded { document });
         content.objects.insert(object, loaded.ok_or("it has no metadata".to_owned()));
     }
     Ok(content)

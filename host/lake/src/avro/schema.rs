@@ -7,6 +7,9 @@ use serde_json::Value;
 
 use super::DEPTH_MAX;
 
+/// Maximum length of the full name of a type in bytes. Each type inside repeats the namespace.
+const NAME_BYTES_MAX: usize = 1024;
+
 /// The types of a file. They refer to each other by their positions, because a named type may occur
 /// again, even inside itself.
 pub struct Schema(Vec<Type>);
@@ -88,6 +91,7 @@ impl Parser {
                 let name = part("name")?.as_str().context("'name' is no text")?;
                 let space = json.get("namespace").and_then(Value::as_str).unwrap_or(space);
                 let name = full(name, space);
+                ensure!(name.len() <= NAME_BYTES_MAX, "a name has {} bytes", name.len());
                 let space = name.rsplit_once('.').map_or("", |(space, _)| space).to_owned();
                 let at = self.push(Type::Int);
                 self.names.insert(name, at);

@@ -2,24 +2,42 @@
 
 use std::io::{BufRead, Read};
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
 
 /// Maximum length of a text in bytes. The longest ones are paths.
 const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Maximum number of values: see [`Input::count_value`].
 const EMPTY_VALUES_MAX: u64 = 1000;
-const VALUES_PER_BYTE_MAX: u64 = 16;
+const VALUES_PER_BYTE_MAX: u64 = 8;
 
 /// Encoded values, read in order.
 pub struct Input<R> {
     reader: R,
     position: u64,
     values: u64,
+    bytes_max: u64,
 }
 
 impl<R: BufRead> Input<R> {
     pub fn new(reader: R) -> Self {
-        Self { reader, position: 0, values: 0 }
+        Self { reader, position: 0, values: 0, bytes_max: u64::MAX }
+    }
+
+    /// Lets reads fail that go beyond this many bytes.
+    pub fn limited(self, bytes_max: u64) -> Self {
+        Self { bytes_max, ..self }
+    }
+
+    /// Returns the number of bytes that were read.
+    pub fn position(&self) -> u64 {
+        self.position
+    }
+
+    /// Counts bytes before they are read.
+    fn advance(&mut self, bytes: u64) -> anyhow::Result<()> {
+        ensure!(bytes <= self.bytes_max - self.position, "it is too large without compression");
+        self.position += bytes;
+        Ok(())
     }
 
     /// Returns what was not read yet.
@@ -47,7 +65,8 @@ impl<R: BufRead> Input<R> {
         for shift in (0..64).step_by(7) {
             let Some(&byte) = self.reader.fill_buf()?.first() else { bail!("it is torn") };
             self.reader.consume(1);
-            self.position += 1;
+            self.advance(1)?;
+            ensure!(shift < 63 || byte <= 1, "a number has more than 64 bits");
             value |= u64::from(byte & 0x7f) << shift;
             if byte < 0x80 {
                 return Ok((value >> 1).cast_signed() ^ -(value & 1).cast_signed());
@@ -58,7 +77,7 @@ impl<R: BufRead> Input<R> {
 
     /// Reads the length of bytes or of a text.
     pub fn length(&mut self) -> anyhow::Result<u64> {
-        Ok(u64::try_from(self.long()?)?)
+        u64::try_from(self.long()?).context("a length is negative")
     }
 
     /// Reads the beginning of a part of an array or map: the number of items, 0 at the end, and the
@@ -70,25 +89,31 @@ impl<R: BufRead> Input<R> {
     }
 
     pub fn skip(&mut self, mut bytes: u64) -> anyhow::Result<()> {
+        self.advance(bytes)?;
         while bytes > 0 {
             let here = self.reader.fill_buf()?.len();
             ensure!(here > 0, "it is torn");
             let skipped = usize::try_from(bytes).unwrap_or(usize::MAX).min(here);
             self.reader.consume(skipped);
-            self.position += skipped as u64;
             bytes -= skipped as u64;
         }
         Ok(())
+    }
+
+    /// Skips bytes with their length.
+    pub fn skip_bytes(&mut self) -> anyhow::Result<()> {
+        let length = self.length()?;
+        self.skip(length)
     }
 
     /// Reads bytes with their length, which is at most `max`.
     pub fn bytes(&mut self, max: usize) -> anyhow::Result<Vec<u8>> {
         let length = self.length()?;
         ensure!(length <= max as u64, "a value has {length} bytes");
+        self.advance(length)?;
         let mut bytes = Vec::new();
         self.reader.by_ref().take(length).read_to_end(&mut bytes)?;
         ensure!(bytes.len() as u64 == length, "it is torn");
-        self.position += length;
         Ok(bytes)
     }
 

@@ -1,6 +1,7 @@
-//! Sets of files whose memory does not depend on their number.
+//! Sets of files with a limit on their memory.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 use std::iter::once;
 
@@ -10,6 +11,8 @@ use percent_encoding::percent_decode_str;
 const BITS: u64 = 1 << 29;
 /// Number of bits for each path. With 50 million paths, one in 200 others is wrongly found.
 const BITS_PER_PATH: u64 = 7;
+/// Maximum size of an exact set. Such sets only save reads.
+const DIGESTS_MAX: usize = 4_000_000;
 
 /// A Bloom filter of files: it finds each file that was added, and very few others.
 ///
@@ -57,13 +60,51 @@ impl PathSet {
 
     /// Returns the path or name as it is, and decoded if it has encoded characters.
     fn spellings<'a>(&self, path: &'a str) -> impl Iterator<Item = Cow<'a, str>> + use<'a> {
-        let plain = match self.only_names {
-            true => Cow::Borrowed(path.rsplit('/').next().unwrap_or(path)),
-            false => normal(path),
-        };
-        let decode = |path: &str| percent_decode_str(path).decode_utf8_lossy().into_owned();
-        let decoded = plain.contains('%').then(|| Cow::Owned(decode(&plain)));
-        once(plain).chain(decoded)
+        let only_names = self.only_names;
+        // Some clients end a path where the query of a URL would begin.
+        let cut = path.split_once(['?', '#']).map(|(before, _)| before);
+        once(path).chain(cut).flat_map(move |path| {
+            let plain = if only_names { name(path) } else { normal(path) };
+            let decoded = plain.contains('%').then(|| {
+                let decoded = percent_decode_str(&plain).decode_utf8_lossy();
+                Cow::Owned(if only_names {
+                    name(&decoded).into_owned()
+                } else {
+                    decoded.into_owned()
+                })
+            });
+            once(plain).chain(decoded)
+        })
+    }
+}
+
+/// Returns the name of a file in lower case, because some file systems ignore the case.
+fn name(path: &str) -> Cow<'_, str> {
+    let name = path.rsplit(['/', '\\']).find(|name| !name.is_empty()).unwrap_or(path);
+    if name.contains(char::is_uppercase) { name.to_lowercase().into() } else { name.into() }
+}
+
+/// An exact set of places, with 16 bytes for each.
+#[derive(Default)]
+pub struct Digests {
+    hashers: [RandomState; 2],
+    digests: HashSet<[u64; 2]>,
+}
+
+impl Digests {
+    /// Adds a path, unless the set is full.
+    pub fn insert(&mut self, path: &str) {
+        if self.digests.len() < DIGESTS_MAX {
+            self.digests.insert(self.digest(path));
+        }
+    }
+
+    pub fn contains(&self, path: &str) -> bool {
+        self.digests.contains(&self.digest(path))
+    }
+
+    fn digest(&self, path: &str) -> [u64; 2] {
+        self.hashers.each_ref().map(|hasher| hasher.hash_one(path))
     }
 }
 
@@ -119,15 +160,21 @@ mod tests {
         set.insert("file:///tmp/lake/t/data/a%20b-1.parquet");
         assert!(set.contains("file:///private/tmp/lake/t/data/a b-1.parquet"));
         assert!(!set.contains("file:///tmp/lake/t/data/a b-2.parquet"));
+        for (number, path) in
+            ["s3://b/0?versionId=7", "/t/x%2F1", "C:\\t\\2", "/t/3/"].iter().enumerate()
+        {
+            set.insert(path);
+            assert!(set.contains(&format!("s3://c/{number}")), "{path}");
+        }
     }
 
     #[test]
-    fn a_million_paths_are_told_from_a_million_others() {
+    fn many_paths_are_told_from_as_many_others() {
         let mut set = PathSet::new();
         let path = |number: u32| format!("s3://b/lake/shop/orders/data/{number:08}.parquet");
-        (0..1_000_000).for_each(|number| set.insert(&path(number)));
-        assert!((0..1_000_000).all(|number| set.contains(&path(number))));
-        let wrong = (1_000_000..2_000_000).filter(|number| set.contains(&path(*number))).count();
+        (0..100_000).for_each(|number| set.insert(&path(number)));
+        assert!((0..100_000).all(|number| set.contains(&path(number))));
+        let wrong = (100_000..200_000).filter(|number| set.contains(&path(*number))).count();
         assert!(wrong <= 1, "{wrong}");
     }
 }

@@ -4,7 +4,8 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
 
 use anyhow::Context;
-use quorate::documents::{Listed, Location};
+
+use crate::{Listed, Place};
 
 /// Files in a temporary file, one in each line.
 pub struct Spool(BufWriter<File>);
@@ -15,9 +16,9 @@ impl Spool {
     }
 
     pub fn push(&mut self, file: &Listed) -> anyhow::Result<()> {
-        // A location contains no line break.
-        let Listed { location, bytes, created_us } = file;
-        Ok(writeln!(self.0, "{bytes} {created_us} {location}")?)
+        // A place contains no line break.
+        let Listed { place, bytes, created_us } = file;
+        Ok(writeln!(self.0, "{bytes} {created_us} {place}")?)
     }
 
     /// Returns the files in their order.
@@ -31,6 +32,6 @@ impl Spool {
 fn parse(line: &str) -> Option<Listed> {
     let mut parts = line.splitn(3, ' ');
     let (bytes, created_us) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    let location = Location::parse(parts.next()?).ok()?;
-    Some(Listed { location, bytes, created_us })
+    let place = Place::parse(parts.next()?).ok()?;
+    Some(Listed { place, bytes, created_us })
 }

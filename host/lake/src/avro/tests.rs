@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::lake::testing::{avro, long, manifest_of, text};
+use crate::testing::{avro, long, manifest_of, text};
 
 fn paths(file: &[u8]) -> anyhow::Result<Vec<[Option<Datum>; 2]>> {
     let mut found = Vec::new();
@@ -76,4 +76,63 @@ fn a_small_file_cannot_have_endlessly_many_values() {
     let sync = many[many.len() - SYNC_BYTES..].to_vec();
     many.extend([long(i64::MAX), long(0), sync].concat());
     assert!(paths(&many).is_err());
+}
+
+/// A record with one text, which is skipped.
+const SKIPPED: &str =
+    r#"{"type": "record", "name": "r", "fields": [{"name": "a", "type": "bytes"}]}"#;
+
+fn error(file: &[u8]) -> String {
+    format!("{:#}", paths(file).unwrap_err())
+}
+
+#[test]
+fn the_size_without_compression_is_limited_for_the_whole_file() {
+    let zeros = text(&"\0".repeat(100_000));
+    assert_eq!(paths(&avro(SKIPPED, "zstandard", &[zeros])).unwrap().len(), 1);
+    // A frame of Zstandard with a window of 128 KiB: a block with the length of the text, then
+    // blocks that each repeat one byte 128 Ki times.
+    let length = long(20 << 17);
+    let head = [0x28, 0xb5, 0x2f, 0xfd, 0, 0x38, u8::try_from(length.len() << 3).unwrap(), 0, 0];
+    let frame = [&head[..], &length, &[2, 0, 0x10, 0].repeat(19), &[3, 0, 0x10, 0]].concat();
+    let bomb = |blocks| {
+        // The blanks make the file so large that one block is within the limit.
+        let mut file = avro(&format!("{SKIPPED}{:3000}", ""), "zstandard", &[]);
+        let sync = file[file.len() - SYNC_BYTES..].to_vec();
+        let size = long(i64::try_from(frame.len()).unwrap());
+        file.extend([long(1), size, frame.clone(), sync].concat().repeat(blocks));
+        file
+    };
+    assert_eq!(paths(&bomb(1)).unwrap().len(), 1);
+    assert!(error(&bomb(2)).contains("too large"));
+}
+
+#[test]
+fn hostile_lengths_and_depths_are_errors() {
+    for (record, wanted) in [
+        (long(i64::MAX), "too large"),
+        (long(-1), "negative"),
+        (long(100), "torn"),
+        ([vec![0x80; 9], vec![2]].concat(), "64 bits"),
+    ] {
+        assert!(error(&avro(SKIPPED, "null", &[record])).contains(wanted), "{wanted}");
+    }
+    let deep = format!("{}\"int\"{}", "[".repeat(100), "]".repeat(100));
+    let named = SKIPPED.replace("\"r\"", &format!("\"{}\"", "r".repeat(2000)));
+    let large = format!("{SKIPPED}{}", " ".repeat(SCHEMA_BYTES_MAX));
+    for schema in [deep, "[".repeat(100_000), named, large] {
+        assert!(paths(&avro(&schema, "null", &[])).is_err());
+    }
+    let twice = r#"{"type": "record", "name": "r", "fields": [
+        {"name": "a", "type": "string", "field-id": 100},
+        {"name": "b", "type": "string", "field-id": 100}]}"#;
+    assert!(error(&avro(twice, "null", &[[text("a"), text("b")].concat()])).contains("same id"));
+}
+
+#[test]
+fn a_changed_block_of_snappy_is_noticed() {
+    let mut file = avro(SKIPPED, "snappy", &[text("a path")]);
+    let last = file.len() - SYNC_BYTES - SNAPPY_CHECKSUM_BYTES - 1;
+    file[last] ^= 1;
+    assert!(error(&file).contains("checksum"));
 }

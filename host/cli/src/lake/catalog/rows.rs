@@ -1,0 +1,147 @@
+//! Reads all warehouses, tables and folders of a cluster by one query, and so at one position of
+//! the log.
+
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use quorate_lake::{Folder, Inventory, Place, Role, State, Table};
+use quorate_wire::errors;
+
+use crate::client::{Client, latest_rows};
+use crate::table;
+
+/// Time limit for one statement.
+const TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
+const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
+    '-' AS Detail FROM quorate.warehouses UNION ALL \
+    SELECT 'TABLE', Name, Type, State, Location, MetadataLocation FROM quorate.warehouse_tables";
+/// The rows of the index of folders, which older catalogs lack.
+const FOLDERS: &str = " UNION ALL \
+    SELECT 'FOLDER', Name, Type, State, Location, Role FROM quorate.warehouse_folders";
+const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
+
+/// The values of [`COLUMNS`].
+type Row = [String; 6];
+
+/// Returns the inventory, and the name of the catalog of each of its warehouses. Sees everything
+/// that was acknowledged before: an older state would lack tables whose files are old enough to be
+/// deleted.
+pub async fn read(client: &mut Client) -> anyhow::Result<(Inventory, Vec<String>)> {
+    let lacks_index = |error: &anyhow::Error| {
+        let text = error.to_string();
+        text.starts_with(&format!("ERROR {} ", errors::UNKNOWN_TABLE.number))
+            && text.contains("warehouse_folders")
+    };
+    let rows = match all(client, &format!("{TABLES}{FOLDERS}")).await {
+        Err(error) if lacks_index(&error) => all(client, TABLES).await?,
+        rows => rows?,
+    };
+    parse(rows)
+}
+
+/// Returns all rows of a query. The variable `sql_select_limit` cuts each result without a warning,
+/// so the rows come with their number. If some are missing, all are fetched again, packed into one.
+async fn all(client: &mut Client, query: &str) -> anyhow::Result<Vec<Row>> {
+    let total = format!("(SELECT COUNT(*) FROM ({query}) AS counted) AS Total");
+    let found =
+        latest_rows(client, &format!("SELECT *, {total} FROM ({query}) AS found"), TIMEOUT).await?;
+    let cell = |row, column: &str| table::cell(&found, row, column).unwrap_or_default();
+    if found.rows.first().is_some_and(|row| cell(row, "Total") == found.rows.len().to_string()) {
+        return Ok(found.rows.iter().map(|row| COLUMNS.map(|column| cell(row, column))).collect());
+    }
+    let fields = COLUMNS.map(|column| format!("HEX({column})")).join(", ");
+    let packed = format!(
+        "SELECT COUNT(*) AS Total, GROUP_CONCAT(CONCAT_WS('-', {fields})) AS Packed \
+         FROM ({query}) AS found"
+    );
+    let advice = "the frontend does not send the whole list of tables; SET GLOBAL \
+                  sql_select_limit = DEFAULT, and repeat the command";
+    let found = latest_rows(client, &packed, TIMEOUT).await.context(advice)?;
+    let cell = |column| table::cell(&found, found.rows.first()?, column);
+    let rows = unpack(&cell("Packed").unwrap_or_default());
+    rows.filter(|rows| cell("Total") == Some(rows.len().to_string())).context(advice)
+}
+
+fn unpack(packed: &str) -> Option<Vec<Row>> {
+    let text = |digits: &str| {
+        let byte = |at: usize| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
+        String::from_utf8((0..digits.len()).step_by(2).map(byte).collect::<Option<_>>()?).ok()
+    };
+    let row =
+        |row: &str| row.trim().split('-').map(text).collect::<Option<Vec<_>>>()?.try_into().ok();
+    packed.split_terminator(',').map(row).collect()
+}
+
+fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
+    let (mut inventory, mut names) = (Inventory::default(), Vec::new());
+    for [part, name, kind, state, location, detail] in rows {
+        let place = Place::parse(&location).with_context(|| format!("the folder of {name}"));
+        if part == "WAREHOUSE" {
+            inventory.warehouses.push(place?);
+            names.push(name);
+            continue;
+        }
+        let state = match state.as_str() {
+            "LIVE" => State::Live,
+            "DROPPED" => State::Recoverable,
+            "PURGED" => State::Purged,
+            "STAGED" => State::Staged,
+            other => bail!("the catalog has the unknown state '{other}'; use a newer program"),
+        };
+        let role = match (kind.as_str(), detail.as_str()) {
+            ("DATABASE", _) => Role::Database,
+            ("VIEW", _) => Role::View,
+            (_, "LOCATION") => Role::Table,
+            _ => Role::Further,
+        };
+        ensure!(
+            ["DATABASE", "VIEW", "TABLE"].contains(&&*kind),
+            "the catalog has the unknown type '{kind}'; use a newer program"
+        );
+        if part == "TABLE" {
+            let (is_view, document) = (role == Role::View, Place::parse(&detail)?);
+            inventory.tables.push(Table { name, state, is_view, folder: place?, document });
+        } else if let Ok(place) = place {
+            // A property may have any text. No file is listed at what is no place.
+            inventory.folders.push(Folder { owner: name, state, role, place });
+        }
+    }
+    Ok((inventory, names))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_packed_row_that_is_cut_is_refused() {
+        let wanted = ["a", "", "ä", ",", "-", "b"].map(str::to_owned);
+        assert_eq!(
+            unpack("61--C3A4-2C-2D-62, 61--C3A4-2C-2D-62").unwrap(),
+            [wanted.clone(), wanted]
+        );
+        assert_eq!(unpack(""), Some(Vec::new()));
+        assert_eq!(unpack("61--C3A4-2C-2D-6"), None);
+        assert_eq!(unpack("61--C3A4-2C"), None);
+    }
+
+    #[test]
+    fn folders_get_their_roles_and_an_unknown_state_is_an_error() {
+        let row =
+            |kind, state, role| ["FOLDER", "n", kind, state, "s3://b/x", role].map(str::to_owned);
+        let rows = vec![
+            row("DATABASE", "LIVE", "LOCATION"),
+            row("TABLE", "STAGED", "LOCATION"),
+            row("TABLE", "PURGED", "DATA"),
+            row("VIEW", "DROPPED", "EARLIER"),
+        ];
+        let folders = parse(rows).unwrap().0.folders;
+        let roles: Vec<_> = folders.iter().map(|folder| folder.role).collect();
+        assert_eq!(roles, [Role::Database, Role::Table, Role::Further, Role::View]);
+        assert_eq!(folders[1].state, State::Staged);
+        assert!(parse(vec![row("TABLE", "TAGGED", "LOCATION")]).is_err());
+    }
+}

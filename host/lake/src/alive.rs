@@ -1,0 +1,379 @@
+//! The rule that tells whether a file can be deleted.
+//!
+//! A file is *alive* if a file with its name is in the tree of a live or recoverable table of any
+//! catalog, of a newer version of one, or of an unknown table. Names have random parts, and unlike
+//! paths they are the same in each spelling. What was alive once stays so until the end of a run.
+//!
+//! A file that is not alive is garbage only if it lies below a folder of a known table and can be
+//! that table's ([`owners`](crate::owners)), and if nothing holds that folder ([`Kept`]).
+//!
+//! # Doubts
+//! A file that cannot be read may name any other. If that stopped all deletions, one writer could
+//! stop them for everybody. So a doubt about a table holds the places where it can have files:
+//!
+//! - its own folders, and the folders of other tables in which it was seen to have files;
+//! - everything outside of the folders of known tables;
+//! - everything but metadata documents, if the table has adopted files, or if its document was not
+//!   read and so could say that. Only `add_files` and its like put files of one table into the
+//!   folder of another.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use futures_util::future::join_all;
+
+use crate::metadata::{Metadata, is_document};
+use crate::owners::{Owners, is_own};
+use crate::paths::PathSet;
+use crate::reader::{Fault, PARALLEL, Reader};
+use crate::references::{Found, References};
+use crate::survey::{Heads, Survey};
+use crate::{Inventory, Place, Progress, Role, State, Store};
+
+/// The reason why a file stays although no table is known to need it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kept {
+    /// It is no file of a known or unknown Iceberg table.
+    Other,
+    /// It is in the folder of a table that the catalog does not know.
+    UnknownTable,
+    /// A table that could not be read may need it.
+    Doubt,
+    /// It is in a folder of a table whose `gc.enabled` is off.
+    Shared,
+    /// It is in the folder of a staged table.
+    Staged,
+    /// It is in another warehouse inside this one.
+    Foreign,
+    /// It is a symbolic link, or lies behind one.
+    Link,
+}
+
+/// A file or folder that could not be read.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Doubt {
+    /// The name of the table, or its folder if the name is not known.
+    pub table: String,
+    /// The path of the file or folder.
+    pub file: String,
+    /// The reason, for people.
+    pub reason: String,
+    /// True if the table may have files in the folder of any other table.
+    pub is_everywhere: bool,
+}
+
+/// The result of reading the tree below one document.
+#[derive(Default)]
+struct Tree {
+    /// The worst fault, with its file.
+    fault: Option<(String, Fault)>,
+    /// The folders that the document names.
+    folders: Vec<Place>,
+    is_shared: bool,
+    may_be_anywhere: bool,
+    /// The UUID of the table.
+    uuid: Option<String>,
+}
+
+/// The folders in which nothing is deleted, and the doubts.
+#[derive(Default)]
+struct Holds {
+    folders: BTreeMap<Place, Kept>,
+    doubts: BTreeSet<Doubt>,
+}
+
+impl Holds {
+    fn hold(&mut self, folders: impl IntoIterator<Item = Place>, reason: Kept) {
+        self.folders.extend(folders.into_iter().map(|folder| (folder, reason)));
+    }
+}
+
+/// The files that are needed in one warehouse.
+pub struct Alive<'a> {
+    pub reader: Reader<'a>,
+    warehouse: &'a Place,
+    /// The warehouse without symbolic links.
+    real: Place,
+    pub inventory: Inventory,
+    owners: Owners,
+    pub heads: Heads,
+    names: PathSet,
+    references: References,
+    /// The documents that were read, and whether their tables were purged then.
+    trees: HashMap<(Place, bool), Tree>,
+    /// The folders of tables in which each table was seen to have files, by its UUID.
+    used: HashMap<Option<String>, BTreeSet<Place>>,
+    /// The holds that follow from the last inventory, and those that follow from the listing.
+    holds: [Holds; 2],
+    /// The folders of unknown tables, and whether their files can go.
+    unknown: BTreeMap<Place, bool>,
+    other_formats: BTreeSet<Place>,
+}
+
+impl<'a> Alive<'a> {
+    pub async fn new(store: &'a dyn Store, warehouse: &'a Place) -> anyhow::Result<Self> {
+        let reader = Reader::new(store, &[]).await;
+        Ok(Self {
+            real: reader.real_folder(warehouse).await?,
+            reader,
+            warehouse,
+            inventory: Inventory::default(),
+            owners: Owners::default(),
+            heads: Heads::default(),
+            names: PathSet::of_names(),
+            references: References::new(warehouse.is_on_disk()),
+            trees: HashMap::new(),
+            used: HashMap::new(),
+            holds: Default::default(),
+            unknown: BTreeMap::new(),
+            other_formats: BTreeSet::new(),
+        })
+    }
+
+    /// Reads the tables that are new or have changed since the last call. Returns their number.
+    ///
+    /// # Errors
+    /// If the warehouse is none of the inventory, or if a folder on a disk cannot be looked up.
+    pub async fn mark(
+        &mut self,
+        inventory: Inventory,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> anyhow::Result<usize> {
+        let warehouse = self.warehouse;
+        anyhow::ensure!(inventory.warehouses.contains(warehouse), "no catalog has {warehouse}");
+        if inventory.warehouses != self.inventory.warehouses {
+            self.reader = Reader::new(self.reader.store, &inventory.warehouses).await;
+        }
+        self.owners = Owners::new(&inventory);
+        self.inventory = inventory;
+        let tables = self.inventory.tables.iter();
+        let keys = tables.map(|table| (table.document.clone(), table.state == State::Purged));
+        let new: Vec<_> = keys.filter(|key| !self.trees.contains_key(key)).collect();
+        for (some, done) in new.chunks(PARALLEL).zip((0..).step_by(PARALLEL)) {
+            let read =
+                join_all(some.iter().map(|(document, _)| self.reader.metadata(document))).await;
+            for (key, metadata) in some.iter().zip(read) {
+                self.heads.add(&key.0, metadata.as_ref().ok());
+                let tree = match metadata {
+                    Ok(metadata) if key.1 && metadata.allows_deletion() => Tree::default(),
+                    Err(Fault::Missing | Fault::Damaged(_)) if key.1 => Tree::default(),
+                    metadata => self.follow(&key.0, metadata).await,
+                };
+                self.trees.insert(key.clone(), tree);
+            }
+            progress(Progress::Tables(done + some.len()));
+        }
+        self.holds[0] = self.resolved(self.holds_of_tables()).await?;
+        Ok(new.len())
+    }
+
+    /// Marks the files below one document.
+    async fn follow(&mut self, document: &Place, metadata: Result<Metadata, Fault>) -> Tree {
+        self.names.insert(document.as_str());
+        let metadata = match metadata {
+            Ok(metadata) => metadata,
+            Err(fault) => {
+                let may_be_anywhere = matches!(fault, Fault::Failed(_) | Fault::Outside);
+                let fault = Some((document.to_string(), fault));
+                return Tree { fault, may_be_anywhere, ..Tree::default() };
+            }
+        };
+        let mut tree = Tree {
+            fault: None,
+            folders: metadata.folders(),
+            is_shared: !metadata.allows_deletion(),
+            may_be_anywhere: metadata.has_adopted_files(),
+            uuid: metadata.uuid(),
+        };
+        let Self { names, owners, .. } = self;
+        let used = self.used.entry(tree.uuid.clone()).or_default();
+        let report = &mut |found: Found<'_>| match found {
+            Found::File(path) | Found::Extra(path) => {
+                names.insert(path);
+                let place = Place::parse(path).ok();
+                let folder = place.as_ref().and_then(|place| owners.table_folder(place));
+                used.extend(folder.filter(|folder| !used.contains(*folder)).cloned());
+            }
+            Found::Unread(path, fault) => {
+                if tree.fault.as_ref().is_none_or(|(_, known)| weight(known) < weight(&fault)) {
+                    tree.fault = Some((path.to_owned(), fault));
+                }
+            }
+        };
+        self.references.follow(&self.reader, (document, &metadata), report).await;
+        tree
+    }
+
+    fn holds_of_tables(&self) -> Holds {
+        let mut holds = Holds::default();
+        for table in &self.inventory.tables {
+            let is_purged = table.state == State::Purged;
+            let tree = &self.trees[&(table.document.clone(), is_purged)];
+            // Some clients delete the files of a table and then drop it.
+            let tells = |fault: &Fault| table.state == State::Live || *fault != Fault::Missing;
+            self.hold(&mut holds, (&table.name, tree), self.owners.of(table), &tells);
+        }
+        holds.hold(self.owners.staged.iter().cloned(), Kept::Staged);
+        let inner = |other: &&Place| other.is_in(self.warehouse) && *other != self.warehouse;
+        holds.hold(self.inventory.warehouses.iter().filter(inner).cloned(), Kept::Foreign);
+        holds
+    }
+
+    /// Holds the folders of a table if it is shared or in doubt. A fault is reported, and holds
+    /// more than these folders, if `tells` returns true for it.
+    fn hold(
+        &self,
+        holds: &mut Holds,
+        (name, tree): (&str, &Tree),
+        mut folders: Vec<Place>,
+        tells: &dyn Fn(&Fault) -> bool,
+    ) {
+        // A property may name the folder of a whole database, which must not hold its other tables.
+        let is_narrow = |folder: &&Place| {
+            !self.warehouse.is_in(folder)
+                && self.owners.nearest(folder) != Some((*folder, Role::Database))
+        };
+        folders.extend(tree.folders.iter().cloned());
+        let folders = || folders.iter().filter(is_narrow).cloned();
+        if tree.is_shared {
+            holds.hold(folders(), Kept::Shared);
+        }
+        let Some((file, fault)) = &tree.fault else { return };
+        holds.hold(folders(), Kept::Doubt);
+        if tells(fault) {
+            holds.hold(self.used.get(&tree.uuid).into_iter().flatten().cloned(), Kept::Doubt);
+            let (table, file, reason) = (name.to_owned(), file.clone(), fault.to_string());
+            holds.doubts.insert(Doubt { table, file, reason, is_everywhere: tree.may_be_anywhere });
+        }
+    }
+
+    /// Also holds the folders to which symbolic links lead from the held ones.
+    async fn resolved(&self, mut holds: Holds) -> anyhow::Result<Holds> {
+        let mut real = Vec::new();
+        for (folder, reason) in &holds.folders {
+            if self.warehouse.is_on_disk() && folder.is_in(self.warehouse) {
+                let target = self.reader.real_folder(folder).await?;
+                real.extend(target.moved(&self.real, self.warehouse).map(|place| (place, *reason)));
+            }
+        }
+        holds.folders.extend(real);
+        Ok(holds)
+    }
+
+    /// Takes in what a listing has found. Returns the number of unknown tables that are kept. With
+    /// `releases`, these are only the ones that are in use.
+    ///
+    /// # Errors
+    /// If a folder on a disk cannot be looked up.
+    pub async fn learn(&mut self, survey: Survey, releases: bool) -> anyhow::Result<usize> {
+        let mut holds = Holds::default();
+        let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
+        let unread = survey.unread.iter().map(|(at, (file, fault))| (at, file, fault.to_string()));
+        for (folder, file, reason) in unlisted.chain(unread) {
+            if !survey.is_foreign(folder) {
+                let folder = self.owners.table_folder(folder).unwrap_or(folder);
+                let (table, file) = (folder.to_string(), file.to_string());
+                holds.doubts.insert(Doubt { table, file, reason, is_everywhere: false });
+                holds.hold([folder.clone()], Kept::Doubt);
+            }
+        }
+        let releases = releases && holds.doubts.is_empty() && self.holds[0].doubts.is_empty();
+        let (tables, mut kept) = (self.inventory.tables.clone(), 0);
+        for stray in survey.strays(&tables, &self.heads, &self.owners) {
+            let is_foreign = survey.is_foreign(stray.folder);
+            let is_unknown = stray.table.is_none() && !is_foreign;
+            let goes = is_unknown && releases && !stray.is_in_use;
+            if is_unknown && stray.owns_folder && !self.owners.is_taken(stray.folder) {
+                *self.unknown.entry(stray.folder.clone()).or_insert(true) &= goes;
+            }
+            if goes {
+                continue;
+            }
+            kept += usize::from(is_unknown && !self.is_held(stray.folder));
+            let name = stray.table.map_or(stray.folder.as_str(), |table| &table.name);
+            let folders = stray.table.map_or(vec![stray.folder.clone()], |t| self.owners.of(t));
+            let is_among_known = self.owners.table_folder(stray.folder).is_some();
+            for (document, _) in stray.documents {
+                let metadata = self.reader.metadata(document).await;
+                let mut tree = self.follow(document, metadata).await;
+                // The client of a failed commit deletes its manifests.
+                tree.fault.take_if(|(_, fault)| *fault == Fault::Missing);
+                let tells = |fault: &Fault| {
+                    !is_foreign && (is_among_known || matches!(fault, Fault::Failed(_)))
+                };
+                self.hold(&mut holds, (name, &tree), folders.clone(), &tells);
+            }
+        }
+        holds.hold(survey.foreign, Kept::Foreign);
+        self.holds[1] = self.resolved(holds).await?;
+        self.other_formats = survey.other_formats;
+        Ok(kept)
+    }
+
+    /// Returns whether a table is known to need a file.
+    pub fn contains(&self, file: &Place) -> bool {
+        self.names.contains(file.as_str())
+    }
+
+    /// Returns the reason to keep a file that is not [contained](Self::contains), or `None` if it
+    /// is garbage. With `others`, files of other programs are garbage, too.
+    pub fn reason_to_keep(&self, file: &Place, others: bool) -> Option<Kept> {
+        let held = self.holds.iter().flat_map(|holds| {
+            file.ancestors().filter_map(move |folder| holds.folders.get(folder).copied())
+        });
+        if let Some(reason) = held.max() {
+            return Some(reason);
+        }
+        let is_sure = self.doubts().next().is_none();
+        let (known, role) = self.owners.nearest(file).unwrap_or((self.warehouse, Role::Database));
+        let unknown = file.ancestors().find_map(|folder| self.unknown.get_key_value(folder));
+        let (folder, role) = match unknown.filter(|(folder, _)| folder.is_in(known)) {
+            Some((folder, true)) if is_sure => (folder, Role::Table),
+            Some(_) => return Some(Kept::UnknownTable),
+            None => (known, role),
+        };
+        let mut inside = file.ancestors().take_while(|place| place.len() >= folder.as_str().len());
+        if !is_own(file, folder, role) || inside.any(|place| self.other_formats.contains(place)) {
+            return (!(others && is_sure)).then_some(Kept::Other);
+        }
+        (self.is_doubt_everywhere() && !is_document(file.name())).then_some(Kept::Doubt)
+    }
+
+    /// Returns whether a file in the warehouse is a symbolic link, or lies behind one. Then its
+    /// path does not tell whose it is.
+    pub async fn is_linked(&self, file: &Place) -> anyhow::Result<bool> {
+        let real = self.reader.real(file).await?;
+        // If the file is gone, `real` is a folder around it.
+        Ok(!file.moved(self.warehouse, &self.real).is_some_and(|direct| direct.is_in(&real)))
+    }
+
+    /// Returns the documents of purged tables. Each comes with true if it can go: it tells which
+    /// other documents are those of its table, so it must stay as long as any of its files is held.
+    pub fn purged_documents(&self) -> HashMap<Place, bool> {
+        let purged = self.inventory.tables.iter().filter(|table| table.state == State::Purged);
+        let is_sure = !self.is_doubt_everywhere();
+        let is_free = |table| is_sure && !self.owners.of(table).iter().any(|own| self.is_held(own));
+        purged.map(|table| (table.document.clone(), is_free(table))).collect()
+    }
+
+    fn is_held(&self, place: &Place) -> bool {
+        let holds = |holds: &Holds| place.ancestors().any(|at| holds.folders.contains_key(at));
+        self.holds.iter().any(holds)
+    }
+
+    fn is_doubt_everywhere(&self) -> bool {
+        self.doubts().any(|doubt| doubt.is_everywhere)
+    }
+
+    pub fn doubts(&self) -> impl Iterator<Item = &Doubt> {
+        self.holds.iter().flat_map(|holds| &holds.doubts)
+    }
+}
+
+/// Orders faults by what they may hide.
+fn weight(fault: &Fault) -> u8 {
+    match fault {
+        Fault::Missing => 0,
+        Fault::Damaged(_) | Fault::Outside => 1,
+        Fault::Failed(_) => 2,
+    }
+}

@@ -1,0 +1,164 @@
+//! Compares a catalog with the files of its warehouse.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashSet;
+
+use crate::owners::Owners;
+use crate::paths::PathSet;
+use crate::reader::{Fault, Reader};
+use crate::references::{Found, References};
+use crate::survey::{Heads, Survey};
+use crate::{Catalog, Listed, Place, Progress, State, Store, Table};
+
+/// Maximum number of findings about one table.
+const FINDINGS_MAX: usize = 20;
+
+/// A difference between the catalog and the warehouse.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Finding {
+    /// The kind of the difference.
+    pub kind: Kind,
+    /// The name of the table, or the folder of one that the catalog does not know.
+    pub table: String,
+    /// The URL of the file.
+    pub file: String,
+    /// The reason why a file cannot be used; else empty.
+    pub reason: String,
+}
+
+/// The kind of a finding, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    /// A live table needs a file that does not exist.
+    Missing,
+    /// A file of a live table cannot be read.
+    Damaged,
+    /// A document is newer than that of its live table.
+    Newer,
+    /// A file is outside of the warehouses, or a folder cannot be listed.
+    Unchecked,
+    /// A document belongs to no known table.
+    Unknown,
+}
+
+impl Finding {
+    fn new(kind: Kind, table: &str, file: &str, reason: String) -> Self {
+        Self { kind, table: table.to_owned(), file: file.to_owned(), reason }
+    }
+
+    fn of(table: &str, file: &str, fault: &Fault) -> Self {
+        match fault {
+            Fault::Missing => Self::new(Kind::Missing, table, file, String::new()),
+            Fault::Outside => Self::new(Kind::Unchecked, table, file, fault.to_string()),
+            _ => Self::new(Kind::Damaged, table, file, fault.to_string()),
+        }
+    }
+}
+
+/// Compares the tables in a warehouse with its files. Ignores unknown metadata documents that were
+/// created at `before_us` or later.
+///
+/// # Errors
+/// If the tables or the files cannot be listed.
+pub async fn check(
+    store: &dyn Store,
+    catalog: &mut impl Catalog,
+    (warehouse, before_us): (&Place, i64),
+    progress: &mut (dyn FnMut(Progress) + Send),
+) -> anyhow::Result<Vec<Finding>> {
+    let inventory = catalog.look().await?;
+    let reader = Reader::new(store, &inventory.warehouses).await;
+    let (mut heads, mut unread) = (Heads::default(), Vec::<&Place>::new());
+    for table in inventory.tables.iter().filter(|table| table.folder.is_in(warehouse)) {
+        let metadata = reader.metadata(&table.document).await.ok();
+        heads.add(&table.document, metadata.as_ref());
+        unread.extend(metadata.is_none().then_some(&table.folder));
+    }
+    let (mut existing, mut listed) = (PathSet::new(), 0);
+    let see = &mut |file: &Listed| {
+        listed += 1;
+        progress(Progress::Files(listed));
+        existing.insert(file.place.as_str());
+        Ok(file.created_us < before_us)
+    };
+    let survey = Survey::take(&reader, (warehouse, before_us), &heads, see).await?;
+
+    let is_checked = |table: &&Table| table.state == State::Live && table.folder.is_in(warehouse);
+    let checked: Vec<_> = inventory.tables.iter().filter(is_checked).collect();
+    let is_listed = |file: Place| {
+        file.is_in(warehouse)
+            && !file.ancestors().any(|folder| survey.unlisted.contains_key(folder))
+    };
+    let lacks = |path: &str| !existing.contains(path) && Place::parse(path).is_ok_and(is_listed);
+    let (mut references, mut findings) = (References::new(false), Vec::new());
+    for (done, table) in (1..).zip(&checked) {
+        findings.extend(faults(&reader, &mut references, table, &lacks).await);
+        progress(Progress::Tables(done));
+    }
+    for stray in survey.strays(&inventory.tables, &heads, &Owners::new(&inventory)) {
+        let (kind, table) = match stray.table {
+            Some(table) if table.state == State::Live => (Kind::Newer, &*table.name),
+            // Without the document of a table, the others in its folder cannot be compared.
+            None if !unread.contains(&stray.folder) && !survey.is_foreign(stray.folder) => {
+                (Kind::Unknown, stray.folder.as_str())
+            }
+            _ => continue,
+        };
+        let latest = stray.documents.last().map(|(_, version)| version.number);
+        for (file, _) in stray.documents.iter().filter(|(_, one)| Some(one.number) == latest) {
+            findings.push(Finding::new(kind, table, file.as_str(), String::new()));
+        }
+    }
+    // A commit, or a client that expires snapshots, may have changed a table meanwhile.
+    let now = catalog.look().await?;
+    let live = now.tables.iter().filter(|table| table.state == State::Live);
+    let unchanged: HashSet<_> = live.map(|table| &table.document).collect();
+    let changed = checked.iter().filter(|table| !unchanged.contains(&table.document));
+    let changed: HashSet<_> = changed.map(|table| &*table.name).collect();
+    findings.retain(|finding| !changed.contains(&*finding.table));
+
+    let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
+    let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains(folder));
+    let strays = strays.map(|(folder, (file, fault))| (folder, file, fault.to_string()));
+    for (folder, file, reason) in unlisted.chain(strays).filter(|one| !survey.is_foreign(one.0)) {
+        findings.push(Finding::new(Kind::Unchecked, folder.as_str(), file.as_str(), reason));
+    }
+    findings.sort();
+    findings.dedup();
+    Ok(findings)
+}
+
+/// Returns the files of one table that are missing or cannot be read.
+async fn faults(
+    reader: &Reader<'_>,
+    references: &mut References,
+    table: &Table,
+    lacks: &(dyn Fn(&str) -> bool + Sync),
+) -> Vec<Finding> {
+    let Table { name, document, .. } = table;
+    let metadata = match reader.metadata(document).await {
+        Ok(metadata) => metadata,
+        Err(fault) => return vec![Finding::of(name, document.as_str(), &fault)],
+    };
+    let (mut found, mut more) = (Vec::new(), 0);
+    let report = &mut |file: Found<'_>| {
+        let finding = match file {
+            Found::File(path) if lacks(path) => Finding::of(name, path, &Fault::Missing),
+            Found::Unread(path, Fault::Missing) if lacks(path) => return,
+            Found::Unread(path, fault) => Finding::of(name, path, &fault),
+            Found::File(_) | Found::Extra(_) => return,
+        };
+        if found.len() < FINDINGS_MAX {
+            found.push(finding);
+        } else {
+            more += 1;
+        }
+    };
+    references.follow(reader, (document, &metadata), report).await;
+    if let Some(last) = found.last().filter(|_| more > 0) {
+        found.push(Finding::new(last.kind, name, &format!("and {more} more"), String::new()));
+    }
+    found
+}

@@ -1,0 +1,89 @@
+#![allow(clippy::unwrap_used)]
+use serde_json::json;
+
+use super::*;
+use crate::testing::{Lake, at, run};
+
+fn found(lake: &Lake) -> Vec<(Kind, String, String)> {
+    let mut catalog = lake.inventory.clone();
+    let findings = run(check(&lake.store, &mut catalog, (&at(""), 1), &mut |_| {})).unwrap();
+    findings.into_iter().map(|finding| (finding.kind, finding.table, finding.file)).collect()
+}
+
+fn wanted(kind: Kind, table: &str, file: &str) -> (Kind, String, String) {
+    (kind, table.to_owned(), at(file).to_string())
+}
+
+#[test]
+fn a_whole_warehouse_has_no_findings() {
+    let mut lake = Lake::new();
+    lake.add("live", State::Live, &[("/lake//live/data/1", 1), ("live/data/0", 2)]);
+    lake.add("dropped", State::Recoverable, &[("dropped/data/1", 1)]);
+    lake.delete("dropped/data/1");
+    lake.write(("live", "live"), 1, &[("live/data/9", 1)]);
+    lake.put("inner/.quorate.json", "");
+    lake.write(("inner/x", "x"), 1, &[]);
+    assert_eq!(found(&lake), []);
+}
+
+#[test]
+fn missing_and_damaged_files_of_live_tables_are_found() {
+    let mut lake = Lake::new();
+    for name in ["a", "b", "c"] {
+        lake.add(name, State::Live, &[(&format!("{name}/data/1"), 1)]);
+    }
+    lake.delete("a/data/1");
+    lake.write(("b", "b"), 2, &[]);
+    lake.delete("b/metadata/00003-b.metadata.json");
+    lake.put("c/metadata/snap-c-3.avro", "x");
+    assert_eq!(
+        found(&lake),
+        [
+            wanted(Kind::Missing, "a", "a/data/1"),
+            wanted(Kind::Missing, "b", "b/metadata/00003-b.metadata.json"),
+            wanted(Kind::Damaged, "c", "c/metadata/snap-c-3.avro"),
+        ]
+    );
+}
+
+#[test]
+fn newer_versions_and_unknown_tables_are_told_apart_by_their_uuids() {
+    let mut lake = Lake::new();
+    lake.add("live", State::Live, &[]);
+    for (uuid, number) in [("live", 4), ("live", 6), ("lost", 8), ("lost", 9)] {
+        lake.write(("live", uuid), number, &[]);
+    }
+    assert_eq!(
+        found(&lake),
+        [
+            wanted(Kind::Newer, "live", "live/metadata/00006-live.metadata.json"),
+            wanted(Kind::Unknown, at("live").as_str(), "live/metadata/00009-lost.metadata.json"),
+        ]
+    );
+}
+
+#[test]
+fn a_number_alone_does_not_make_a_document_newer_or_older() {
+    let mut lake = Lake::new();
+    let current = lake.add("t", State::Live, &[]);
+    let (hadoop, next) = (at("t/metadata/v57.metadata.json"), "t/metadata/00001-x.metadata.json");
+    lake.edit(&current, &hadoop, &json!({ "last-updated-ms": 2 }));
+    assert_eq!(found(&lake), []);
+    let log = |file: &Place| json!({ "metadata-log": [{ "metadata-file": file.as_str() }] });
+    lake.edit(&current, &hadoop, &json!({ "last-updated-ms": 4 }));
+    lake.edit(&current, &current, &log(&hadoop));
+    assert_eq!(found(&lake), []);
+    lake.edit(&current, &at(next), &log(&current));
+    assert_eq!(found(&lake), [wanted(Kind::Newer, "t", next)]);
+}
+
+#[test]
+fn what_cannot_be_looked_at_is_not_called_missing() {
+    let mut lake = Lake::new();
+    lake.add("a", State::Live, &[("a/data/1", 1)]);
+    lake.store.lock().unlisted.push(at("a/data"));
+    let document = lake.add("b", State::Live, &[]);
+    lake.edit(&document, &document, &json!({ "snapshots": [{ "manifest-list": "file:///x" }] }));
+    let unlisted = wanted(Kind::Unchecked, at("a/data").as_str(), "a/data");
+    assert_eq!(found(&lake), [wanted(Kind::Unchecked, "b", "/x"), unlisted]);
+}

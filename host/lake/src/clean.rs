@@ -1,0 +1,199 @@
+//! Deletes the files of a warehouse that no table needs.
+//!
+//! Such files remain after commits with an unknown outcome, abandoned transactions, dropped tables
+//! and expired snapshots. A run reads all tables, lists the warehouse, and then deletes in batches.
+//! Before each batch it looks at the catalog again, and reads the tables that have changed. The
+//! module `alive` has the rule.
+
+#[cfg(test)]
+mod histories;
+mod spool;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt, stream};
+
+use crate::alive::Alive;
+use crate::survey::Survey;
+use crate::{Catalog, Doubt, Kept, Listed, Place, Progress, Store};
+use spool::Spool;
+
+/// Number of files that are deleted before the tables are looked up again.
+const BATCH: usize = 1000;
+/// Number of files that are deleted at once.
+const PARALLEL: usize = 16;
+/// Maximum number of looks at the catalog before one batch. Tables change while others are read.
+const LOOKS_MAX: usize = 3;
+/// Number of failed deletions after which no further one begins.
+const FAILURES_MAX: usize = 100;
+
+/// The files to look for.
+#[derive(Debug, Clone)]
+pub struct Wanted {
+    /// The folder of the catalog. The caller has checked that its cluster owns it.
+    pub warehouse: Place,
+    /// A time in microseconds since 1970 before all running transactions began. Files from then on
+    /// are kept.
+    pub before_us: i64,
+    /// Includes the files of Iceberg tables that the catalog does not know.
+    pub unknown_tables: bool,
+    /// Includes files that belong to no Iceberg table.
+    pub other_files: bool,
+    /// Deletes the files. Else they are only reported.
+    pub delete: bool,
+}
+
+/// A number of files.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Amount {
+    /// The number.
+    pub files: u64,
+    /// Their size in bytes.
+    pub bytes: u64,
+}
+
+impl Amount {
+    fn add(&mut self, file: &Listed) {
+        self.files += 1;
+        self.bytes = self.bytes.saturating_add(file.bytes);
+    }
+}
+
+/// The result of a clean-up.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Summary {
+    /// Files that were deleted, or would be.
+    pub garbage: Amount,
+    /// Old files that stay although no table is known to need them.
+    pub kept: BTreeMap<Kept, Amount>,
+    /// The number of tables that stay although the catalog does not know them.
+    pub unknown_tables: usize,
+    /// The files and folders that could not be read, one for each table.
+    pub doubts: Vec<Doubt>,
+    /// The errors of deletions.
+    pub failures: Vec<String>,
+}
+
+/// The receivers of what happens during a clean-up.
+pub struct Observer<'a> {
+    /// Gets the progress.
+    pub progress: &'a mut (dyn FnMut(Progress) + Send),
+    /// Gets each file that was deleted, or would be. An error ends the run.
+    pub garbage: &'a mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
+}
+
+/// Finds the files that no table needs, and deletes them if this is wanted.
+///
+/// # Errors
+/// If the tables or the files cannot be listed. Files that were deleted until then were garbage.
+pub async fn clean(
+    store: &dyn Store,
+    catalog: &mut impl Catalog,
+    wanted: &Wanted,
+    observer: Observer<'_>,
+) -> anyhow::Result<Summary> {
+    let mut alive = Alive::new(store, &wanted.warehouse).await?;
+    alive.mark(catalog.look().await?, observer.progress).await?;
+    let (mut old, mut listed) = (Spool::new()?, 0);
+    let see = &mut |file: &Listed| {
+        listed += 1;
+        (observer.progress)(Progress::Files(listed));
+        if file.created_us < wanted.before_us && !alive.contains(&file.place) {
+            old.push(file)?;
+        }
+        Ok(true)
+    };
+    let within = (&wanted.warehouse, wanted.before_us);
+    let survey = Survey::take(&alive.reader, within, &alive.heads, see).await?;
+    catch_up(&mut alive, catalog).await?;
+    let unknown_tables = alive.learn(survey, wanted.unknown_tables).await?;
+
+    let summary = Summary { unknown_tables, ..Summary::default() };
+    let mut sweep = Sweep { alive, wanted, observer, summary };
+    let (mut old, mut last) = (old.read()?, Vec::new());
+    while sweep.summary.failures.len() < FAILURES_MAX {
+        let batch = old.by_ref().take(BATCH).collect::<Result<Vec<_>, _>>()?;
+        if batch.is_empty() {
+            break;
+        }
+        if wanted.delete {
+            catch_up(&mut sweep.alive, catalog).await?;
+        }
+        let purged = sweep.alive.purged_documents();
+        let (later, now): (Vec<_>, _) =
+            batch.into_iter().partition(|file| purged.contains_key(&file.place));
+        last.extend(later);
+        sweep.batch(now).await?;
+    }
+    for batch in last.chunks(BATCH) {
+        if !sweep.summary.failures.is_empty() {
+            break;
+        }
+        catch_up(&mut sweep.alive, catalog).await?;
+        let purged = sweep.alive.purged_documents();
+        let free = batch.iter().filter(|file| purged.get(&file.place) == Some(&true));
+        let free = free.cloned().collect();
+        sweep.batch(free).await?;
+    }
+    Ok(Summary { doubts: sweep.alive.doubts().cloned().collect(), ..sweep.summary })
+}
+
+/// Reads the tables that have changed.
+async fn catch_up(alive: &mut Alive<'_>, catalog: &mut impl Catalog) -> anyhow::Result<()> {
+    for _ in 0..LOOKS_MAX {
+        if alive.mark(catalog.look().await?, &mut |_| {}).await? == 0 {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// The part of a run that deletes.
+struct Sweep<'a, 'b> {
+    alive: Alive<'a>,
+    wanted: &'a Wanted,
+    observer: Observer<'b>,
+    summary: Summary,
+}
+
+impl Sweep<'_, '_> {
+    async fn batch(&mut self, files: Vec<Listed>) -> anyhow::Result<()> {
+        let Self { alive, wanted, observer, summary } = self;
+        let (alive, wanted) = (&*alive, *wanted);
+        let files: Vec<_> = files.into_iter().filter(|file| !alive.contains(&file.place)).collect();
+        let removals = files.into_iter().map(|file: Listed| async move {
+            let kept = remove(alive, wanted, &file.place).await;
+            (file, kept)
+        });
+        let mut removals = stream::iter(removals).buffered(PARALLEL);
+        while summary.failures.len() < FAILURES_MAX
+            && let Some((file, kept)) = removals.next().await
+        {
+            match kept {
+                Ok(Some(reason)) => summary.kept.entry(reason).or_default().add(&file),
+                Ok(None) => {
+                    summary.garbage.add(&file);
+                    (observer.garbage)(&file)?;
+                }
+                Err(error) => summary.failures.push(format!("{error:#}")),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Deletes a file if this is wanted, or returns the reason to keep it.
+async fn remove(alive: &Alive<'_>, wanted: &Wanted, file: &Place) -> anyhow::Result<Option<Kept>> {
+    if let Some(reason) = alive.reason_to_keep(file, wanted.other_files) {
+        return Ok(Some(reason));
+    }
+    if alive.is_linked(file).await? {
+        return Ok(Some(Kept::Link));
+    }
+    if wanted.delete {
+        alive.reader.store.delete(file).await?;
+    }
+    Ok(None)
+}

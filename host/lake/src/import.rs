@@ -1,0 +1,178 @@
+//! Decides which tables of another catalog can be taken over. A trial run and the real one follow
+//! the same decisions.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+
+use crate::metadata::Metadata;
+use crate::reader::{Fault, PARALLEL, Reader};
+use crate::{Inventory, Place, State, Store};
+
+/// A table or view of the old catalog.
+#[derive(Debug, Clone)]
+pub struct Offer {
+    /// The name, for messages.
+    pub name: String,
+    /// The path of its metadata document, as the old catalog spells it.
+    pub document: String,
+    /// The document of the object that has this name in the new catalog, if there is one.
+    pub namesake: Option<Place>,
+}
+
+/// The decision about an offer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Decision {
+    /// This document is to be registered.
+    Take(Place),
+    /// This document is to be registered, but could not be read here, for this reason. The catalog
+    /// may refuse it.
+    Try(Place, String),
+    /// It was taken over before.
+    Known,
+    /// It is left out for this reason.
+    Skip(String),
+}
+
+/// The catalog that takes tables over.
+#[derive(Clone, Copy)]
+pub struct Target<'a> {
+    /// The tables that the cluster has.
+    pub inventory: &'a Inventory,
+    /// The folder of the catalog.
+    pub warehouse: &'a Place,
+    /// Maximum size of a document that the catalog accepts, in bytes.
+    pub document_bytes_max: usize,
+}
+
+/// Returns a decision for each offer. Of two tables whose folders overlap, the first is taken.
+pub async fn decide(store: &dyn Store, target: Target<'_>, offers: &[Offer]) -> Vec<Decision> {
+    let reader = &Reader::new(store, std::slice::from_ref(target.warehouse)).await;
+    let live = target.inventory.tables.iter().filter(|table| table.state == State::Live);
+    let mut taken: BTreeMap<_, _> =
+        live.map(|table| (table.folder.clone(), table.name.clone())).collect();
+    let (mut decisions, mut away) = (Vec::new(), None);
+    for some in offers.chunks(PARALLEL) {
+        let found = join_all(some.iter().map(|offer| examine(reader, target, offer, &away))).await;
+        // Without keys of the store, each further read would wait and fail, too.
+        if let Some(Err(Decision::Try(_, reason))) = found.first()
+            && found.iter().all(|one| matches!(one, Err(Decision::Try(..))))
+        {
+            away = Some(reason.clone());
+        }
+        for (offer, found) in some.iter().zip(found) {
+            decisions.push(match found {
+                Ok((document, folder)) => admit(&mut taken, &offer.name, document, folder),
+                Err(decision) => decision,
+            });
+        }
+    }
+    decisions
+}
+
+/// Returns the document and the folder of a new table, or the decision if the folders of others do
+/// not matter for it. `away` is the reason why the store is not asked.
+async fn examine(
+    reader: &Reader<'_>,
+    Target { warehouse, document_bytes_max, .. }: Target<'_>,
+    offer: &Offer,
+    away: &Option<String>,
+) -> Result<(Place, Place), Decision> {
+    let skip = |error: anyhow::Error| Decision::Skip(format!("{error:#}"));
+    let outside = |what: &str, place: &Place| {
+        Decision::Skip(format!(
+            "its {what} is at {place}, outside of {warehouse}. Create another catalog for that \
+             folder, and take it over there"
+        ))
+    };
+    let document = Place::parse(&offer.document).map_err(skip)?;
+    if !document.is_in(warehouse) {
+        return Err(outside("metadata", &document));
+    }
+    if offer.namesake.as_ref() == Some(&document) {
+        return Err(Decision::Known);
+    }
+    let read = match away {
+        Some(reason) => Err(Fault::Failed(reason.clone())),
+        None => reader.metadata(&document).await,
+    };
+    let metadata = match read {
+        Ok(metadata) => metadata,
+        Err(Fault::Failed(reason)) if offer.namesake.is_none() => {
+            return Err(Decision::Try(document, reason));
+        }
+        Err(fault) => return Err(Decision::Skip(format!("cannot use {document}: {fault}"))),
+    };
+    if let Some(namesake) = &offer.namesake {
+        return Err(compare(reader, namesake, (&document, &metadata)).await);
+    }
+    if metadata.bytes > document_bytes_max {
+        return Err(Decision::Skip(format!(
+            "its metadata has {} bytes, and the limit is {document_bytes_max}. Expire old snapshots \
+             through the old catalog, and repeat the command",
+            metadata.bytes
+        )));
+    }
+    let folder = metadata.location().map_err(skip)?;
+    if folder.below(warehouse).is_none_or(str::is_empty) {
+        return Err(outside("location", &folder));
+    }
+    Ok((document, folder))
+}
+
+/// Decides about a table whose name is taken by the object with the document `own`.
+async fn compare(
+    reader: &Reader<'_>,
+    own: &Place,
+    (document, old): (&Place, &Metadata),
+) -> Decision {
+    let new = match reader.metadata(own).await {
+        Ok(new) => new,
+        Err(fault) => {
+            return Decision::Skip(format!("its name is taken; cannot use {own}: {fault}"));
+        }
+    };
+    let names = |metadata: &Metadata, place: &Place| {
+        metadata.earlier().any(|path| Place::parse(path).is_ok_and(|earlier| earlier == *place))
+    };
+    // The catalog gives a UUID to a table without one.
+    let is_same = match old.uuid() {
+        Some(uuid) => new.uuid() == Some(uuid),
+        None => old.location().ok() == new.location().ok(),
+    };
+    let (old_version, new_version) = (old.version(document), new.version(own));
+    let has_changed = names(old, own) || old_version.is_after(&new_version);
+    if !is_same {
+        Decision::Skip("this catalog has another object with this name".to_owned())
+    } else if names(&new, document) || !has_changed {
+        Decision::Known
+    } else {
+        let reason = "the old catalog has changed it since it was taken over. Drop it here without \
+                      PURGE, and repeat the command";
+        Decision::Skip(reason.to_owned())
+    }
+}
+
+/// Gives a folder to a table, unless it overlaps with one that is taken.
+fn admit(
+    taken: &mut BTreeMap<Place, String>,
+    name: &str,
+    document: Place,
+    folder: Place,
+) -> Decision {
+    let around = folder.ancestors().find_map(|outer| taken.get(outer));
+    let from = taken.range::<Place, _>(&folder..);
+    let mut near = from.take_while(|(other, _)| other.as_str().starts_with(folder.as_str()));
+    let inside = near.find(|(other, _)| other.is_in(&folder)).map(|(_, name)| name);
+    if let Some(other) = around.or(inside) {
+        return Decision::Skip(format!(
+            "its folder {folder} overlaps with the folder of table {other}. Copy its rows into a \
+             new table"
+        ));
+    }
+    taken.insert(folder, name.to_owned());
+    Decision::Take(document)
+}

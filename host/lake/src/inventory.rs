@@ -1,0 +1,85 @@
+//! The warehouses, tables and folders that a cluster knows.
+
+use crate::Place;
+
+/// The catalogs of a cluster.
+pub trait Catalog {
+    /// Returns all that the cluster knows now, of all its catalogs.
+    ///
+    /// # Errors
+    /// If the answer could be old or incomplete, or if the caller has lost its right to the
+    /// warehouse. This ends a clean-up before its next deletion.
+    fn look(&mut self) -> impl Future<Output = anyhow::Result<Inventory>> + Send;
+}
+
+/// All catalogs of a cluster at one position of the log.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Inventory {
+    /// The folders of the catalogs. No file outside of them is read.
+    pub warehouses: Vec<Place>,
+    /// The tables and views, also dropped ones that are still known.
+    pub tables: Vec<Table>,
+    /// The index of folders. It may lack the folders that `tables` has.
+    pub folders: Vec<Folder>,
+}
+
+/// Tables that do not change.
+impl Catalog for Inventory {
+    async fn look(&mut self) -> anyhow::Result<Inventory> {
+        Ok(self.clone())
+    }
+}
+
+/// A table or view.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Table {
+    /// The name with catalog and namespace. Dropped tables may have the same one.
+    pub name: String,
+    /// Tells if the files of the table are needed.
+    pub state: State,
+    /// True for a view.
+    pub is_view: bool,
+    /// The location.
+    pub folder: Place,
+    /// The current metadata document.
+    pub document: Place,
+}
+
+/// The state of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum State {
+    /// It exists.
+    Live,
+    /// It was dropped, and `RECOVER TABLE` can bring it back.
+    Recoverable,
+    /// It was dropped together with its files, and cannot be recovered.
+    Purged,
+    /// A client writes its first files, and has not committed yet.
+    Staged,
+}
+
+/// A folder with its owner.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Folder {
+    /// The name of the table, view or database.
+    pub owner: String,
+    /// The state of the owner.
+    pub state: State,
+    /// The use of the folder.
+    pub role: Role,
+    /// The folder.
+    pub place: Place,
+}
+
+/// The use of a folder. If a folder has several, the last one of this list counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Role {
+    /// A folder of a view.
+    View,
+    /// A further folder of a table: that of its data or metadata, or an earlier one.
+    Further,
+    /// The location of a table.
+    Table,
+    /// The folder of a database.
+    Database,
+}

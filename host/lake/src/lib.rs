@@ -1,0 +1,45 @@
+//! Looks after the warehouses of Iceberg catalogs: finds the files that tables need, and deletes
+//! the others. Prints nothing, and reaches files and tables only through [`Store`] and [`Catalog`].
+//!
+//! A table is a tree of files. Its [metadata document](metadata) names the manifest list of each
+//! snapshot, a list names [manifests], and a manifest names files with rows and with deletions.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`avro`], [`manifests`], [`metadata`] | parse bytes, which may be hostile |
+//! | `reader`, `references` | walk the tree of a table, without leaving the warehouses |
+//! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
+//! | `alive` | the rule: tells whether a file can be deleted |
+//! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
+
+mod alive;
+pub mod avro;
+pub mod check;
+pub mod clean;
+pub mod import;
+mod inventory;
+pub mod manifests;
+pub mod metadata;
+mod owners;
+mod paths;
+mod place;
+mod reader;
+mod references;
+mod store;
+mod survey;
+#[cfg(test)]
+mod testing;
+
+pub use alive::{Doubt, Kept};
+pub use inventory::{Catalog, Folder, Inventory, Role, State, Table};
+pub use place::Place;
+pub use store::{Entry, FILE_BYTES_MAX, Listed, Store};
+
+/// The progress of a clean-up or check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Progress {
+    /// This many tables were read.
+    Tables(usize),
+    /// This many files were listed.
+    Files(u64),
+}
