@@ -14,6 +14,8 @@
 #              MB installed, under a minute). Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
+#   engines    Trino with Java, and MinIO, from conda-forge (1.5 GB installed). Needs micromamba.
+#              Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
 #
@@ -276,6 +278,26 @@ setup_azurite() {
     printf '%s\n' "$folder"
 }
 
+# Installs Trino and MinIO into a folder that all clones share.
+setup_engines() {
+    local trino=434 minio=2025.01.20.14.49.07 folder
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/engines-$trino-$minio
+    mkdir -p "${folder%/*}"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        command -v micromamba >/dev/null || die "Trino and MinIO need micromamba, which is missing"
+        say "installing Trino $trino and MinIO (about three minutes)"
+        rm -rf "$folder"
+        micromamba create --yes --quiet --prefix "$folder" --override-channels -c conda-forge \
+            "trino-server=$trino" "minio-server=$minio" >&2 ||
+            die "micromamba could not install Trino and MinIO"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs rustberg into a folder that all clones share.
 setup_rustberg() {
     local version=0.3.0 folder
@@ -306,6 +328,7 @@ for part in "${parts[@]}"; do
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
     package) install_packages binutils dpkg-dev ;;
     ruff) setup_ruff ;;
+    engines) setup_engines ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     lake) setup_lake ;;

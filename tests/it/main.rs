@@ -57,6 +57,7 @@ mod strangers;
 mod subscribe;
 mod tls;
 mod traps;
+mod trino;
 mod verify;
 mod visible;
 

@@ -3,6 +3,7 @@
 
 pub mod appender;
 mod azure;
+mod engines;
 pub mod http;
 mod manifests;
 mod python;
@@ -11,6 +12,7 @@ mod s3;
 use std::path::Path;
 
 pub use azure::Azure;
+pub use engines::{Minio, Trino};
 pub use manifests::Rows;
 pub use python::Python;
 pub use s3::{BUCKET, S3};
