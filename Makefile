@@ -11,7 +11,7 @@ proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-.PHONY: help setup build test-build production package test-package run demo test test-component test-defects test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+.PHONY: help setup build test-build production package test-package run demo test test-component test-defects test-engines fuzz test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -48,16 +48,18 @@ demo: build       ## the main job shown: SQL, failover, hot swap
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)"
 
-# Two kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
-# tool that compiles for four minutes. The second tests the simulation instead of the program.
+# Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
+# tool that compiles for four minutes. The second tests the simulation instead of the program. The
+# third needs Trino and MinIO.
 component_tests = test(cargo_component)
 defect_tests = test(a_defect_put_in_on_purpose)
-tests = not ($(component_tests) or $(defect_tests))
+engine_tests = test(/^trino::/)
+tests = not ($(component_tests) or $(defect_tests) or $(engine_tests))
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
-test: test-build  ## all tests but those of test-component, test-defects and test-upgrade
+test: test-build  ## all tests but those of the other targets that begin with test-
 	@xtask/setup.sh c package
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
@@ -77,6 +79,18 @@ release = 49c0d13
 
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
+
+test-engines:     ## Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
+ifeq ($(shell command -v micromamba),)
+	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
+else
+	@$(MAKE) --no-print-directory test-build
+	@xtask/setup.sh lake engines >/dev/null
+	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
+endif
+
+fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
+	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
 sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))

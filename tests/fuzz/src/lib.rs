@@ -41,13 +41,16 @@ pub fn metadata(input: &[u8]) {
     let document = parts.next().unwrap_or_default();
     let commit = parts.next().and_then(|body| Commit::parse(body).ok());
     let _ = Metadata::parse(document);
-    let mut tables = vec![NewTable::parse(document).and_then(|new| new.build(LOCATION, UUID, NOW_MS))];
+    let mut tables =
+        vec![NewTable::parse(document).and_then(|new| new.build(LOCATION, UUID, NOW_MS))];
     let table = Table::parse(document).and_then(|table| table.check().map(|()| table));
-    let mut views = vec![NewView::parse(document).and_then(|new| new.build(LOCATION, UUID, NOW_MS))];
+    let mut views =
+        vec![NewView::parse(document).and_then(|new| new.build(LOCATION, UUID, NOW_MS))];
     let view = View::parse(document).and_then(|view| view.check().map(|()| view));
     if let Some(commit) = &commit {
         tables.push(commit.create(LOCATION, UUID, NOW_MS));
-        tables.extend(table.iter().filter_map(|it| commit.change(it, LOCATION, NOW_MS).transpose()));
+        tables
+            .extend(table.iter().filter_map(|it| commit.change(it, LOCATION, NOW_MS).transpose()));
         views.extend(view.iter().filter_map(|it| commit.change_view(it, NOW_MS).transpose()));
     }
     for written in tables.into_iter().chain([table]).flatten().flat_map(|table| table.to_json()) {

@@ -47,7 +47,8 @@ pub mod query {
 /// the number of parameters.
 pub fn mysql(input: &[u8]) {
     let Some((&parameters, payload)) = input.split_first() else { return };
-    let (mut decoder, mut received, mut sequence) = (packet::Decoder::default(), BytesMut::new(), 0);
+    let (mut decoder, mut received, mut sequence) =
+        (packet::Decoder::default(), BytesMut::new(), 0);
     for part in payload.chunks(usize::from(parameters) + 1) {
         received.extend_from_slice(part);
         while let Ok(Some(_)) = decoder.decode(&mut received, &mut sequence, PAYLOAD_BYTES_MAX) {}
