@@ -15,6 +15,7 @@
 //! 3. [`apply`](mod@apply) runs the command on every frontend: it compares the pointers again and
 //!    replaces all or none. [`rules`] judge the change. [`changes`] tell who made it.
 //!
+//! [`owners`] is the index of folders.
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
 pub mod answer;
@@ -32,6 +33,7 @@ pub mod metadata;
 pub mod model;
 pub mod names;
 pub mod outcome;
+pub mod owners;
 pub mod prepare;
 mod random;
 pub mod refusal;

@@ -32,8 +32,9 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 use quorate_guest::{
-    CheckPage, Constraint, Context, Description, Document, Evaluation, Failure, HttpAnswer, Limits,
-    Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request, Session, WriteStore,
+    CheckPage, Codec as _, Constraint, Context, Description, Document, Evaluation, Failure,
+    HttpAnswer, Limits, Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request,
+    Session, WriteStore, errors,
 };
 
 use crate::shared::grants::Access;
@@ -59,7 +60,9 @@ const VERSION: &str = if cfg!(feature = "v2") {
     concat!(env!("CARGO_PKG_VERSION"), "+local")
 };
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 1;
+const SCHEMA: u32 = 2;
+/// The schema of the catalog 1.0.0, which has no index of the owners of folders.
+const FIRST_SCHEMA: u32 = 1;
 
 /// The fuel for one command. It is enough for a table with as many partitions or columns as
 /// StarRocks allows in one statement. A drop needs little fuel for any object: jobs do the rest.
@@ -77,8 +80,8 @@ impl Machine for Catalog {
             name: "catalog".to_owned(),
             version: VERSION.to_owned(),
             schema: SCHEMA,
-            migrates_from: Vec::new(),
-            serves: Vec::new(),
+            migrates_from: vec![FIRST_SCHEMA],
+            serves: vec![FIRST_SCHEMA],
             relations: route::relations::fixed(),
             statements: route::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
@@ -133,6 +136,20 @@ impl Machine for Catalog {
         cursor: Option<&[u8]>,
     ) -> Result<RelationPage, Failure> {
         route::relations::scan(&Access::new(context, store), relation, constraints, cursor)
+    }
+
+    fn migrate(
+        store: &mut dyn WriteStore,
+        from_schema: u32,
+        cursor: Option<&[u8]>,
+    ) -> Result<Option<Vec<u8>>, Failure> {
+        if from_schema != FIRST_SCHEMA {
+            let message = format!("cannot migrate from schema {from_schema}");
+            return Err(Failure::of(errors::OTHER, message));
+        }
+        // The state has the progress, so the cursor only counts the steps.
+        let steps = cursor.and_then(|cursor| u64::unpack(cursor).ok()).unwrap_or(0);
+        Ok((!iceberg::owners::migration::advance(store)).then(|| (steps + 1).pack()))
     }
 
     fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, Failure> {

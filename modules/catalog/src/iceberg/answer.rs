@@ -6,12 +6,13 @@ use super::delegation::Keys;
 use super::digest;
 use super::metadata::json::Output;
 use super::model::{Namespace, Object};
-use super::refusal::Refusal;
+use super::refusal::{Reason, Refusal};
 
 /// Returns the answer to a refused request.
 pub fn refused(refusal: &Refusal) -> HttpAnswer {
     let (status, exception, _) = refusal.reason.forms();
-    error(status, exception, &refusal.message)
+    let answer = error(status, exception, &refusal.message);
+    if refusal.reason == Reason::Busy { answer.with_header("retry-after", "1") } else { answer }
 }
 
 /// Returns the specification's form of an error.
@@ -53,6 +54,12 @@ pub fn shown(
     }
     out.field("metadata").raw(metadata);
     with_config(vec![BodyPart::Bytes(out.into_bytes())], etag, keys)
+}
+
+/// Returns the first metadata of a staged table, which the host inserts from a document.
+pub fn staged(document: &str, keys: Option<&Keys>) -> HttpAnswer {
+    let head = BodyPart::Bytes(b"{\"metadata\":".to_vec());
+    with_config(vec![head, BodyPart::Document(document.to_owned())], None, keys)
 }
 
 /// Ends an answer with the configuration of the client: the keys of the storage, if it gets any.

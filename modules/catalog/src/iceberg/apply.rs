@@ -6,7 +6,7 @@
 //! each refusal. So a refusal here is the result of a race: [`logged`] makes the host evaluate the
 //! request again.
 
-use quorate_guest::{Context, Failure, HttpAnswer, ReadStore, Reply, WriteStore, errors};
+use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
 use super::answer;
 use super::changes::{self, Event};
@@ -23,6 +23,7 @@ use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
 use crate::shared::model::Stamp;
 
 mod commit;
+mod folders;
 mod names;
 mod objects;
 mod privileges;
@@ -59,9 +60,10 @@ pub fn run(
     if key.is_some_and(|key| OUTCOMES.contains(store, &key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
+    let wants_keys = matches!(client, Client::Engine { .. });
     let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
-    let Done { answer, object } = change.run(action)?;
+    let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
     if let Some(key) = key {
         let (time_us, caller) = (context.time_us, context.caller.id);
         let outcome = Outcome { time_us, caller, answer: answer.clone(), object };
@@ -70,15 +72,8 @@ pub fn run(
     Ok(match client {
         Client::Sql => Reply::done(),
         Client::Http { .. } => Reply::http(answer),
-        Client::Engine { .. } => Reply::http(with_keys(context, store, object).unwrap_or(answer)),
+        Client::Engine { .. } => Reply::http(with_keys.unwrap_or(answer)),
     })
-}
-
-/// Returns the answer with a new table and the keys of the storage, if the caller gets any.
-fn with_keys(context: &Context, store: &dyn ReadStore, object: Option<u64>) -> Option<HttpAnswer> {
-    let object = OBJECTS.get(store, &object?)?;
-    let keys = Keys::of(&Access::new(context, store), &object)?;
-    Some(answer::loaded(&object, Some(&keys)))
 }
 
 /// The command that is being applied.
@@ -92,16 +87,18 @@ struct Change<'a> {
 struct Done {
     answer: HttpAnswer,
     object: Option<u64>,
+    /// The answer with the keys of the storage, if the client wants and gets any.
+    with_keys: Option<HttpAnswer>,
 }
 
 impl From<HttpAnswer> for Done {
     fn from(answer: HttpAnswer) -> Self {
-        Self { answer, object: None }
+        Self { answer, object: None, with_keys: None }
     }
 }
 
 impl Change<'_> {
-    fn run(&mut self, action: Action) -> Result<Done, Refusal> {
+    fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {
         match action {
             Action::CreateWarehouse { name, location, properties } => {
                 self.create_warehouse(name, location, properties)?;
@@ -120,10 +117,22 @@ impl Change<'_> {
             Action::ForceDropNamespace { namespace } => self.drop_namespace(namespace, true)?,
             Action::Commit(swap) => {
                 let object = self.commit(*swap)?;
-                return Ok(Done { answer: answer::loaded(&object, None), object: Some(object.id) });
+                let keys = wants_keys.then(|| Keys::of(&self.access(), &object)).flatten();
+                let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
+                let answer = answer::loaded(&object, None);
+                return Ok(Done { answer, object: Some(object.id), with_keys });
+            }
+            Action::Stage { swap, metadata } => {
+                let keys = self.stage(&swap)?.filter(|_| wants_keys);
+                let answer = |keys: Option<&Keys>| match &metadata {
+                    Some(metadata) => answer::shown(None, metadata, None, keys),
+                    None => answer::staged(&swap.metadata.location, keys),
+                };
+                let with_keys = keys.map(|keys| answer(Some(&keys)));
+                return Ok(Done { answer: answer(None), object: None, with_keys });
             }
             Action::CommitAll(swaps) => {
-                return self.run(Action::Transaction { swaps, unchanged: Vec::new() });
+                return self.run(Action::Transaction { swaps, unchanged: Vec::new() }, false);
             }
             Action::Transaction { swaps, unchanged } => {
                 for (id, version) in unchanged {
@@ -137,6 +146,10 @@ impl Change<'_> {
             Action::Refuse(refusal) => return Ok(answer::refused(&refusal).into()),
         }
         Ok(HttpAnswer::new(204).into())
+    }
+
+    fn access(&self) -> Access<'_> {
+        Access::new(self.context, self.store)
     }
 
     /// Returns a new id.

@@ -1,21 +1,21 @@
 //! Checks the rows of the Iceberg catalog.
 
 use quorate_guest::Table;
-use quorate_guest::store::prefix_end;
 
 use super::keys::{
-    DEFINITIONS, DROPPED_PLACES, FOLDERS, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES,
-    OBJECT_NAMES, OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key,
-    namespace_key,
+    DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
+    OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
 };
 use super::model::{
-    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Warehouse,
+    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
 use super::names::dotted;
 use super::outcome::Outcome;
 use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown_tag};
-use crate::shared::keys::{Tail, tag};
+use crate::shared::keys::tag;
 use crate::shared::names::fold;
+
+mod owners;
 
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
 const OUTCOMES: Table<(u64, u64), Outcome> = Table::new(tag::OUTCOMES);
@@ -47,8 +47,15 @@ impl<'a> Check<'a> {
             }
             tag::HISTORY => self.commit(decoded_key(key)?, &decoded(value)?),
             tag::SNAPSHOTS => self.snapshot(decoded_key(key)?, decoded(value)?),
-            tag::FOLDERS => self.folder(&decoded_key(key)?, decoded(value)?),
-            tag::DROPPED => dropped(&decoded_key(key)?, &decoded(value)?),
+            tag::FOLDERS | tag::OWNERS | tag::FOLDER_OWNERS | tag::STAGED | tag::MIGRATION => {
+                self.row_of_folders(tag, key, value)
+            }
+            tag::RECENT => decoded_key::<u64>(key).and_then(|_| decoded::<Recent>(value)).map(drop),
+            tag::DROPPED => {
+                let row: Dropped = decoded(value)?;
+                dropped(&decoded_key(key)?, &row)?;
+                self.owned(row.object.id, &row.object.name)
+            }
             tag::DROPPED_PLACES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<DroppedPlace>(value)).map(drop)
             }
@@ -85,7 +92,12 @@ impl<'a> Check<'a> {
         let matches = namespace.levels.split_last().is_some_and(|(_, own)| own == above);
         ensure(matches, || format!("namespace '{name}' has other levels than its parent"))?;
         let named = self.audit.read(&NAMESPACE_NAMES.stored_key(&namespace_key(namespace)))?;
-        ensure(named == Some(id), || format!("the index of names lacks namespace '{name}'"))
+        ensure(named == Some(id), || format!("the index of names lacks namespace '{name}'"))?;
+        let warehouse = WAREHOUSES.stored_key(&namespace.warehouse);
+        match self.audit.read::<Warehouse>(&warehouse)? {
+            Some(_) => self.owned(id, &name),
+            None => Ok(()),
+        }
     }
 
     fn namespace_name(&self, key: &(u64, u64, String), id: u64) -> Verdict {
@@ -109,12 +121,7 @@ impl<'a> Check<'a> {
         })?;
         let definition: Option<Definition> = self.audit.read(&DEFINITIONS.stored_key(&id))?;
         ensure(definition.is_some(), || format!("object '{name}' has no definition"))?;
-        let folder = Tail(format!("{}/", object.location).into_bytes());
-        let owner = self.audit.read(&FOLDERS.stored_key(&folder))?;
-        // A new object may have the folder of one that was dropped with its namespace.
-        ensure(owner == Some(id) || self.is_left_over(object)?, || {
-            format!("the index of folders lacks object '{name}'")
-        })
+        self.owned(id, name)
     }
 
     fn object_name(
@@ -128,24 +135,6 @@ impl<'a> Check<'a> {
             object.name == name && object.namespace == namespace && object.kind == entry.kind
         });
         ensure(matches, || format!("the index has '{name}', but there is no such object"))
-    }
-
-    fn folder(&self, folder: &Tail, id: u64) -> Verdict {
-        let name = String::from_utf8_lossy(&folder.0).into_owned();
-        let object: Option<Object> = self.audit.read(&OBJECTS.stored_key(&id))?;
-        let object = object.filter(|object| {
-            object.left.iter().chain([&object.location]).any(|own| format!("{own}/") == name)
-        });
-        let object = object.ok_or_else(|| format!("folder {name} belongs to no object"))?;
-        let stored = FOLDERS.stored_key(folder);
-        let inner = self.audit.first(&[&stored[..], &[0]].concat(), &prefix_end(&stored));
-        let owner: Option<u64> = inner.map(|value| decoded(&value)).transpose()?;
-        let Some(owner) = owner.filter(|owner| *owner != id) else { return Ok(()) };
-        let owner: Option<Object> = self.audit.read(&OBJECTS.stored_key(&owner))?;
-        // A new object may have a folder in or around that of one that was dropped.
-        let is_left_over = self.is_left_over(&object)?
-            || owner.map_or(Ok(false), |owner| self.is_left_over(&owner))?;
-        ensure(is_left_over, || format!("folder {name} contains that of another object"))
     }
 
     fn commit(&self, (history, number): (u64, u64), commit: &Commit) -> Verdict {
@@ -182,20 +171,6 @@ impl<'a> Check<'a> {
     fn is_dropped(&self, place: u64) -> Result<bool, String> {
         let dropped: Option<DroppedPlace> = self.audit.read(&DROPPED_PLACES.stored_key(&place))?;
         Ok(dropped.is_some())
-    }
-
-    /// Returns whether a table or view was dropped with its namespace or warehouse, and a job will
-    /// remove it.
-    fn is_left_over(&self, object: &Object) -> Result<bool, String> {
-        let mut place = object.namespace;
-        // Parents are older than their children. So the loop ends, whatever the records say.
-        while let Some(Namespace { parent, .. }) =
-            self.audit.read(&NAMESPACES.stored_key(&place))?
-            && parent < place
-        {
-            place = parent;
-        }
-        self.is_dropped(place)
     }
 }
 

@@ -138,6 +138,13 @@ pub enum Action {
         /// The id of the namespace.
         namespace: u64,
     },
+    /// Reserves the folders of a table that a client will create with a commit.
+    Stage {
+        /// The creation. Its document exists only if `metadata` is `None`.
+        swap: Box<Swap>,
+        /// The first metadata, for the answer, unless it is too long for the log.
+        metadata: Option<String>,
+    },
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
 }
@@ -157,6 +164,7 @@ codec!(enum Action {
     13 = ForceDropWarehouse { warehouse },
     14 = ForceDropNamespace { namespace },
     15 = Transaction { swaps, unchanged },
+    16 = Stage { swap, metadata },
 });
 
 /// A table or view with the name that it had when the request was evaluated.

@@ -5,15 +5,15 @@
 //! that sends the answer inserts the keys from its own configuration, so they are in no log and no
 //! state.
 
-use quorate_guest::{BodyPart, HttpRequest, percent_encode};
+use quorate_guest::store::prefix_end;
+use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
-use super::folders;
 use super::http::path;
-use super::keys::{NAMESPACES, WAREHOUSES};
+use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Warehouse};
+use super::owners;
 use super::prepare::Place;
-use super::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
@@ -22,6 +22,8 @@ pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";
 const HEADER: &str = "x-iceberg-access-delegation";
 /// The way that this catalog offers.
 const WAY: &str = "vended-credentials";
+/// The number of staged tables with one name and user whose folders the keys open.
+const STAGINGS_MAX: u32 = 3;
 
 /// The keys for one table.
 pub struct Keys {
@@ -37,38 +39,10 @@ pub fn is_wanted(request: &HttpRequest) -> bool {
 }
 
 /// Returns whether engines can get keys for the tables of a warehouse. A folder on a disk has none.
-fn gives_keys(warehouse: &Warehouse) -> bool {
+pub fn gives_keys(warehouse: &Warehouse) -> bool {
     let is_enabled = warehouse.properties.get(PROPERTY);
     is_enabled.is_some_and(|value| value.eq_ignore_ascii_case("true"))
         && !warehouse.location.starts_with("file:")
-}
-
-/// Checks that the caller may choose a folder for a table. The users of the table get keys for the
-/// whole folder, but others may have files there: dropped tables, and tables with a property such
-/// as `write.data.path`.
-///
-/// # Errors
-/// Fails if the warehouse gives keys and the folder is not directly in that of the namespace,
-/// unless the caller may read and write all tables of the warehouse.
-pub fn check_folder(
-    access: &Access<'_>,
-    Place { warehouse, namespace }: &Place,
-    folder: &str,
-) -> Result<(), Refusal> {
-    let own = folders::of_namespace(&warehouse.location, &namespace.levels);
-    let is_own = folder.rsplit_once('/').is_some_and(|(parent, _)| parent == own);
-    let all = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
-    let mut needed = [ObjectPrivilege::Select, ObjectPrivilege::Insert].into_iter();
-    if is_own || !gives_keys(warehouse) || needed.all(|needed| access.may(needed, all)) {
-        return Ok(());
-    }
-    let message = format!(
-        "Access denied; the catalog {} gives engines keys for the folders of tables, so only users \
-         with SELECT and INSERT on all of its tables can choose {folder}. Choose no location, or \
-         one directly in {own}",
-        warehouse.name
-    );
-    Err(Refusal::new(Reason::Denied, message))
 }
 
 impl Keys {
@@ -77,16 +51,33 @@ impl Keys {
         is_wanted(request).then(|| Self::of(access, object)).flatten()
     }
 
-    /// Returns the keys for a table. They also open its earlier folders, where it still has files.
-    /// Returns `None` for a view, if the catalog gives no keys, or if the caller may not read the
-    /// table.
+    /// Returns the keys for a table. They also open its earlier folders, where it still has files,
+    /// and the paths that it has for itself. Returns `None` for a view, if the catalog gives
+    /// no keys, or if the caller may not read the table.
     pub fn of(access: &Access<'_>, object: &Object) -> Option<Self> {
         let namespace = NAMESPACES.get(access.store, &object.namespace)?;
         let warehouse = WAREHOUSES.get(access.store, &namespace.warehouse)?;
         let on = object.securable(warehouse.id);
         let folders = [&object.location].into_iter().chain(&object.left).cloned().collect();
         let place = Place { warehouse, namespace };
-        Self::on(access, on, &place, &object.name, folders).filter(|_| object.kind == Kind::Table)
+        let keys = Self::on(access, on, &place, &object.name, folders);
+        let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
+        keys.folders.extend(owners::own_paths(access.store, object.id, &place.warehouse.location));
+        Some(keys)
+    }
+
+    /// Returns the keys for the last tables with this name that a user has staged, if there are
+    /// any. An engine renews them while it writes the first rows.
+    pub fn of_stagings(access: &Access<'_>, place: &Place, name: &str, user: u64) -> Option<Self> {
+        let staged = STAGED.prefix(&(place.namespace.id, name.to_owned(), user));
+        let last = access.store.scan(&staged, &prefix_end(&staged), true, STAGINGS_MAX).pairs;
+        let mut folders = Vec::new();
+        for id in last.iter().filter_map(|(_, id)| u64::unpack(id).ok()) {
+            folders.push(OWNERS.get(access.store, &id)?.location().to_owned());
+            folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
+        }
+        let keys = Self::of_staged(access, place, name, folders.first()?.clone())?;
+        Some(Self { folders, ..keys })
     }
 
     /// Returns the keys for a table that does not exist yet. The privileges of the caller on all

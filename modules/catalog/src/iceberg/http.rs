@@ -69,7 +69,7 @@ pub fn evaluate(
     if let Some(answer) = key.and_then(|key| recorded(context, store, request, key)) {
         return reply(answer);
     }
-    let refusal = match call.run(operation) {
+    let refusal = match call.run(operation).or_else(|why| call.run_with_plus(operation, why)) {
         Ok(evaluation) => return evaluation,
         Err(refusal) => refusal,
     };
@@ -151,6 +151,21 @@ impl Call<'_> {
             Operation::RegisterView => self.register(View),
             Operation::RenameView => self.rename(View),
         }
+    }
+
+    /// Runs a request again if a name was not found, with each `+` in its path as it is. Iceberg's
+    /// own libraries mean a blank by it, and tell their version.
+    fn run_with_plus(&self, operation: Operation, why: Refusal) -> Evaluated {
+        let is_missing =
+            [Reason::NoNamespace, Reason::NoTable, Reason::NoView].contains(&why.reason);
+        let HttpRequest { method, path, .. } = self.request;
+        if !is_missing || !path.contains('+') || self.request.header("x-client-version").is_some() {
+            return Err(why);
+        }
+        let (method, path) = (method.clone(), path.replace('+', "%2B"));
+        let (_, variables) = routes::find(&HttpRequest { method, path, ..HttpRequest::default() })?;
+        let scope = Scope { ..self.scope };
+        Call { scope, variables, ..*self }.run(operation)
     }
 
     /// Returns the name of the warehouse, the first variable of all paths but `/v1/config`.

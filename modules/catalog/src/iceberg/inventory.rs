@@ -11,16 +11,23 @@ use quorate_guest::{
 use quorate_sql::SystemPrivilege;
 
 use super::keys::{
-    DEFINITIONS, DROPPED, DROPPED_PLACES, NAMESPACES, OBJECTS, WAREHOUSES, is_attached,
+    DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
+    is_attached,
 };
-use super::model::Object;
+use super::model::{Object, Warehouse};
 use super::names::dotted;
+use super::owners::{Folder, Holder, Owner, Role, migration};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
+use crate::shared::draft::Draft;
 use crate::shared::grants::Access;
 
 /// The number of rows of a page.
 const PAGE_ROWS: u32 = 500;
+/// The number of owners of a page. Each can have hundreds of folders.
+const PAGE_OWNERS: u32 = 50;
+/// The relation with the index of folders.
+const FOLDERS: &str = "warehouse_folders";
 
 /// Reads one page after a cursor.
 type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
@@ -29,7 +36,19 @@ type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
 type Columns = &'static [(&'static str, ColumnType)];
 
 /// Names, columns and pages of the relations.
-const RELATIONS: [(&str, Columns, ReadPage); 2] = [
+const RELATIONS: [(&str, Columns, ReadPage); 3] = [
+    (
+        FOLDERS,
+        &[
+            ("Catalog", ColumnType::Text),
+            ("Name", ColumnType::Text),
+            ("Type", ColumnType::Text),
+            ("State", ColumnType::Text),
+            ("Role", ColumnType::Text),
+            ("Location", ColumnType::Text),
+        ],
+        folders,
+    ),
     (
         "warehouse_tables",
         &[
@@ -65,7 +84,7 @@ pub fn describe() -> impl Iterator<Item = Relation> {
 ///
 /// # Errors
 /// Fails if there is no such relation, or if the caller neither may do everything with the objects
-/// of the catalog nor has the privilege `OPERATE`.
+/// of the catalog nor has the privilege `OPERATE`. Fails while the index of folders is built.
 pub fn scan(
     access: &Access<'_>,
     name: &str,
@@ -78,12 +97,69 @@ pub fn scan(
     if !access.is_full() {
         access.check_system(SystemPrivilege::Operate)?;
     }
-    Ok(page(access.store, cursor))
+    let mut store = Draft::new(access.store);
+    if name == FOLDERS {
+        migration::finish(&mut store)?;
+    }
+    Ok(page(&store, cursor))
+}
+
+/// Returns the folders of all owners. An owner keeps its id in each state, so a change between two
+/// pages hides none.
+fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
+    let page = OWNERS.page(store, cursor, PAGE_OWNERS);
+    let mut rows = Vec::new();
+    for (id, owner) in page.entries {
+        let Some(Warehouse { name: catalog, .. }) = WAREHOUSES.get(store, &owner.warehouse) else {
+            continue;
+        };
+        let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
+        let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
+        for Folder { url, role, .. } in &owner.folders {
+            let role = match role {
+                Role::Location => "LOCATION",
+                Role::Data => "DATA",
+                Role::Metadata => "METADATA",
+                Role::Earlier | Role::EarlierPath => "EARLIER",
+            };
+            let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
+            rows.push(cells.map(|text| text.to_owned().into()).to_vec());
+        }
+    }
+    RelationPage { rows, next: page.next }
+}
+
+/// Returns name, type and state of an owner.
+fn describe_owner(
+    store: &dyn ReadStore,
+    id: u64,
+    owner: &Owner,
+) -> Option<(String, &'static str, &'static str)> {
+    Some(match &owner.holder {
+        Holder::Database => {
+            let (_, levels, state) = place(store, id)?;
+            (dotted(&levels, None), "database", state)
+        }
+        Holder::Live => {
+            let object = OBJECTS.get(store, &id)?;
+            let (_, levels, state) = place(store, object.namespace)?;
+            (dotted(&levels, Some(&object.name)), object.kind.name(), state)
+        }
+        Holder::Dropped { levels, name } => {
+            let key = (owner.warehouse, Levels(levels.clone()), name.clone(), id);
+            let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
+            (dotted(levels, Some(name)), DROPPED.get(store, &key)?.object.kind.name(), state)
+        }
+        Holder::Staged { namespace, name, .. } => {
+            let levels = place(store, *namespace).map(|(_, levels, _)| levels).unwrap_or_default();
+            (dotted(&levels, Some(name)), "table", "STAGED")
+        }
+    })
 }
 
 fn warehouses(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = WAREHOUSES.page(store, cursor, PAGE_ROWS);
-    let row = |(_, warehouse): (u64, super::model::Warehouse)| {
+    let row = |(_, warehouse): (u64, Warehouse)| {
         let created = timestamp_text(warehouse.created.time_us);
         vec![warehouse.name.into(), warehouse.location.into(), created.into()]
     };

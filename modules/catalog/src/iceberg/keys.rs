@@ -11,11 +11,16 @@
 //! | 16 | object id | [`Definition`] |
 //! | 17 | history id, number | [`Commit`] |
 //! | 18 | history id, snapshot id | number of the snapshot in tag 17 |
-//! | 19 | URL of a folder, with a slash at the end | id of the object whose files are there |
+//! | 19 | URL of a folder, with a slash at the end | id of a live object. Only in schema 1 |
 //! | 20 | warehouse id, levels, name, object id | [`Dropped`] |
 //! | 22 | two halves of a key | [`Outcome`] of a request with an `Idempotency-Key` |
 //! | 23 | time, two halves of a key | index of tag 22 |
 //! | 26 | warehouse or namespace id | [`DroppedPlace`] |
+//! | 27 | id of a namespace, an object or a staged table | [`Owner`]: its folders |
+//! | 28 | part of the index, URL of a folder with a slash, zero, id of the owner | id of the owner |
+//! | 29 | namespace id, name, user id, id of a staged table | the same id |
+//! | 30 | object id | [`Recent`] commits |
+//! | 31 | `0` | [`Progress`] of the migration to schema 2 |
 //!
 //! Ids come from the counter that StarRocks' own databases and tables also use. Names are
 //! case-sensitive. To load a table takes four reads: the ids of warehouse, namespace and table, and
@@ -28,10 +33,12 @@
 use quorate_guest::{DecodeError, Index, IndexedTable, Key, ReadStore, Table};
 
 use super::model::{
-    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Warehouse,
+    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
 use super::names::{dotted, is_possible};
 use super::outcome::Outcome;
+use super::owners::Owner;
+use super::owners::migration::Progress;
 use crate::shared::grants::{Names, Securable, Visible};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::names::{Name, fold};
@@ -54,8 +61,19 @@ pub const DEFINITIONS: Table<u64, Definition> = Table::new(tag::DEFINITIONS);
 pub const HISTORY: Table<(u64, u64), Commit> = Table::new(tag::HISTORY);
 /// The numbers of the snapshots in [`HISTORY`], by history and snapshot id.
 pub const SNAPSHOTS: Table<(u64, i64), u64> = Table::new(tag::SNAPSHOTS);
-/// The ids of live objects by the URLs of their folders, each with a slash at the end.
+/// The index of folders of schema 1, which the migration empties: the ids of live objects by the
+/// URLs of their folders, each with a slash at the end.
 pub const FOLDERS: Table<Tail, u64> = Table::new(tag::FOLDERS);
+/// The folders of namespaces, objects and staged tables by id.
+pub const OWNERS: Table<u64, Owner> = Table::new(tag::OWNERS);
+/// The ids of owners by [`Owner::key`].
+pub const FOLDER_OWNERS: Table<Tail, u64> = Table::new(tag::FOLDER_OWNERS);
+/// The ids of staged tables by namespace, name, user and id.
+pub const STAGED: Table<(u64, String, u64, u64), u64> = Table::new(tag::STAGED);
+/// The last commits of tables and views by id.
+pub const RECENT: Table<u64, Recent> = Table::new(tag::RECENT);
+/// The progress of the migration, under the key 0.
+pub const MIGRATION: Table<u8, Progress> = Table::new(tag::MIGRATION);
 /// Dropped tables and views by warehouse, namespace, name and id.
 pub const DROPPED: Table<(u64, Levels, String, u64), Dropped> = Table::new(tag::DROPPED);
 /// Dropped warehouses and namespaces whose content jobs still remove, by id.

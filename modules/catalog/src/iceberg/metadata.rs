@@ -18,13 +18,17 @@
 
 mod additions;
 mod change;
+pub(in crate::iceberg) mod columns;
 mod commit;
 mod create;
+mod effects;
 mod error;
 mod gzip;
 pub(in crate::iceberg) mod json;
+mod needs;
 mod order;
 mod partition;
+pub mod properties;
 mod requirement;
 mod schema;
 mod snapshot;
@@ -36,15 +40,18 @@ mod transform;
 mod types;
 mod view;
 
+pub use columns::Column;
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;
+pub use effects::{Effects, Origin, Path};
 pub use error::{Error, Result};
-pub use gzip::plain;
+pub use gzip::{compressed, plain};
+pub use needs::Need;
 pub use order::{SortField, SortOrder};
 pub use partition::{PartitionField, PartitionSpec};
 pub use schema::Schema;
 pub use snapshot::{Snapshot, SnapshotFacts, SnapshotRef};
-pub use summary::{Column, PropertyChange, SnapshotSummary, Summary};
+pub use summary::{PropertyChange, SnapshotSummary, Summary};
 pub use table::{Numbered, Table};
 pub use transform::Transform;
 pub use types::{Field, Part, Primitive, Type};

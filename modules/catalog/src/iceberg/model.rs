@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{codec, versioned};
+use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
-use super::metadata::{Column, SnapshotSummary};
+use super::metadata::{Column, SnapshotSummary, columns};
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;
@@ -127,7 +127,47 @@ pub struct Definition {
     /// The dialects in which a view has its query; empty for a table.
     pub dialects: Vec<String>,
 }
-versioned!(struct Definition { 1 = { columns, partition, sort, properties, dialects } });
+
+/// Version 2 differs only in its compressed columns, and only a long list of them has it.
+impl Codec for Definition {
+    fn encode(&self, out: &mut Writer) {
+        if columns::is_long(&self.columns) {
+            out.byte(2);
+            columns::encode(&self.columns, out);
+        } else {
+            out.byte(1);
+            self.columns.encode(out);
+        }
+        self.partition.encode(out);
+        self.sort.encode(out);
+        self.properties.encode(out);
+        self.dialects.encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            columns: match input.byte()? {
+                1 => Codec::decode(input)?,
+                2 => columns::decode(input)?,
+                unknown => return Err(DecodeError::Unknown(unknown)),
+            },
+            partition: Codec::decode(input)?,
+            sort: Codec::decode(input)?,
+            properties: Codec::decode(input)?,
+            dialects: Codec::decode(input)?,
+        })
+    }
+}
+
+/// The facts about the last commits to a table or view that its document does not have.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Recent {
+    /// The [fingerprints](super::metadata::Commit::fingerprint) of the commits, the oldest first.
+    pub requests: Vec<u64>,
+    /// The last snapshot that added rows while a partition spec was the default, by the spec.
+    pub written: BTreeMap<i64, i64>,
+}
+versioned!(struct Recent { 1 = { requests, written } });
 
 /// A snapshot with the commit that added it.
 #[derive(Debug, Clone, PartialEq, Eq)]

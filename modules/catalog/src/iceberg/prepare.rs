@@ -3,30 +3,36 @@
 //! HTTP requests and SQL statements share these functions. They return [`Prepared::Read`] until the
 //! host has read the documents that they need.
 
-use quorate_guest::{Codec, Context, Document, Evaluation, ReadStore, Reply, Then, Writing};
+use std::borrow::Cow;
 
-use super::command::{Action, Client, Command};
+use quorate_guest::{Codec, Context, Document, Evaluation, ReadStore, Reply, Then, Writing};
+use quorate_sql::ObjectPrivilege;
+
+use super::command::{Action, Client, Command, Target};
 use super::digest::digest;
 use super::keys::{self, NAMESPACES, WAREHOUSES};
+use super::metadata::plain;
 use super::model::{Kind, Namespace, Object, Pointer, Warehouse};
 use super::names::dotted;
 use super::random::Random;
 use super::refusal::{Reason, Refusal};
 use super::{apply, folders};
 use crate::shared::draft::Draft;
-use crate::shared::grants::{Access, Securable};
+use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::sql;
 
 mod commit;
 mod create;
+mod documents;
 mod metadata;
 mod register;
 
 pub use create::{TABLE_DEFAULT, TABLE_OVERRIDE};
+pub use documents::obsolete_documents;
 
 /// The maximum size of a metadata document, in bytes. It must fit several times into the memory of
 /// a call.
-pub const DOCUMENT_BYTES_MAX: usize = 32 << 20;
+pub const DOCUMENT_BYTES_MAX: usize = 64 << 20;
 /// The maximum size of a command, of its answer, of its events and of each value that it stores, in
 /// bytes. The host accepts 1 MiB of each.
 const COMMAND_BYTES_MAX: usize = 900_000;
@@ -64,11 +70,13 @@ pub enum Prepared {
     Write(Vec<(String, Vec<u8>)>, Action),
     /// Nothing changes. The object is as the request wants it.
     Unchanged(Box<Object>),
+    /// The request was applied before. The object may have changed since.
+    Repeated(Box<Object>),
 }
 
 /// A document of the state, or the need to read it first.
 enum Found<'a> {
-    Content(&'a [u8]),
+    Content(Cow<'a, [u8]>),
     Missing,
 }
 
@@ -129,19 +137,61 @@ impl<'a> Scope<'a> {
         let namespace = keys::namespace_id(self.store, id, levels);
         let object = namespace.and_then(|namespace| keys::object(self.store, namespace, name));
         let object = object.filter(|object| object.kind == kind);
-        let object = object.ok_or_else(|| Refusal::no_object(kind, levels, name))?;
+        let Some(object) = object else {
+            if self.is_stranger(id) {
+                self.access().check_seen(Securable::object(id, ALL, kind, ALL), name)?;
+            }
+            return Err(Refusal::no_object(kind, levels, name));
+        };
         self.access().check_seen(object.securable(id), name)?;
         Ok(object)
     }
 
-    /// Checks that the caller may create an object in a namespace. Needed only before something
-    /// else than the command, which is checked itself.
+    /// Returns whether the caller has no privilege in a warehouse. It then gets the same refusal
+    /// for names that exist and for those that do not.
+    pub fn is_stranger(&self, warehouse: u64) -> bool {
+        !self.access().sees(Securable::catalog(warehouse))
+    }
+
+    /// Returns a namespace with its warehouse, if the caller has a privilege on it. `None` stands
+    /// for any privilege on it or in it.
+    ///
+    /// # Errors
+    /// Fails if one of them does not exist, or if the caller lacks the privilege.
+    pub fn place_for(
+        &self,
+        needed: Option<ObjectPrivilege>,
+        warehouse: &str,
+        levels: &[String],
+    ) -> Result<Place, Refusal> {
+        let warehouse = self.warehouse(warehouse)?;
+        let namespace = keys::namespace(self.store, warehouse.id, levels);
+        if namespace.is_some() || self.is_stranger(warehouse.id) {
+            let on =
+                Securable::database(warehouse.id, namespace.as_ref().map_or(ALL, |one| one.id));
+            match needed {
+                Some(needed) => self.access().check(needed, on, &dotted(levels, None))?,
+                None => self.access().check_seen(on, &dotted(levels, None))?,
+            }
+        }
+        Ok(Place { warehouse, namespace: namespace.ok_or_else(|| Refusal::no_namespace(levels))? })
+    }
+
+    /// Checks that the caller may load a table or view.
+    fn check_load(&self, object: &Object) -> Result<(), Refusal> {
+        let warehouse =
+            NAMESPACES.get(self.store, &object.namespace).map_or(ALL, |one| one.warehouse);
+        let on = object.securable(warehouse);
+        Ok(self.access().check(ObjectPrivilege::Select, on, &object.name)?)
+    }
+
+    /// Checks that the caller may create an object in a namespace, before any work is done for it.
     fn check_creation(&self, kind: Kind, place: &Place) -> Result<(), Refusal> {
         let on = Securable::database(place.warehouse.id, place.namespace.id);
         Ok(self.access().check(kind.creation(), on, &dotted(&place.namespace.levels, None))?)
     }
 
-    /// Returns the metadata document of an object, if the host has read it already.
+    /// Returns the metadata document of an object as JSON, if the host has read it already.
     ///
     /// # Errors
     /// Fails if the document is gone, or is not the one that the catalog has written.
@@ -156,7 +206,7 @@ impl<'a> Scope<'a> {
             let message = format!("The metadata file was changed by another program: {location}");
             return Err(Refusal::new(Reason::Damaged, message));
         }
-        Ok(Found::Content(content))
+        Ok(Found::Content(plain(content, DOCUMENT_BYTES_MAX)?))
     }
 
     /// Returns a prepared request as an evaluation. Answers with `unchanged` if nothing changes.
@@ -171,7 +221,14 @@ impl<'a> Scope<'a> {
     ) -> Result<Evaluation<Command>, Refusal> {
         match prepared {
             Prepared::Read(locations) => Ok(Evaluation::Read(locations)),
-            Prepared::Unchanged(object) => Ok(Evaluation::Reply(unchanged(&object))),
+            // Over HTTP, the answer has the metadata, as that to a load has.
+            Prepared::Unchanged(object) if client != Client::Sql => {
+                self.check_load(&object)?;
+                Ok(Evaluation::Reply(unchanged(&object)))
+            }
+            Prepared::Unchanged(object) | Prepared::Repeated(object) => {
+                Ok(Evaluation::Reply(unchanged(&object)))
+            }
             Prepared::Write(documents, action) => self.log(client, action, documents),
         }
     }
@@ -226,6 +283,10 @@ impl<'a> Scope<'a> {
             Action::Rename { object, .. } | Action::Drop { object, .. } => {
                 in_namespace(&object.namespace)
             }
+            Action::Stage { swap, .. } => match &swap.target {
+                Target::New { namespace, .. } => in_namespace(namespace),
+                _ => None,
+            },
             _ => None,
         };
         Some(WAREHOUSES.get(self.store, &warehouse?)?.location)
@@ -238,14 +299,9 @@ fn no_file(location: &str) -> Refusal {
     Refusal::new(Reason::NoFile, message)
 }
 
-/// Returns the location of a new document of an object. `folder` is that of the object.
-fn document_location(folder: &str, version: u64, uuid: &str) -> String {
-    format!("{folder}/metadata/{version:05}-{uuid}.metadata.json")
-}
-
 /// Returns a location in normal form, which must be in the warehouse.
 fn in_warehouse(warehouse: &Warehouse, location: &str) -> Result<String, Refusal> {
-    let normal = folders::normal(location)?;
+    let normal = folders::resolve(location)?;
     match folders::is_in(&normal, &warehouse.location) {
         true => Ok(normal),
         false => Err(folders::outside(&normal, &warehouse.location)),

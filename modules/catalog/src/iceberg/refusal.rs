@@ -83,6 +83,8 @@ reasons! {
     17 Damaged 500 "InternalServerError" DAMAGED_TABLE;
     /// The caller lacks a privilege.
     18 Denied 403 "ForbiddenException" DENIED;
+    /// The request must wait for a migration. Nothing was changed.
+    19 Busy 503 "ServiceUnavailableException" BUSY;
 }
 
 /// The maximum length of a message, in characters. It may contain names from the request.
@@ -152,6 +154,7 @@ impl From<metadata::Error> for Refusal {
     fn from(error: metadata::Error) -> Self {
         match error {
             metadata::Error::Invalid(message) => Self::new(Reason::Argument, message),
+            metadata::Error::TooLarge(message) => Self::new(Reason::TooLarge, message),
             metadata::Error::Conflict(message) => Self::new(Reason::Conflict, message),
         }
     }

@@ -7,7 +7,9 @@
 use quorate_guest::{Codec, Failure, Job, Key, WriteStore, codec};
 
 use super::history;
-use super::keys::{DEFINITIONS, DROPPED, Levels};
+use super::keys::{DEFINITIONS, DROPPED, Levels, OWNERS, RECENT, STAGED};
+use super::model::Dropped;
+use super::owners::{self, Holder};
 use crate::shared::grants;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
@@ -20,6 +22,9 @@ pub const RECOVERABLE_US: u64 = 24 * 60 * 60 * 1_000_000;
 /// The time for which the catalog knows that the files of a table were to be purged, in
 /// microseconds: 90 days. `quorate lake clean` deletes them in this time.
 const PURGED_US: u64 = 90 * RECOVERABLE_US;
+/// The time for which a staged table keeps its folders, in microseconds: three days. After that,
+/// `quorate lake clean` takes its first files for garbage.
+pub const STAGED_US: u64 = 3 * RECOVERABLE_US;
 /// The number of rows that one step removes.
 const STEP_ROWS: usize = 256;
 /// The number of expired snapshots that one job removes, in steps.
@@ -55,12 +60,18 @@ pub enum Removal {
     },
     /// Drops what is in dropped warehouses and namespaces.
     Content,
+    /// Frees the folders of a staged table that was never created.
+    Staged {
+        /// The id of the staged table.
+        id: u64,
+    },
 }
 codec!(enum Removal {
     0 = Dropped { warehouse, levels, name, id },
     1 = History { history },
     2 = Snapshots { history, ids, end },
     3 = Content,
+    4 = Staged { id },
 });
 
 impl Removal {
@@ -75,6 +86,7 @@ impl Removal {
                 let first = ids.first().copied().unwrap_or_default();
                 (tag::SNAPSHOTS, *history, *end, first).encode_key(&mut key);
             }
+            Removal::Staged { id } => (tag::STAGED, *id).encode_key(&mut key),
             Removal::Content => key.push(tag::DROPPED_PLACES),
         }
         key
@@ -96,6 +108,33 @@ pub fn cancel(store: &mut dyn WriteStore, id: u64) {
     let mut key = Vec::new();
     (tag::DROPPED, id).encode_key(&mut key);
     store.delete_job(&key);
+}
+
+/// Frees the folders of a staged table.
+pub fn unstage(store: &mut dyn WriteStore, id: u64) {
+    let holder = OWNERS.get(store, &id).map(|owner| owner.holder);
+    if let Some(Holder::Staged { namespace, name, user, .. }) = holder {
+        STAGED.delete(store, &(namespace, name, user, id));
+        owners::save(store, id, None);
+        store.delete_job(&Removal::Staged { id }.key());
+    }
+}
+
+/// Forgets a dropped table or view and frees its folders. Its files are not purged.
+pub fn forget(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), dropped: &Dropped) {
+    let (warehouse, .., id) = *key;
+    end_recovery(store, warehouse, dropped);
+    DROPPED.delete(store, key);
+    owners::save(store, id, None);
+    cancel(store, id);
+}
+
+/// Removes the rows that only the recovery of a table or view needs.
+fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
+    DEFINITIONS.delete(store, &object.id);
+    RECENT.delete(store, &object.id);
+    grants::removal::begin(store, &object.securable(warehouse).content());
+    begin(store, &Removal::History { history: object.history.0 });
 }
 
 /// Adds jobs that remove expired snapshots from a history. `end` is the number that its next
@@ -120,13 +159,10 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result
                 let (warehouse, Levels(levels), name, id) = key;
                 let again = Removal::Dropped { warehouse, levels, name, id };
                 begin_at(store, dropped.at.time_us + PURGED_US, &again);
+                end_recovery(store, warehouse, &dropped);
             } else {
-                DROPPED.delete(store, &key);
+                forget(store, &key, &dropped);
             }
-            DEFINITIONS.delete(store, &id);
-            let on = dropped.object.securable(warehouse);
-            grants::removal::begin(store, &on.content());
-            begin(store, &Removal::History { history: dropped.object.history.0 });
         }
         Removal::History { history } => {
             if history::remove_first(store, history, STEP_ROWS) {
@@ -140,6 +176,7 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result
             }
             history::remove(store, history, &ids, end);
         }
+        Removal::Staged { id } => unstage(store, id),
         Removal::Content => content::remove(store, now, None),
     }
     Ok(())

@@ -2,7 +2,8 @@
 //!
 //! A rule judges a change when it is applied, so no client can get round it. It is switched on by a
 //! property of a table, a namespace or a warehouse. The nearest one counts, so that `off` in a
-//! table makes an exception. A commit that changes the property itself is judged by its old value.
+//! table makes an exception, which needs `ALTER` where the rule was set: see [`Switches`]. A commit
+//! that changes the property itself is judged by its old value.
 //!
 //! To add a rule, write a file like [`columns`] and add its constant to [`RULES`]. A rule must
 //! depend on the [`Case`] only, because every frontend must come to the same result. `CHECK MODULE`
@@ -15,11 +16,14 @@ use super::refusal::{Reason, Refusal};
 
 mod columns;
 mod naming;
+mod switches;
+
+pub use switches::Switches;
 
 /// All rules.
 const RULES: [Rule; 2] = [naming::RULE, columns::RULE];
 /// The beginning of the properties that switch rules on.
-const PREFIX: &str = "rule.";
+pub const PREFIX: &str = "rule.";
 /// The value that switches a rule off.
 const OFF: &str = "off";
 
@@ -39,7 +43,7 @@ struct Rule {
 pub struct Case<'a> {
     /// The warehouse.
     pub warehouse: &'a Warehouse,
-    /// The namespace in which the object is after the change.
+    /// The namespace in which the object is after the change, with the rules of its parents.
     pub namespace: &'a Namespace,
     /// The object, with the name that it has after the change.
     pub object: &'a Object,
@@ -75,6 +79,12 @@ pub fn check(case: &Case<'_>) -> Result<(), Refusal> {
         }
     }
     Ok(())
+}
+
+/// Returns whether columns must stay. `properties` are those of a table, its namespace and its
+/// warehouse.
+pub fn keeps_columns(properties: &[&Properties]) -> bool {
+    columns::RULE.is_on(properties)
 }
 
 impl Rule {

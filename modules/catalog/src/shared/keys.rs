@@ -48,6 +48,11 @@ pub mod tag {
     pub const OUTCOMES: u8 = 22;
     pub const OUTCOME_TIMES: u8 = 23;
     pub const DROPPED_PLACES: u8 = 26;
+    pub const OWNERS: u8 = 27;
+    pub const FOLDER_OWNERS: u8 = 28;
+    pub const STAGED: u8 = 29;
+    pub const RECENT: u8 = 30;
+    pub const MIGRATION: u8 = 31;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

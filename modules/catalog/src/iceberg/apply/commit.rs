@@ -1,28 +1,28 @@
 //! The exchange of pointers to metadata documents.
 
+use super::folders::Claimant;
 use super::{Change, Event, Place};
 use crate::iceberg::command::{Swap, Target};
-use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, name_key};
-use crate::iceberg::metadata::{PropertyChange, Summary};
+use crate::iceberg::delegation::Keys;
+use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
+use crate::iceberg::metadata::properties::is_essential;
+use crate::iceberg::metadata::{Effects, PropertyChange, Summary};
 use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
+use crate::iceberg::owners::{Holder, migration};
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal::{self, Removal};
-use crate::iceberg::rules::{self, Case};
-use crate::iceberg::{folders, history, names};
+use crate::iceberg::removal::{self, Removal, STAGED_US};
+use crate::iceberg::rules::{self, Case, Switches};
+use crate::iceberg::{history, names};
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.
 const REMOVED_MAX: usize = 256;
-
-/// The number of earlier locations of a table or view.
-const MOVES_MAX: usize = 8;
-/// The properties that name other folders for the files of a table.
-const PATHS: [&str; 4] = [
-    "write.data.path",
-    "write.metadata.path",
-    "write.object-storage.path",
-    "write.folder-storage.path",
-];
+/// The number of commits to a table or view whose repetition is recognised by its digest.
+const REQUESTS_MAX: usize = 64;
+/// The number of partition specs whose last snapshot is known.
+const SPECS_MAX: usize = 64;
+/// The size of the properties in a definition, in bytes, from which only essential ones are added.
+const PROPERTIES_BYTES_MAX: usize = 300_000;
 
 impl Change<'_> {
     /// Sets the pointer of a table or view to a new document. Returns the object as it is then.
@@ -32,35 +32,26 @@ impl Change<'_> {
         let (mut object, place, before) = self.aim(target, metadata)?;
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
-        let set = summary
-            .properties
-            .iter()
-            .filter_map(|change| change.value.as_ref().map(|value| (&change.name, value)));
-        rules::check_properties(set)?;
-        rules::check(&Case {
-            warehouse: &place.warehouse,
-            namespace: &place.namespace,
-            object: &object,
-            before: before.as_ref(),
-            after: &after,
-            summary: Some(&summary),
-        })?;
+        self.judge(&place, &object, before.as_ref(), &after, Some(&summary))?;
+        match &before {
+            Some(_) => {
+                migration::adopt(self.store, place.warehouse.id, Holder::Live, &object);
+            }
+            None => {
+                let entry = Entry { id: object.id, kind: object.kind };
+                OBJECT_NAMES.put(self.store, &name_key(object.namespace, &object.name), &entry);
+            }
+        }
         if before.as_ref() != Some(&after) {
             DEFINITIONS.put(self.store, &object.id, &after);
         }
 
-        if object.location != location {
-            folders::place(self.store, &place.warehouse.location, object.id, &location)?;
-            let old = std::mem::replace(&mut object.location, location);
-            object.left.retain(|folder| *folder != object.location);
-            object.left.extend(Some(old).filter(|old| !old.is_empty()));
-            check_moves(&object)?;
-        }
-        for PropertyChange { name, value } in &summary.properties {
-            if let Some(folder) = value.as_ref().filter(|_| PATHS.contains(&name.as_str())) {
-                folders::check_shared(self.store, object.id, folder)?;
-            }
-        }
+        let effects = summary.effects.clone().unwrap_or_default();
+        let Object { id, kind, ref name, .. } = object;
+        let who = Claimant { id, kind, place: &place, name, uuid: &uuid, effects: &effects };
+        object.left = self.hold(&who, Holder::Live, &location)?;
+        object.location = location;
+        self.remember(id, &effects, is_replaced);
         object.uuid = uuid;
         object.format = summary.format_version;
         object.current = summary.current;
@@ -84,6 +75,61 @@ impl Change<'_> {
         Ok(object)
     }
 
+    /// Checks a table as if it were created, and reserves its folders. Returns the keys for them.
+    pub(super) fn stage(&mut self, swap: &Swap) -> Result<Option<Keys>, Refusal> {
+        let Swap { target, metadata, uuid, location, summary } = swap;
+        let (object, place, _) = self.aim(target.clone(), metadata.clone())?;
+        self.judge(&place, &object, None, &defined(Definition::default(), summary), Some(summary))?;
+        let Object { id, kind, namespace, name, .. } = object;
+        let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
+        let who = Claimant { id, kind, place: &place, name: &name, uuid, effects: &effects };
+        let holder = Holder::Staged { namespace, name: name.clone(), uuid: uuid.clone(), user };
+        self.hold(&who, holder, location)?;
+        STAGED.put(self.store, &(namespace, name.clone(), user, id), &id);
+        removal::begin_at(self.store, self.stamp.time_us + STAGED_US, &Removal::Staged { id });
+        Ok(Keys::of_stagings(&self.access(), &place, &name, user))
+    }
+
+    /// Checks a change against the commit rules, and its exceptions from them. Without a summary,
+    /// the object only gets another name.
+    pub(super) fn judge(
+        &self,
+        Place { warehouse, namespace }: &Place,
+        object: &Object,
+        before: Option<&Definition>,
+        after: &Definition,
+        summary: Option<&Summary>,
+    ) -> Result<(), Refusal> {
+        let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
+        if let Some(summary) = summary {
+            let changes = summary.properties.iter();
+            rules::check_properties(
+                changes.filter_map(|one| Some((&one.name, one.value.as_ref()?))),
+            )?;
+            let before = before.map(|before| &before.properties);
+            switches.check_object(&self.access(), before, &after.properties)?;
+        }
+        let inherited = switches.inherited();
+        let namespace = inherited.as_ref().unwrap_or(namespace);
+        rules::check(&Case { warehouse, namespace, object, before, after, summary })
+    }
+
+    /// Records a commit among the recent ones of a table or view.
+    fn remember(&mut self, id: u64, effects: &Effects, is_replaced: bool) {
+        if is_replaced {
+            RECENT.delete(self.store, &id);
+        }
+        let Some(request) = effects.request else { return };
+        let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
+        recent.requests.push(request);
+        recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
+        recent.written.extend(effects.written);
+        if recent.written.len() > SPECS_MAX {
+            recent.written.pop_first();
+        }
+        RECENT.put(self.store, &id, &recent);
+    }
+
     /// Returns the object with its new pointer, its place, and its present definition. Fails if the
     /// name of a new object is taken, or if an existing one has changed.
     fn aim(
@@ -99,8 +145,6 @@ impl Change<'_> {
                     Refusal::taken(kind, taken, &full)
                 })?;
                 let id = self.new_id();
-                let entry = Entry { id, kind };
-                OBJECT_NAMES.put(self.store, &name_key(namespace, &name), &entry);
                 let object = Object {
                     id,
                     kind,
@@ -149,19 +193,6 @@ impl Change<'_> {
     }
 }
 
-fn check_moves(object: &Object) -> Result<(), Refusal> {
-    match object.left.len() > MOVES_MAX {
-        true => {
-            let message = format!(
-                "Invalid location: {} has files in {MOVES_MAX} other folders, more are not possible",
-                object.name
-            );
-            Err(Refusal::new(Reason::Argument, message))
-        }
-        false => Ok(()),
-    }
-}
-
 /// Returns a definition after a change.
 fn defined(mut definition: Definition, summary: &Summary) -> Definition {
     if let Some(columns) = &summary.columns {
@@ -173,14 +204,14 @@ fn defined(mut definition: Definition, summary: &Summary) -> Definition {
     if let Some(sort) = &summary.sort {
         definition.sort.clone_from(sort);
     }
-    for change in &summary.properties {
-        match &change.value {
-            Some(value) => {
-                definition.properties.insert(change.name.clone(), value.clone());
-            }
-            None => {
-                definition.properties.remove(&change.name);
-            }
+    let properties = &mut definition.properties;
+    let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
+    for PropertyChange { name, value } in &summary.properties {
+        bytes -= properties.remove(name).map_or(0, |old| name.len() + old.len());
+        let Some(value) = value else { continue };
+        if bytes < PROPERTIES_BYTES_MAX || is_essential(name) {
+            bytes += name.len() + value.len();
+            properties.insert(name.clone(), value.clone());
         }
     }
     definition.dialects.clone_from(&summary.dialects);

@@ -8,8 +8,11 @@ use crate::iceberg::keys::{
 };
 use crate::iceberg::model::{Namespace, Properties, Warehouse};
 use crate::iceberg::names::{check_levels, dotted};
+use crate::iceberg::owners::databases::{self, LOCATION};
+use crate::iceberg::owners::migration;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::content;
+use crate::iceberg::rules::Switches;
 use crate::iceberg::{answer, folders, rules};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Ref;
@@ -33,6 +36,8 @@ impl Change<'_> {
         check(&properties)?;
         let warehouse =
             Warehouse { id: self.new_id(), name, location, properties, created: self.stamp };
+        // In a new state, this records that there is nothing to migrate.
+        migration::advance(self.store);
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         let key = (fold(&warehouse.name), warehouse.name.clone());
         WAREHOUSE_NAMES.put(self.store, &key, &warehouse.id);
@@ -88,8 +93,10 @@ impl Change<'_> {
         }
         check(&properties)?;
         let (id, created) = (self.new_id(), self.stamp);
-        let namespace =
+        let mut namespace =
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
+        self.check_exceptions(&warehouse, &namespace, None)?;
+        self.place_database(&warehouse, &namespace)?;
         NAMESPACES.put(self.store, &id, &namespace);
         NAMESPACE_NAMES.put(self.store, &key, &id);
         let event = Event { action: "create namespace", ..Event::default() };
@@ -100,7 +107,20 @@ impl Change<'_> {
             None,
             &event,
         );
+        databases::show_location(self.store, &warehouse, &mut namespace);
         Ok(namespace)
+    }
+
+    /// Checks the exceptions from commit rules that the new properties of a namespace make.
+    fn check_exceptions(
+        &self,
+        warehouse: &Warehouse,
+        namespace: &Namespace,
+        before: Option<&Properties>,
+    ) -> Result<(), Refusal> {
+        let parent = NAMESPACES.get(self.store, &namespace.parent);
+        let switches = Switches::of(self.store, warehouse, parent);
+        switches.check_namespace(&self.access(), before, &namespace.properties)
     }
 
     /// Returns the answer, which lists the changed properties.
@@ -111,6 +131,7 @@ impl Change<'_> {
         remove: &[String],
     ) -> Result<HttpAnswer, Refusal> {
         let Place { warehouse, mut namespace } = self.place(namespace)?;
+        let before = namespace.properties.clone();
         let (mut removed, mut missing) = (Vec::new(), Vec::new());
         for name in remove {
             match namespace.properties.remove(name) {
@@ -123,8 +144,13 @@ impl Change<'_> {
             return Ok(answer);
         }
         rules::check_properties(&set)?;
+        let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
         namespace.properties.extend(set);
         check_size(&namespace.properties)?;
+        self.check_exceptions(&warehouse, &namespace, Some(&before))?;
+        if is_moved {
+            self.place_database(&warehouse, &namespace)?;
+        }
         NAMESPACES.put(self.store, &namespace.id, &namespace);
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);

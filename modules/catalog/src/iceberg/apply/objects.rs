@@ -2,17 +2,15 @@
 
 use super::{Change, Event, Place};
 use crate::iceberg::command::Named;
-use crate::iceberg::folders;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::metadata::properties::may_delete_files;
 use crate::iceberg::model::{Dropped, Entry, Kind, Object};
 use crate::iceberg::names::{check_name, dotted};
+use crate::iceberg::owners::{self, Holder};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, content};
-use crate::iceberg::rules::{self, Case};
+use crate::iceberg::rules::Switches;
 use crate::shared::grants;
-
-/// The property that is `false` if other tables may need the files too. They are then never purged.
-const SHARED: &str = "gc.enabled";
 
 impl Change<'_> {
     pub(super) fn rename(
@@ -26,8 +24,8 @@ impl Change<'_> {
         let old_place = self.place(object.namespace)?;
         let old_name = old_place.full_name(&object.name);
         let from = object.securable(old_place.warehouse.id);
-        let Place { warehouse, namespace: to } = self.place(namespace)?;
-        self.check_free(&to, &name, |taken, full| {
+        let place = self.place(namespace)?;
+        self.check_free(&place.namespace, &name, |taken, full| {
             let taken = if taken == Kind::Table { "Table" } else { "View" };
             let message = format!("Cannot rename {old_name} to {full}. {taken} already exists");
             Refusal::new(Reason::Exists, message)
@@ -38,14 +36,13 @@ impl Change<'_> {
         let version = object.version + 1;
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
-        rules::check(&Case {
-            warehouse: &warehouse,
-            namespace: &to,
-            object: &object,
-            before: Some(&definition),
-            after: &definition,
-            summary: None,
-        })?;
+        if old_place.namespace.id != namespace {
+            let switches =
+                Switches::of(self.store, &place.warehouse, Some(place.namespace.clone()));
+            switches.check_object(&self.access(), None, &definition.properties)?;
+        }
+        self.judge(&place, &object, Some(&definition), &definition, None)?;
+        let Place { warehouse, namespace: to } = place;
         OBJECTS.put(self.store, &object.id, &object);
         let old_name = format!("{}.{old_name}", warehouse.name);
         let event = Event {
@@ -64,10 +61,10 @@ impl Change<'_> {
         let object = self.named(wanted)?;
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
-        let is_shared = definition.properties.get(SHARED).is_some_and(|gc| gc == "false");
+        let purge = purge && may_delete_files(&definition.properties);
         OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
         let dropped = self.dropped(warehouse, namespace.levels);
-        content::retire(self.store, self.stamp, &dropped, object, purge && !is_shared);
+        content::retire(self.store, self.stamp, &dropped, object, purge);
         Ok(())
     }
 
@@ -92,9 +89,8 @@ impl Change<'_> {
         self.check_free(&to, &name, |_, taken| {
             Refusal::new(Reason::Exists, format!("Cannot recover {full}: {taken} already exists"))
         })?;
-        for folder in object.left.iter().chain([&object.location]) {
-            folders::place(self.store, &warehouse.location, id, folder)?;
-        }
+        self.check_recovery(id)?;
+        owners::set_holder(self.store, id, Holder::Live);
         DROPPED.delete(self.store, &key);
         removal::cancel(self.store, id);
         OBJECT_NAMES.put(self.store, &name_key(namespace, &name), &Entry { id, kind: object.kind });

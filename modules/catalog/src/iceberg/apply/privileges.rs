@@ -2,41 +2,34 @@
 //!
 //! | change | privilege |
 //! |---|---|
-//! | create a catalog | `CREATE EXTERNAL CATALOG` on the system |
+//! | create a catalog | `CREATE EXTERNAL CATALOG` on the system; for a folder on a disk also `FILE` |
 //! | change or drop a catalog or namespace | `ALTER` or `DROP` on it |
 //! | create a namespace | `CREATE DATABASE` on the catalog |
 //! | create, register or recover a table or view | `CREATE TABLE` or `CREATE VIEW` on the namespace |
 //! | drop a table or view | `DROP` on it |
 //! | rename it | `ALTER` on it |
 //! | move it to another namespace | as to drop it and to create it there |
-//! | commit snapshots | see [`of_snapshot`] |
-//! | commit any other change | `ALTER` on the table or view |
-//! | choose the folder of a table | see [`delegation::check_folder`] |
-//!
-//! The catalog cannot read the files of a commit. So it believes the client that a snapshot only
-//! appends rows.
+//! | commit to a table | see [`Need`] |
+//! | commit to a view | `ALTER` on it |
+//! | choose a folder | see [`folders`](super::folders) |
+//! | make an exception from a commit rule | `ALTER` where the rule was set |
 
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::Change;
 use crate::iceberg::command::{Action, Swap, Target};
-use crate::iceberg::delegation;
 use crate::iceberg::keys::{DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace};
-use crate::iceberg::metadata::Summary;
-use crate::iceberg::model::{Kind, Namespace, Object};
+use crate::iceberg::metadata::{Need, Summary};
+use crate::iceberg::model::{Namespace, Object};
 use crate::iceberg::names::dotted;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::shared::grants::{ALL, Access, Securable};
+use crate::shared::grants::{ALL, Securable};
 
 /// The maximum number of nested namespaces that a caller without a privilege on all namespaces
 /// drops at once. The privileges on each are read.
 const NESTED_MAX: usize = 1000;
 
 impl Change<'_> {
-    fn access(&self) -> Access<'_> {
-        Access::new(self.context, self.store)
-    }
-
     /// Checks that the caller has the privileges for a change. Says nothing about objects that do
     /// not exist, because the change itself fails for them.
     pub(super) fn check_privileges(&self, action: &Action) -> Result<(), Refusal> {
@@ -45,8 +38,12 @@ impl Change<'_> {
             return Ok(());
         }
         match action {
-            Action::CreateWarehouse { .. } => {
-                Ok(self.access().check_system(SystemPrivilege::CreateExternalCatalog)?)
+            Action::CreateWarehouse { location, .. } => {
+                self.access().check_system(SystemPrivilege::CreateExternalCatalog)?;
+                if location.starts_with("file:") {
+                    self.access().check_system(SystemPrivilege::File)?;
+                }
+                Ok(())
             }
             Action::AlterWarehouse { warehouse, .. } => self.on_catalog(Alter, warehouse.id),
             Action::DropWarehouse { warehouse } => self.on_catalog(Drop, warehouse.id),
@@ -55,7 +52,7 @@ impl Change<'_> {
             }
             Action::SetProperties { namespace, .. } => self.on_namespace(Alter, *namespace),
             Action::DropNamespace { namespace } => self.on_namespace(Drop, *namespace),
-            Action::Commit(swap) => self.on_swap(swap),
+            Action::Commit(swap) | Action::Stage { swap, .. } => self.on_swap(swap),
             Action::CommitAll(swaps) | Action::Transaction { swaps, .. } => {
                 swaps.iter().try_for_each(|swap| self.on_swap(swap))
             }
@@ -134,70 +131,32 @@ impl Change<'_> {
     }
 
     fn on_swap(&self, swap: &Swap) -> Result<(), Refusal> {
-        use ObjectPrivilege::{Alter, Update};
         let (id, is_replaced) = match &swap.target {
             Target::New { kind, namespace, .. } => {
-                self.on_namespace(kind.creation(), *namespace)?;
-                return self.on_folder(*kind, *namespace, &swap.location);
+                return self.on_namespace(kind.creation(), *namespace);
             }
             Target::Existing { id, .. } => (id, false),
             Target::Replaced { id, .. } => (id, true),
         };
         let Some(object) = OBJECTS.get(self.store, id) else { return Ok(()) };
-        let is_moved = swap.location != object.location;
-        let needed = match object.kind {
-            Kind::View => vec![Alter],
-            Kind::Table if is_replaced => vec![Alter, Update],
-            Kind::Table => {
-                of_commit(&swap.summary, is_moved || swap.summary.format_version != object.format)
-            }
+        let Some(namespace) = live_namespace(self.store, object.namespace) else { return Ok(()) };
+        let needs = match &swap.summary.effects {
+            _ if is_replaced => Need::of_replacement(object.kind).to_vec(),
+            Some(effects) => effects.needs.clone(),
+            None => of_summary(&swap.summary),
         };
-        self.on_object(&needed, &object)?;
-        match is_moved {
-            true => self.on_folder(object.kind, object.namespace, &swap.location),
-            false => Ok(()),
-        }
-    }
-
-    fn on_folder(&self, kind: Kind, namespace: u64, folder: &str) -> Result<(), Refusal> {
-        match self.place(namespace) {
-            Ok(place) if kind == Kind::Table => {
-                delegation::check_folder(&self.access(), &place, folder)
-            }
-            _ => Ok(()),
-        }
+        Need::check(&needs, &self.access(), object.securable(namespace.warehouse), &object.name)
+            .map_err(Refusal::from)
     }
 }
 
-/// Returns the privileges for a commit to a table. `is_altered` is true if it changes something
-/// that the summary does not compare.
-fn of_commit(summary: &Summary, is_altered: bool) -> Vec<ObjectPrivilege> {
-    let mut needed: Vec<_> =
-        summary.added.iter().map(|snapshot| of_snapshot(&snapshot.operation)).collect();
-    if summary.operation == "rollback" {
-        needed.push(ObjectPrivilege::Update);
-    }
-    let is_altered = is_altered
-        || summary.columns.is_some()
-        || summary.partition.is_some()
-        || summary.sort.is_some()
-        || !summary.properties.is_empty()
-        || !summary.removed.is_empty();
-    if is_altered || needed.is_empty() {
-        needed.push(ObjectPrivilege::Alter);
-    }
-    needed.sort_by_key(|privilege| *privilege as u32);
-    needed.dedup();
-    needed
-}
-
-/// Returns the privilege for a new snapshot. The client says by which operation it made it:
-/// `append`, `delete`, `replace` (the same rows in other files), or `overwrite`, which engines
-/// write for `UPDATE`, `MERGE` and `INSERT OVERWRITE`.
-fn of_snapshot(operation: &str) -> ObjectPrivilege {
-    match operation {
-        "append" | "replace" => ObjectPrivilege::Insert,
-        "delete" => ObjectPrivilege::Delete,
-        _ => ObjectPrivilege::Update,
+/// Returns the needs of a commit that the catalog 1.0.0 has logged, which `CHECK MODULE` repeats.
+fn of_summary(summary: &Summary) -> Vec<Need> {
+    match summary.added.last().map_or(summary.operation.as_str(), |last| &last.operation) {
+        _ if !summary.dialects.is_empty() => vec![Need::Alter],
+        "append" | "replace" => vec![Need::Insert],
+        "delete" => vec![Need::Delete],
+        "alter" | "expire" => vec![Need::Alter],
+        _ => vec![Need::Update],
     }
 }

@@ -36,7 +36,7 @@ impl Call<'_> {
     fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
         let store = self.scope.store;
         let by_url = || {
-            let url = folders::normal(name).ok()?;
+            let url = folders::resolve(name).ok()?;
             WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url)
         };
         let found = keys::warehouse(store, name).or_else(by_url);

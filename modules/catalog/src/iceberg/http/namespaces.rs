@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_guest::HttpAnswer;
+use quorate_sql::ObjectPrivilege::{self, Alter, CreateDatabase, Drop};
 
 use super::pages::Page;
 use super::path::{levels, parameter};
@@ -12,9 +13,11 @@ use crate::iceberg::command::Action;
 use crate::iceberg::keys::{self, NAMESPACE_NAMES};
 use crate::iceberg::metadata::json::{Object, request};
 use crate::iceberg::model::Properties;
-use crate::iceberg::names::dotted;
+use crate::iceberg::names::check_levels;
+use crate::iceberg::owners::databases;
+use crate::iceberg::prepare::Place;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::shared::grants::Securable;
+use crate::shared::grants::{ALL, Securable};
 
 impl Call<'_> {
     pub(super) fn list_namespaces(&self) -> Evaluated {
@@ -24,7 +27,7 @@ impl Call<'_> {
         let parent = parent.map_or(Vec::new(), |parent| levels(&parent));
         let parent_id = match parent[..] {
             [] => warehouse,
-            _ => self.existing_namespace(&parent)?,
+            _ => self.listed_namespace(&parent)?,
         };
         let page = Page::of(self.request)?;
         let from = (warehouse, parent_id, page.after.clone().unwrap_or_default());
@@ -42,34 +45,36 @@ impl Call<'_> {
     }
 
     pub(super) fn create_namespace(&self) -> Evaluated {
+        let (warehouse, access) = (self.warehouse_id()?, self.scope.access());
+        access.check(CreateDatabase, Securable::catalog(warehouse), self.warehouse())?;
         let body = Object::parse(request(&self.request.body)?)?;
         let levels: Vec<String> = body.need("namespace")?;
         let properties: Properties = body.get("properties")?.unwrap_or_default();
-        self.log(Action::CreateNamespace { warehouse: self.warehouse_id()?, levels, properties })
+        check_levels(&levels)?;
+        self.log(Action::CreateNamespace { warehouse, levels, properties })
     }
 
     pub(super) fn load_namespace(&self) -> Evaluated {
-        let place = self.scope.place(self.warehouse(), &self.levels())?;
-        self.check_seen(place.namespace.id)?;
-        Ok(reply(answer::namespace(&place.namespace)))
+        let Place { warehouse, mut namespace } = self.place(None)?;
+        databases::show_location(self.scope.store, &warehouse, &mut namespace);
+        Ok(reply(answer::namespace(&namespace)))
     }
 
     pub(super) fn namespace_exists(&self) -> Evaluated {
-        self.check_seen(self.namespace_id()?)?;
-        Ok(reply(HttpAnswer::new(204)))
+        self.place(None).map(|_| reply(HttpAnswer::new(204)))
     }
 
-    /// Fails if the caller has no privilege on the namespace in the path or in it.
-    fn check_seen(&self, namespace: u64) -> Result<(), Refusal> {
-        let on = Securable::database(self.warehouse_id()?, namespace);
-        Ok(self.scope.access().check_seen(on, &dotted(&self.levels(), None))?)
+    /// Returns the namespace in the path, if the caller has the privilege on it.
+    fn place(&self, needed: Option<ObjectPrivilege>) -> Result<Place, Refusal> {
+        self.scope.place_for(needed, self.warehouse(), &self.levels())
     }
 
     pub(super) fn drop_namespace(&self) -> Evaluated {
-        self.log(Action::DropNamespace { namespace: self.namespace_id()? })
+        self.log(Action::DropNamespace { namespace: self.place(Some(Drop))?.namespace.id })
     }
 
     pub(super) fn set_properties(&self) -> Evaluated {
+        let namespace = self.place(Some(Alter))?.namespace.id;
         let body = Object::parse(request(&self.request.body)?)?;
         let set: Properties = body.get("updates")?.unwrap_or_default();
         let remove: BTreeSet<String> =
@@ -80,8 +85,7 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::Unprocessable, message));
         }
-        let (namespace, remove) = (self.namespace_id()?, remove.into_iter().collect());
-        self.log(Action::SetProperties { namespace, set, remove })
+        self.log(Action::SetProperties { namespace, set, remove: remove.into_iter().collect() })
     }
 
     /// Returns the id of the warehouse in the path.
@@ -90,13 +94,12 @@ impl Call<'_> {
         id.ok_or_else(|| Refusal::no_warehouse(self.warehouse()))
     }
 
-    /// Returns the id of the namespace in the path.
-    pub(super) fn namespace_id(&self) -> Result<u64, Refusal> {
-        self.existing_namespace(&self.levels())
-    }
-
-    fn existing_namespace(&self, levels: &[String]) -> Result<u64, Refusal> {
-        let id = keys::namespace_id(self.scope.store, self.warehouse_id()?, levels);
+    /// Returns the id of a namespace whose content is listed. For a caller without any privilege
+    /// in the warehouse, all namespaces exist and are empty.
+    pub(super) fn listed_namespace(&self, levels: &[String]) -> Result<u64, Refusal> {
+        let warehouse = self.warehouse_id()?;
+        let id = keys::namespace_id(self.scope.store, warehouse, levels);
+        let id = id.or_else(|| self.scope.is_stranger(warehouse).then_some(ALL));
         id.ok_or_else(|| Refusal::no_namespace(levels))
     }
 }

@@ -1,6 +1,6 @@
 //! Operations on tables and views.
 
-use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
+use quorate_guest::{Evaluation, HttpAnswer, Reply};
 use quorate_sql::ObjectPrivilege;
 
 use super::pages::Page;
@@ -11,14 +11,16 @@ use crate::iceberg::delegation::{self, Keys};
 use crate::iceberg::metadata::json::{Object as Json, request};
 use crate::iceberg::metadata::{Commit, Identifier, NewTable, NewView};
 use crate::iceberg::model::{Kind, Object};
-use crate::iceberg::prepare::Prepared;
+use crate::iceberg::names::is_possible;
+use crate::iceberg::prepare::{Place, Prepared};
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{answer, folders, keys};
+use crate::iceberg::{answer, keys};
+use crate::shared::grants::Securable;
 use crate::shared::names::Name;
 
 impl Call<'_> {
     pub(super) fn list(&self, kind: Kind) -> Evaluated {
-        let (namespace, levels) = (self.namespace_id()?, self.levels());
+        let (namespace, levels) = (self.listed_namespace(&self.levels())?, self.levels());
         let page = Page::of(self.request)?;
         let (access, from) = (self.scope.access(), page.after.clone().unwrap_or_default());
         let visible = access.visible(self.warehouse_id()?, namespace);
@@ -61,9 +63,19 @@ impl Call<'_> {
         }
     }
 
-    /// Answers with new keys of the storage for a table.
+    /// Answers with new keys of the storage for a table, or for one that the caller has staged.
     pub(super) fn load_credentials(&self) -> Evaluated {
-        let (object, access) = (self.object(Kind::Table)?, self.scope.access());
+        let access = self.scope.access();
+        let object = match self.object(Kind::Table) {
+            Ok(object) => object,
+            Err(why) => {
+                let (name, user) = (self.name(), self.scope.context.caller.id);
+                let place =
+                    self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
+                let keys = place.and_then(|place| Keys::of_stagings(&access, &place, name, user));
+                return keys.map(|keys| reply(answer::credentials(&keys))).ok_or(why);
+            }
+        };
         let on = object.securable(self.warehouse_id()?);
         access.check(ObjectPrivilege::Select, on, &object.name)?;
         match Keys::of(&access, &object) {
@@ -85,43 +97,32 @@ impl Call<'_> {
     }
 
     pub(super) fn create_table(&self) -> Evaluated {
-        let request = NewTable::parse(&self.request.body)?;
-        let place = self.scope.place(self.warehouse(), &self.levels())?;
-        if !request.is_staged {
-            return self.proceed(self.scope.create_table(&place, request)?);
-        }
-        let name = request.name.clone();
-        let (table, documents) = self.scope.stage_table(&place, request)?;
-        let metadata = String::from_utf8(table.to_json()?).unwrap_or_default();
-        let keys = match delegation::is_wanted(self.request) {
-            true => {
-                let folder = folders::normal(&table.location)?;
-                Keys::of_staged(&self.scope.access(), &place, &name, folder)
-            }
-            false => None,
-        };
-        let answer = Reply::http(answer::shown(None, &metadata, None, keys.as_ref()));
-        Ok(match documents.is_empty() {
-            true => Evaluation::Reply(answer),
-            false => {
-                let (claims, owned) = Default::default();
-                Evaluation::Write(Writing { claims, owned, documents, then: Then::Reply(answer) })
-            }
-        })
+        let place = self.place_to_create(Kind::Table)?;
+        self.proceed(self.scope.create_table(&place, NewTable::parse(&self.request.body)?)?)
     }
 
     pub(super) fn create_view(&self) -> Evaluated {
-        let request = NewView::parse(&self.request.body)?;
-        let place = self.scope.place(self.warehouse(), &self.levels())?;
-        self.proceed(self.scope.create_view(&place, request)?)
+        let place = self.place_to_create(Kind::View)?;
+        self.proceed(self.scope.create_view(&place, NewView::parse(&self.request.body)?)?)
+    }
+
+    /// Returns the namespace in the path, if the caller may create a table or view there.
+    fn place_to_create(&self, kind: Kind) -> Result<Place, Refusal> {
+        self.scope.place_for(Some(kind.creation()), self.warehouse(), &self.levels())
     }
 
     pub(super) fn commit(&self, kind: Kind) -> Evaluated {
         // The host evaluates the request again with the document. Parses the body only then.
-        if self.scope.documents.is_empty()
-            && let Ok(object) = self.object(kind)
-        {
-            return Ok(Evaluation::Read(vec![object.metadata.location]));
+        if self.scope.documents.is_empty() {
+            match self.object(kind) {
+                Ok(object) if self.scope.may_write(object.securable(self.warehouse_id()?)) => {
+                    return Ok(Evaluation::Read(vec![object.metadata.location]));
+                }
+                Err(why) if why.reason == Reason::Denied && self.place_to_create(kind).is_err() => {
+                    return Err(why);
+                }
+                _ => {}
+            }
         }
         let commit = Commit::parse(&self.request.body)?;
         let object = (self.warehouse(), &self.levels()[..], self.name());
@@ -129,6 +130,8 @@ impl Call<'_> {
     }
 
     pub(super) fn commit_transaction(&self) -> Evaluated {
+        let on = Securable::catalog(self.warehouse_id()?);
+        self.scope.access().check_seen(on, self.warehouse())?;
         let commits = Commit::parse_transaction(&self.request.body)?;
         match self.scope.transaction(self.warehouse(), &commits)? {
             Some(prepared) => self.proceed(prepared),
@@ -137,10 +140,10 @@ impl Call<'_> {
     }
 
     pub(super) fn register(&self, kind: Kind) -> Evaluated {
+        let place = self.place_to_create(kind)?;
         let body = Json::parse(request(&self.request.body)?)?;
         let (name, location) = (body.need("name")?, body.need::<String>("metadata-location")?);
         let overwrite = body.get("overwrite")?.unwrap_or(false);
-        let place = self.scope.place(self.warehouse(), &self.levels())?;
         self.proceed(self.scope.register(kind, &place, name, &location, overwrite)?)
     }
 
@@ -164,13 +167,14 @@ impl Call<'_> {
 
     /// Accepts a report about a scan or a commit. The catalog does not use it.
     pub(super) fn report_metrics(&self) -> Evaluated {
+        let answer = self.exists(Kind::Table)?;
         let body = Json::parse(request(&self.request.body)?)?;
         let kind: String = body.need("report-type")?;
         if !["scan-report", "commit-report"].contains(&kind.as_str()) {
             return Err(Refusal::new(Reason::Invalid, "Cannot parse field report-type"));
         }
         body.need::<String>("table-name")?;
-        self.exists(Kind::Table)
+        Ok(answer)
     }
 
     /// Returns the table or view in the path.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Result, invalid};
 use super::table::Numbered;
+use crate::iceberg::digest::digest;
 
 /// The id by which updates refer to the object that was added last.
 pub(super) const LAST_ADDED: i32 = -1;
@@ -11,8 +12,8 @@ pub(super) const LAST_ADDED: i32 = -1;
 /// The objects of one kind. A client that adds an equal one gets the old id.
 #[derive(Debug, Default)]
 pub(super) struct Additions {
-    /// The ids by content. Empty until the first object is added.
-    ids: BTreeMap<String, i32>,
+    /// The ids by the digest of the content. Empty until the first object is added.
+    ids: BTreeMap<[u8; 16], i32>,
     /// The highest id, if `ids` is filled.
     highest: Option<i32>,
     /// The id that [`LAST_ADDED`] stands for.
@@ -37,10 +38,11 @@ impl Additions {
     ) -> Result<Option<i32>> {
         if self.highest.is_none() {
             for item in items.iter().rev() {
-                self.ids.insert(fingerprint(&item.json)?, item.id);
+                self.ids.insert(digest(fingerprint(&item.json)?.as_bytes()), item.id);
             }
             self.highest = Some(items.iter().map(|item| item.id).fold(-1, i32::max));
         }
+        let added = digest(added.as_bytes());
         if let Some(id) = self.ids.get(&added).filter(|id| !self.leaving.contains(id)) {
             self.last = Some(*id);
             return Ok(None);
@@ -61,6 +63,11 @@ impl Additions {
     /// Marks objects to remove. Their ids are not used again in this commit.
     pub(super) fn remove(&mut self, ids: &BTreeSet<i32>) {
         self.leaving.extend(ids);
+    }
+
+    /// Returns the ids of the marked objects.
+    pub(super) fn leaving(&self) -> &BTreeSet<i32> {
+        &self.leaving
     }
 
     /// Removes the marked objects from the list. Returns whether it had any.

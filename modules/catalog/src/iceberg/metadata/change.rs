@@ -6,17 +6,20 @@ use super::additions::Additions;
 use super::commit::Update;
 use super::error::{Error, Result, ensure};
 use super::json::{Json, Output};
-use super::table::{FORMAT_VERSION_MAX, Numbered, Table, without_slash};
+use super::properties::{FORMAT_VERSION, PREVIOUS_MAX, RESERVED, format_version};
+use super::snapshot::{Parents, SnapshotRef};
+use super::table::{FORMAT_VERSION_MAX, Numbered, Table, UNPARTITIONED, UNSORTED, without_slash};
 use crate::iceberg::random::parse_uuid;
 
 mod files;
 mod history;
 mod layout;
+mod races;
 
 /// The format version of new tables whose request names none.
 pub(super) const FORMAT_VERSION_DEFAULT: u8 = 2;
-/// The property with the number of earlier documents that a table remembers, and its default.
-const PREVIOUS_MAX: (&str, usize) = ("write.metadata.previous-versions-max", 100);
+/// The number of earlier documents that a table remembers, unless a property gives another.
+const PREVIOUS_DEFAULT: usize = 100;
 
 /// A table that is being changed.
 pub(super) struct Change<'a> {
@@ -36,14 +39,26 @@ pub(super) struct Change<'a> {
     /// Snapshots to remove. They are removed together, because a client may send an update for each
     /// of thousands.
     leaving: BTreeSet<i64>,
-    has_removed_snapshots: bool,
+    /// The snapshots that were removed.
+    removed: BTreeSet<i64>,
+    parents: Parents,
+    /// The branches and tags whose snapshots the requirements of the commit name.
+    asserted: BTreeSet<String>,
+    /// The other branches and tags that were removed.
+    removed_refs: Vec<(String, SnapshotRef)>,
+    /// The ids of the encryption keys that were removed.
+    removed_keys: BTreeSet<String>,
+    /// The properties that got another value.
+    new_properties: BTreeMap<String, String>,
+    /// True if the table is being created.
+    is_new: bool,
     /// The snapshots whose statistics, and whose partition statistics, are removed.
     leaving_statistics: [BTreeSet<i64>; 2],
 }
 
 impl<'a> Change<'a> {
     /// Begins to change an existing table.
-    pub(super) fn of(mut table: Table<'a>, now_ms: i64) -> Self {
+    pub(super) fn of(mut table: Table<'a>, asserted: BTreeSet<String>, now_ms: i64) -> Self {
         table.last_updated_ms = table.last_updated_ms.max(now_ms);
         Self {
             table,
@@ -56,7 +71,13 @@ impl<'a> Change<'a> {
             new_snapshots: BTreeMap::new(),
             new_currents: Vec::new(),
             leaving: BTreeSet::new(),
-            has_removed_snapshots: false,
+            removed: BTreeSet::new(),
+            parents: Parents::default(),
+            asserted,
+            removed_refs: Vec::new(),
+            removed_keys: BTreeSet::new(),
+            new_properties: BTreeMap::new(),
+            is_new: false,
             leaving_statistics: Default::default(),
         }
     }
@@ -64,7 +85,8 @@ impl<'a> Change<'a> {
     /// Begins to create a table.
     pub(super) fn new_table(format_version: Option<i32>, now_ms: i64) -> Result<Self> {
         let version = format_version.unwrap_or(FORMAT_VERSION_DEFAULT.into());
-        Ok(Self::of(Table::empty(supported(version)?, now_ms), now_ms))
+        let table = Table::empty(supported(version)?, now_ms);
+        Ok(Self { is_new: true, ..Self::of(table, BTreeSet::new(), now_ms) })
     }
 
     /// Applies the updates in their order.
@@ -96,12 +118,7 @@ impl<'a> Change<'a> {
                 Ok(())
             }
             "set-location" => self.set_location(&fields.need::<String>("location")?),
-            "set-properties" => {
-                let properties = update.properties()?;
-                self.is_changed |= !properties.is_empty();
-                self.table.properties.extend(properties);
-                Ok(())
-            }
+            "set-properties" => self.set_properties(update.properties()?),
             "remove-properties" => {
                 for name in update.removals()? {
                     self.is_changed |= self.table.properties.remove(&name).is_some();
@@ -121,6 +138,30 @@ impl<'a> Change<'a> {
             }
             _ => update.misplaced("table"),
         }
+    }
+
+    /// Sets properties. `format-version` upgrades the table. The other reserved ones are left out
+    /// of a new table, because they come with the definition that Spark shows of another one.
+    pub(super) fn set_properties(&mut self, properties: BTreeMap<String, String>) -> Result<()> {
+        if let Some(version) = format_version(&properties)? {
+            self.upgrade(version)?;
+            self.is_changed |= self.table.properties.remove(FORMAT_VERSION).is_some();
+        }
+        for (name, value) in properties {
+            if RESERVED.contains(&name.as_str()) {
+                ensure(self.is_new || name == FORMAT_VERSION, || {
+                    format!(
+                        "Cannot set the property {name}: it is reserved for a fact of the table"
+                    )
+                })?;
+                continue;
+            }
+            self.is_changed = true;
+            if self.table.properties.insert(name.clone(), value.clone()).as_ref() != Some(&value) {
+                self.new_properties.insert(name, value);
+            }
+        }
+        Ok(())
     }
 
     /// Gives a UUID to a table that has none. It can never change, because clients recognise the
@@ -162,12 +203,11 @@ impl<'a> Change<'a> {
     /// Ends the change of a table. `previous_ms` and `previous` are time and location of the
     /// document that the new one replaces. Returns `None` if nothing was changed.
     pub(super) fn finish(mut self, previous_ms: i64, previous: &str) -> Result<Option<Table<'a>>> {
-        self.finish_lists();
+        self.finish_lists()?;
         if !self.is_changed {
             return Ok(None);
         }
-        let (name, default) = PREVIOUS_MAX;
-        let limit = self.table.properties.get(name).and_then(|limit| limit.parse().ok());
+        let limit = self.table.properties.get(PREVIOUS_MAX).and_then(|limit| limit.parse().ok());
         let mut entry = Output::default();
         entry.open('{');
         entry.field("timestamp-ms").number(previous_ms);
@@ -175,22 +215,22 @@ impl<'a> Change<'a> {
         entry.close('}');
         let log = &mut self.table.metadata_log;
         log.push(entry.finish().into());
-        let excess = log.len().saturating_sub(limit.unwrap_or(default).max(1));
+        let excess = log.len().saturating_sub(limit.unwrap_or(PREVIOUS_DEFAULT).max(1));
         log.drain(..excess);
         self.checked().map(Some)
     }
 
     /// Ends the creation of a table, with defaults for everything that the updates did not set.
     pub(super) fn finish_new(mut self, location: &str, uuid: &str) -> Result<Table<'a>> {
-        self.finish_lists();
+        self.finish_lists()?;
         let table = &mut self.table;
         ensure(!table.schemas.is_empty(), || "Cannot create a table without a schema".to_owned())?;
         if table.partition_specs.is_empty() {
-            let json = Json::Borrowed(r#"{"spec-id":0,"fields":[]}"#);
+            let json = Json::Borrowed(UNPARTITIONED);
             table.partition_specs.push(Numbered { id: 0, json });
         }
         if table.sort_orders.is_empty() {
-            let json = Json::Borrowed(r#"{"order-id":0,"fields":[]}"#);
+            let json = Json::Borrowed(UNSORTED);
             table.sort_orders.push(Numbered { id: 0, json });
         }
         if table.location.is_empty() {
@@ -202,11 +242,13 @@ impl<'a> Change<'a> {
     }
 
     /// Removes what updates have marked.
-    fn finish_lists(&mut self) {
+    fn finish_lists(&mut self) -> Result<()> {
         self.finish_history();
+        self.check_removals()?;
         self.finish_statistics();
         self.is_changed |= self.schemas.finish(&mut self.table.schemas);
         self.is_changed |= self.specs.finish(&mut self.table.partition_specs);
+        Ok(())
     }
 
     fn checked(self) -> Result<Table<'a>> {
@@ -217,6 +259,7 @@ impl<'a> Change<'a> {
         if self.is_layout_changed {
             table.check_layout(&self.specs.new, &self.orders.new)?;
         }
+        table.check_properties(&self.new_properties)?;
         Ok(table)
     }
 }

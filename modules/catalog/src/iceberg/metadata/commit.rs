@@ -1,15 +1,18 @@
 //! The requests that change a table or view: requirements and updates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::value::RawValue;
 
 use super::change::Change;
 use super::error::{Result, conflict, ensure, invalid};
 use super::json::{Object, request};
+use super::properties::{FORMAT_VERSION, format_version};
 use super::requirement::Requirement;
+use super::snapshot::SnapshotFacts;
 use super::table::Table;
 use super::view::{View, ViewChange};
+use crate::iceberg::digest::digest;
 
 /// The updates of tables, in the order of the REST specification.
 const TABLE_UPDATES: [&str; 23] = [
@@ -49,7 +52,9 @@ const CHANGES_MAX: usize = 10_000;
 #[derive(Debug, Clone)]
 pub struct Commit<'a> {
     requirements: Vec<Requirement>,
-    updates: Vec<Update<'a>>,
+    pub(super) updates: Vec<Update<'a>>,
+    /// The digest of the request; in a transaction, of all its commits.
+    digest: [u8; 16],
 }
 
 /// The name of a table or view.
@@ -76,7 +81,7 @@ impl<'a> Commit<'a> {
     /// Fails if the body is not such a request, or has a requirement or update that the
     /// specification does not have.
     pub fn parse(body: &'a [u8]) -> Result<Self> {
-        Self::read(&Object::parse(request(body)?)?)
+        Self::read(&Object::parse(request(body)?)?, digest(body))
     }
 
     /// Reads a `CommitTransactionRequest`. Each of its changes has a table of its own.
@@ -85,19 +90,20 @@ impl<'a> Commit<'a> {
     /// As [`parse`](Self::parse).
     pub fn parse_transaction(body: &'a [u8]) -> Result<Vec<(Identifier, Self)>> {
         let changes = Object::parse(request(body)?)?.need::<Vec<&RawValue>>("table-changes")?;
-        let mut names = std::collections::BTreeSet::new();
+        let mut names = BTreeSet::new();
+        let digest = digest(body);
         let changes = changes.into_iter().map(|change| {
             let change = Object::parse(change.get())?;
             let table = Identifier::parse(change.need_raw("identifier")?)?;
             ensure(names.insert(table.clone()), || {
                 format!("Cannot change table {} twice in a transaction", table.name)
             })?;
-            Ok((table, Self::read(&change)?))
+            Ok((table, Self::read(&change, digest)?))
         });
         changes.collect()
     }
 
-    fn read(object: &Object<'a>) -> Result<Self> {
+    fn read(object: &Object<'a>, digest: [u8; 16]) -> Result<Self> {
         let requirements = object.get::<Vec<&RawValue>>("requirements")?.unwrap_or_default();
         let requirements = requirements.into_iter().map(|item| Requirement::parse(item.get()));
         let updates = object.need::<Vec<&RawValue>>("updates")?;
@@ -106,7 +112,30 @@ impl<'a> Commit<'a> {
         let updates = updates.collect::<Result<Vec<_>>>()?;
         let changes = updates.iter().filter(|update| !EXPIRY.contains(&update.action)).count();
         ensure(changes <= CHANGES_MAX, || too_many(CHANGES_MAX))?;
-        Ok(Self { requirements: requirements.collect::<Result<_>>()?, updates })
+        Ok(Self { requirements: requirements.collect::<Result<_>>()?, updates, digest })
+    }
+
+    /// Returns a number that is equal if the same user sends the same request again.
+    pub fn fingerprint(&self, user: u64) -> u64 {
+        let digest = digest(&[&self.digest[..], &user.to_be_bytes()].concat());
+        digest.first_chunk().map_or(0, |half| u64::from_be_bytes(*half))
+    }
+
+    /// Returns whether the request has no updates.
+    pub fn is_empty(&self) -> bool {
+        self.updates.is_empty()
+    }
+
+    /// Returns the fields of all updates of one kind.
+    fn all(&self, action: &'static str) -> impl Iterator<Item = &Object<'a>> {
+        let updates = self.updates.iter().filter(move |update| update.action == action);
+        updates.map(|update| &update.fields)
+    }
+
+    /// Returns the snapshots that the request adds.
+    pub(super) fn snapshots(&self) -> Result<Vec<SnapshotFacts>> {
+        let read = |fields: &Object<'a>| SnapshotFacts::parse(fields.need_raw("snapshot")?);
+        self.all("add-snapshot").map(read).collect()
     }
 
     /// Returns whether the request creates a table: it has the requirement `assert-create`.
@@ -120,15 +149,37 @@ impl<'a> Commit<'a> {
     /// # Errors
     /// Fails if the request does not create a table, or if an update is invalid.
     pub fn create(&self, location: &str, uuid: &str, now_ms: i64) -> Result<Table<'a>> {
+        self.create_with(location, uuid, now_ms, Default::default())
+    }
+
+    /// Works as [`create`](Self::create), with default properties and with properties that replace
+    /// those of the request.
+    ///
+    /// # Errors
+    /// As [`create`](Self::create).
+    pub fn create_with(
+        &self,
+        location: &str,
+        uuid: &str,
+        now_ms: i64,
+        [mut defaults, overrides]: [BTreeMap<String, String>; 2],
+    ) -> Result<Table<'a>> {
         let is_create = |requirement: &Requirement| *requirement == Requirement::Create;
         ensure(self.creates() && self.requirements.iter().all(is_create), || {
             "Invalid create requirements: a table is created with assert-create only".to_owned()
         })?;
-        // The first of these updates says which version the new table has.
-        let upgrade = self.updates.iter().find(|update| update.action == "upgrade-format-version");
-        let version = upgrade.map(|update| update.fields.need("format-version")).transpose()?;
+        // The first upgrade says which version the new table has, or else the properties do.
+        let upgrade = self.all("upgrade-format-version").next();
+        let mut version = upgrade.map(|fields| fields.need("format-version")).transpose()?;
+        for update in self.updates.iter().filter(|update| update.action == "set-properties") {
+            version = version.or(format_version(&update.properties()?)?);
+        }
+        let version = version.or(format_version(&overrides)?).or(format_version(&defaults)?);
+        defaults.remove(FORMAT_VERSION);
         let mut change = Change::new_table(version, now_ms)?;
+        change.set_properties(defaults)?;
         change.apply(&self.updates)?;
+        change.set_properties(overrides)?;
         change.finish_new(location, uuid)
     }
 
@@ -144,24 +195,34 @@ impl<'a> Commit<'a> {
         location: &str,
         now_ms: i64,
     ) -> Result<Option<Table<'a>>> {
-        self.requirements.iter().try_for_each(|requirement| requirement.check(base))?;
-        let mut change = Change::of(base.clone(), now_ms);
+        self.check_requirements(base)?;
+        let asserted = self.requirements.iter().filter_map(|requirement| match requirement {
+            Requirement::RefSnapshot(name, _) => Some(name.clone()),
+            _ => None,
+        });
+        let mut change = Change::of(base.clone(), asserted.collect(), now_ms);
         change.apply(&self.updates)?;
         change.finish(base.last_updated_ms, location)
+    }
+
+    /// Checks the requirements for an existing table.
+    ///
+    /// # Errors
+    /// Returns [`Conflict`](super::Error::Conflict) if one does not hold.
+    pub fn check_requirements(&self, table: &Table<'_>) -> Result<()> {
+        self.requirements.iter().try_for_each(|requirement| requirement.check(table))
     }
 
     /// Returns whether the request was applied before: the table has all snapshots that it adds,
     /// and branches and tags referred to them. Ids of snapshots are random, and the whole snapshots
     /// are compared.
     pub fn was_applied(&self, table: &Table<'_>) -> bool {
-        let of = |action: &'static str| {
-            let updates = self.updates.iter().filter(move |update| update.action == action);
-            updates.map(|update| &update.fields)
-        };
-        let mut added = of("add-snapshot").filter_map(|fields| fields.raw("snapshot")).peekable();
+        let mut added =
+            self.all("add-snapshot").filter_map(|fields| fields.raw("snapshot")).peekable();
         let is_known = |json: &str| table.snapshots.iter().rev().any(|known| known.json == json);
         // Of several updates of one branch, only the last one is visible.
-        let refs: BTreeMap<String, i64> = of("set-snapshot-ref")
+        let refs: BTreeMap<String, i64> = self
+            .all("set-snapshot-ref")
             .filter_map(|fields| {
                 Some((fields.need("ref-name").ok()?, fields.need("snapshot-id").ok()?))
             })

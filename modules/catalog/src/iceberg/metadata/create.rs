@@ -3,38 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::change::{FORMAT_VERSION_DEFAULT, supported};
-use super::error::{Error, Result, ensure, invalid};
+use super::error::{Error, Result};
 use super::json::{Json, Object, request};
 use super::order::SortOrder;
 use super::partition::{FIRST_FIELD_ID, PartitionSpec};
-use super::schema::{Index, Schema};
+use super::properties::{RESERVED, format_version};
+use super::schema::Schema;
 use super::table::{Numbered, Table, without_slash};
 
-/// The properties that are facts about the table. They are never stored as properties.
-const RESERVED: [&str; 9] = [
-    "format-version",
-    "uuid",
-    "snapshot-count",
-    "current-snapshot-summary",
-    "current-snapshot-id",
-    "current-snapshot-timestamp-ms",
-    "current-schema",
-    "default-partition-spec",
-    "default-sort-order",
-];
 /// The properties that clients set in new tables: Parquet files are compressed with Zstandard.
 const DEFAULTS: [(&str, &str); 1] = [("write.parquet.compression-codec", "zstd")];
-/// Properties that must be integers from 0 on, or no client can commit.
-const COMMIT_PROPERTIES: [&str; 4] = [
-    "commit.retry.num-retries",
-    "commit.retry.min-wait-ms",
-    "commit.retry.max-wait-ms",
-    "commit.retry.total-timeout-ms",
-];
-/// Properties that need format version 3.
-const ENCRYPTION_PROPERTIES: [&str; 2] = ["encryption.key-id", "encryption.data-key-length"];
-/// The beginning of properties that name a column.
-const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
 
 /// A request to create a table. The numbers in it only serve to connect its parts: the table gets
 /// new ones.
@@ -64,8 +42,9 @@ impl NewTable {
     /// Fails if the body is not such a request.
     pub fn parse(body: &[u8]) -> Result<Self> {
         let object = Object::parse(request(body)?)?;
-        let partition_spec = object.raw("partition-spec").map(PartitionSpec::parse).transpose()?;
-        let sort_order = object.raw("write-order").map(SortOrder::parse).transpose()?;
+        let partition_spec =
+            object.raw("partition-spec").map(PartitionSpec::parse_new).transpose()?;
+        let sort_order = object.raw("write-order").map(SortOrder::parse_new).transpose()?;
         Ok(Self {
             name: object.need("name")?,
             location: object.get("location")?,
@@ -84,15 +63,9 @@ impl NewTable {
     /// another format version.
     pub fn build(self, location: &str, uuid: &str, now_ms: i64) -> Result<Table<'static>> {
         let Self { mut schema, mut partition_spec, mut sort_order, properties, .. } = self;
-        let version = match properties.get("format-version") {
-            Some(text) => text.trim().parse().map_err(|_| {
-                Error::Invalid(format!("Invalid format-version: {text}. It must be a number"))
-            })?,
-            None => FORMAT_VERSION_DEFAULT.into(),
-        };
+        let version = format_version(&properties)?.unwrap_or(FORMAT_VERSION_DEFAULT.into());
         let mut table = Table::empty(supported(version)?, now_ms);
         schema.check(table.format_version)?;
-        check_properties(&properties, table.format_version, &Index::new(&schema)?)?;
 
         let numbers = schema.renumber();
         let renumbered = |id: i32| {
@@ -122,34 +95,8 @@ impl NewTable {
         table.properties = DEFAULTS.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
         let kept = properties.into_iter().filter(|(key, _)| !RESERVED.contains(&key.as_str()));
         table.properties.extend(kept);
+        table.check_properties(&table.properties)?;
         table.check_layout(&[], &[])?;
         Ok(table)
     }
-}
-
-fn check_properties(
-    properties: &BTreeMap<String, String>,
-    format_version: u8,
-    index: &Index<'_>,
-) -> Result<()> {
-    for name in COMMIT_PROPERTIES {
-        let Some(text) = properties.get(name) else { continue };
-        match text.parse::<i32>() {
-            Err(_) => return invalid(format!("Table property {name} must have integer value")),
-            Ok(value) => ensure(value >= 0, || {
-                format!("Table property {name} must have non negative integer value")
-            })?,
-        }
-    }
-    for name in properties.keys() {
-        let Some(column) = name.strip_prefix(COLUMN_METRICS) else { continue };
-        ensure(index.find(column).is_some(), || {
-            format!("Invalid metrics config, could not find column {column} from table prop {name}")
-        })?;
-    }
-    let found = ENCRYPTION_PROPERTIES.iter().filter(|name| properties.contains_key(**name));
-    let found: Vec<_> = found.copied().collect();
-    ensure(format_version >= 3 || found.is_empty(), || {
-        format!("Invalid properties for v{format_version}: [{}]", found.join(", "))
-    })
 }

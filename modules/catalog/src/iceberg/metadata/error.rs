@@ -14,13 +14,15 @@ pub enum Error {
     /// A requirement does not hold, or the request was made for an older version of the table. The
     /// client reads the table again and repeats its change: HTTP status 409.
     Conflict(String),
+    /// The request or document exceeds a limit: HTTP status 413.
+    TooLarge(String),
 }
 
 impl Error {
     /// Returns the message for the client, with the texts that clients know. It may quote a part of
     /// the request, so it can be long.
     pub fn message(&self) -> &str {
-        let (Self::Invalid(message) | Self::Conflict(message)) = self;
+        let (Self::Invalid(message) | Self::Conflict(message) | Self::TooLarge(message)) = self;
         message
     }
 }

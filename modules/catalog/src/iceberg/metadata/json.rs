@@ -19,13 +19,24 @@ pub type Json<'a> = Cow<'a, str>;
 const DEPTH_MAX: usize = 100;
 /// The number of fields of an object. Maps, such as properties, have no such limit.
 const FIELDS_MAX: usize = 100;
+/// The number of values in a request. A short one takes many times its length in memory.
+const VALUES_MAX: usize = 1_000_000;
 
-/// Returns the text of a request. Fails if it is not UTF-8 or nested deeper than [`DEPTH_MAX`].
-pub(in crate::iceberg) fn request(body: &[u8]) -> Result<&str> {
-    let text = text_of(body)?;
-    let (mut depth, mut deepest) = (0_usize, 0);
+/// The extent of a JSON text.
+#[derive(Default)]
+pub(super) struct Extent {
+    /// The depth of arrays and objects.
+    depth: usize,
+    /// The number of values that follow another one in an array or object.
+    values: usize,
+    /// The number of objects.
+    pub(super) objects: usize,
+}
+
+/// Measures a text without parsing it.
+pub(super) fn measure(text: &str) -> Extent {
+    let (mut extent, mut depth, mut quoted) = (Extent::default(), 0_usize, false);
     let mut bytes = text.bytes();
-    let mut quoted = false;
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => quoted = !quoted,
@@ -34,15 +45,34 @@ pub(in crate::iceberg) fn request(body: &[u8]) -> Result<&str> {
             }
             b'{' | b'[' if !quoted => {
                 depth += 1;
-                deepest = deepest.max(depth);
+                extent.depth = extent.depth.max(depth);
+                extent.objects += usize::from(byte == b'{');
             }
             b'}' | b']' if !quoted => depth = depth.saturating_sub(1),
+            b',' if !quoted => extent.values += 1,
             _ => {}
         }
     }
-    ensure(deepest <= DEPTH_MAX, || {
-        format!("Cannot parse JSON that is nested {deepest} deep: at most {DEPTH_MAX} are allowed")
+    extent
+}
+
+/// Returns the text of a request. Fails if it is not UTF-8, or exceeds [`DEPTH_MAX`] or
+/// [`VALUES_MAX`].
+pub(in crate::iceberg) fn request(body: &[u8]) -> Result<&str> {
+    limited(body, VALUES_MAX)
+}
+
+/// Works as [`request`] with another limit for the number of values.
+pub(in crate::iceberg) fn limited(bytes: &[u8], values_max: usize) -> Result<&str> {
+    let text = text_of(bytes)?;
+    let Extent { depth, values, .. } = measure(text);
+    ensure(depth <= DEPTH_MAX, || {
+        format!("Cannot parse JSON that is nested {depth} deep: at most {DEPTH_MAX} are allowed")
     })?;
+    if values > values_max {
+        let message = format!("The JSON has {values} values, at most {values_max} are possible");
+        return Err(Error::TooLarge(message));
+    }
     Ok(text)
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use super::error::{Result, ensure, invalid};
 use super::json::{Object, Output, read};
 use super::schema::Index;
-use super::transform::Transform;
+use super::transform::{Transform, check_single_sources, source};
 
 /// The order in which writers should sort rows.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -63,7 +63,7 @@ impl SortOrder {
                 }
             };
             Ok(SortField {
-                source_id: object.need("source-id")?,
+                source_id: source(&object)?,
                 transform: Transform::parse(&object.need::<String>("transform")?)?,
                 descending: one_of("direction", ["desc", "asc"])?,
                 nulls_first: one_of("null-order", ["nulls-first", "nulls-last"])?,
@@ -71,6 +71,12 @@ impl SortOrder {
         });
         let fields = fields.collect::<Result<Vec<_>>>()?;
         Ok(Self { id: object.get("order-id")?.unwrap_or(0), fields })
+    }
+
+    /// Reads an order of a request.
+    pub(super) fn parse_new(text: &str) -> Result<Self> {
+        check_single_sources(text)?;
+        Self::parse(text)
     }
 
     /// Returns the order as JSON.

@@ -7,7 +7,7 @@ use super::additions::next_id;
 use super::error::{Result, ensure};
 use super::json::{Object, Output, read};
 use super::schema::Index;
-use super::transform::Transform;
+use super::transform::{Transform, check_single_sources, source};
 use super::types::Type;
 
 /// The number of the first partition field of a table.
@@ -53,13 +53,19 @@ impl PartitionSpec {
         Ok(Self { id, fields: Self::parse_fields(object.need_raw("fields")?)? })
     }
 
+    /// Reads a spec of a request.
+    pub(super) fn parse_new(text: &str) -> Result<Self> {
+        check_single_sources(text)?;
+        Self::parse(text)
+    }
+
     /// Reads the list of fields, of which the field `partition-spec` of old documents consists.
     pub(super) fn parse_fields(text: &str) -> Result<Vec<PartitionField>> {
         let fields = read::<Vec<&serde_json::value::RawValue>>(text)?;
         let fields = fields.into_iter().map(|field| {
             let object = Object::parse(field.get())?;
             Ok(PartitionField {
-                source_id: object.need("source-id")?,
+                source_id: source(&object)?,
                 field_id: object.get("field-id")?,
                 name: object.need("name")?,
                 transform: Transform::parse(&object.need::<String>("transform")?)?,

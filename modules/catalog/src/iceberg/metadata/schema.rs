@@ -3,13 +3,18 @@
 use std::collections::BTreeMap;
 
 use super::error::{Error, Result, ensure, invalid};
-use super::json::Output;
+use super::json::{Output, measure};
 use super::types::{Field, Part, Primitive, Type};
 
 mod index;
 mod read;
 
 pub(super) use index::Index;
+
+/// The number of columns of a table or view.
+const COLUMNS_MAX: usize = 50_000;
+/// The number of all fields and nested types in a schema. Each takes memory while it is read.
+const PARTS_MAX: usize = 200_000;
 
 /// The columns of a table or view.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -35,6 +40,12 @@ impl Schema {
     /// # Errors
     /// Fails if the text is no schema, or if its fields are nested deeper than about 40 structs.
     pub fn parse(text: &str) -> Result<Self> {
+        let parts = measure(text).objects;
+        if parts > PARTS_MAX {
+            return Err(Error::TooLarge(format!(
+                "The schema has {parts} fields and nested types, at most {PARTS_MAX} are possible"
+            )));
+        }
         read::schema(text)
     }
 
@@ -82,6 +93,12 @@ impl Schema {
     /// Checks the rules for schemas: unique numbers and names, identifier fields that can identify
     /// a row, and only types and defaults that the format version has.
     pub(super) fn check(&self, format_version: u8) -> Result<()> {
+        let columns = self.fields.len();
+        if columns > COLUMNS_MAX {
+            return Err(Error::TooLarge(format!(
+                "The schema has {columns} columns, at most {COLUMNS_MAX} are possible"
+            )));
+        }
         let index = Index::new(self)?;
         for id in &self.identifier_field_ids {
             index.check_identifier(*id)?;

@@ -8,6 +8,8 @@ use super::json::{Json, Object, Output, find_number};
 
 /// The branch whose snapshot is the current one.
 pub(super) const MAIN: &str = "main";
+/// The highest sequence number or row id. It leaves room for any number of later commits.
+pub(super) const NUMBER_MAX: i64 = 1 << 62;
 
 /// A snapshot in a document. Only its id is read, because a table can have thousands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +57,8 @@ pub struct SnapshotFacts {
 }
 
 impl SnapshotFacts {
-    fn parse(json: &str) -> Result<Self> {
+    /// Reads a snapshot.
+    pub(super) fn parse(json: &str) -> Result<Self> {
         let object = Object::parse(json)?;
         Ok(Self {
             id: object.need("snapshot-id")?,
@@ -79,7 +82,7 @@ impl SnapshotFacts {
         })?;
         let facts = Self::parse(json)?;
         ensure(facts.id >= 0, || format!("Invalid snapshot id: {}", facts.id))?;
-        ensure(facts.sequence_number >= 0, || {
+        ensure((0..=NUMBER_MAX).contains(&facts.sequence_number), || {
             format!("Invalid sequence number: {}", facts.sequence_number)
         })?;
         Ok(facts)
@@ -96,6 +99,30 @@ impl SnapshotFacts {
     }
 }
 
+/// The parents of the snapshots that a commit adds.
+#[derive(Debug, Default)]
+pub(super) struct Parents(BTreeMap<i64, Option<i64>>);
+
+impl Parents {
+    /// Notes a new snapshot. Some clients write -1 for no parent.
+    pub(super) fn add(&mut self, snapshot: &SnapshotFacts) {
+        self.0.insert(snapshot.id, snapshot.parent_id.filter(|parent| *parent >= 0));
+    }
+
+    /// Follows the parents from a snapshot up to `head`, or else to the first one that is not new.
+    pub(super) fn base(&self, snapshot: i64, head: Option<i64>) -> Option<i64> {
+        let mut at = snapshot;
+        // New snapshots can name each other in a circle.
+        for _ in 0..self.0.len() {
+            match self.0.get(&at).filter(|_| Some(at) != head) {
+                Some(parent) => at = (*parent)?,
+                None => break,
+            }
+        }
+        Some(at)
+    }
+}
+
 /// A branch or a tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SnapshotRef {
@@ -108,7 +135,7 @@ pub struct SnapshotRef {
     /// The age in milliseconds up to which expiry leaves snapshots in the branch.
     max_snapshot_age_ms: Option<i64>,
     /// The age in milliseconds up to which expiry leaves the reference.
-    max_ref_age_ms: Option<i64>,
+    pub(super) max_ref_age_ms: Option<i64>,
     /// All other fields of the reference.
     others: Vec<(String, String)>,
 }
@@ -152,6 +179,21 @@ impl SnapshotRef {
             max_ref_age_ms: object.get("max-ref-age-ms")?,
             others: others.map(|(name, json)| (name, json.into_owned())).collect(),
         })
+    }
+
+    /// Returns the reference as it replaces `old`. A branch that moves keeps its rules for expiry
+    /// unless the update has any: PyIceberg sends none with an append.
+    pub(super) fn after(self, old: Option<&Self>) -> Self {
+        let snapshot_id = self.snapshot_id;
+        match old.filter(|old| old.is_branch && old.snapshot_id != snapshot_id) {
+            Some(old) if self == Self::branch(snapshot_id) => Self { snapshot_id, ..old.clone() },
+            _ => self,
+        }
+    }
+
+    /// Returns whether two references differ in nothing but their snapshots.
+    pub(super) fn has_settings_of(&self, other: &Self) -> bool {
+        *self == Self { snapshot_id: self.snapshot_id, ..other.clone() }
     }
 
     /// Checks the rules for expiry.

@@ -5,13 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::versioned;
 
+use super::columns::{self, Column};
+use super::effects::Effects;
 use super::error::Result;
 use super::order::SortOrder;
 use super::partition::PartitionSpec;
+use super::properties::is_essential;
 use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
 use super::table::{Numbered, Table, find};
 use super::view::View;
+use crate::iceberg::names::is_snake_case;
+
+mod format;
 
 /// The number of added snapshots that a summary describes: the newest ones. Only a table that comes
 /// from another catalog can have more.
@@ -20,8 +26,11 @@ const SNAPSHOTS_MAX: usize = 1000;
 const PROPERTIES_MAX: usize = 1000;
 /// The length of a value or comment in a summary, in characters. The rest is left out.
 const TEXT_MAX: usize = 256;
-/// The length of all comments of columns together, in bytes. If they are longer, all are left out.
-const COMMENTS_MAX: usize = 128 << 10;
+/// The length of the names and values of these properties together, in bytes. Those that the state
+/// needs do not count.
+const PROPERTIES_BYTES_MAX: usize = 200_000;
+/// The number of dropped, of renamed and of irregular names in a summary.
+const NAMES_MAX: usize = 100;
 
 /// A change of a table or view, in comparison with its previous document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -37,11 +46,11 @@ pub struct Summary {
     pub added: Vec<SnapshotSummary>,
     /// The ids of the snapshots that were removed.
     pub removed: Vec<i64>,
-    /// All columns, if the schema changed.
+    /// The columns, if the schema changed. The list of a very wide table is cut.
     pub columns: Option<Vec<Column>>,
-    /// The full names of columns and nested fields that no longer exist.
+    /// The full names of columns and nested fields that no longer exist. At most 100.
     pub dropped: Vec<String>,
-    /// The old and new full names of columns and nested fields.
+    /// The old and new full names of columns and nested fields. At most 100.
     pub renamed: Vec<(String, String)>,
     /// The properties that were set or removed, sorted by name. At most 1000.
     pub properties: Vec<PropertyChange>,
@@ -53,11 +62,9 @@ pub struct Summary {
     pub sort: Option<String>,
     /// The dialects in which a view has its query. Empty for tables.
     pub dialects: Vec<String>,
+    /// The facts on which `apply` decides. Commands of the catalog 1.0.0 have none.
+    pub effects: Option<Effects>,
 }
-versioned!(struct Summary { 1 = {
-    operation, format_version, current, added, removed, columns, dropped, renamed, properties,
-    partition, sort, dialects,
-} });
 
 /// A snapshot. Counts are missing if the client did not give them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -92,20 +99,6 @@ versioned!(struct SnapshotSummary { 1 = {
     total_records, added_files, deleted_files, total_files, total_bytes,
 } });
 
-/// A column as SQL shows it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Column {
-    /// The name.
-    pub name: String,
-    /// The type in the notation of StarRocks, for example `array<int(11)>`.
-    pub sql_type: String,
-    /// True if the column is never null.
-    pub required: bool,
-    /// The comment, up to 256 characters.
-    pub comment: Option<String>,
-}
-versioned!(struct Column { 1 = { name, sql_type, required, comment } });
-
 /// A property that was set or removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PropertyChange {
@@ -124,12 +117,15 @@ impl Summary {
     pub fn of_table(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Self> {
         let (added, removed) = snapshots(old.map_or(&[][..], |old| &old.snapshots), &new.snapshots);
         let from = added.len().saturating_sub(SNAPSHOTS_MAX);
+        let has_same_spec = old.is_some_and(|old| old.default_spec_id == new.default_spec_id);
+        let written = written(new, added.last().filter(|_| has_same_spec).copied())?;
         let mut summary = Self {
             format_version: new.format_version.into(),
             current: new.current_snapshot_id,
             added: added[from..].iter().map(|found| describe(found)).collect::<Result<_>>()?,
             removed,
             properties: properties(old.map(|old| &old.properties), &new.properties),
+            effects: Some(Effects { written, ..Effects::default() }),
             ..Self::default()
         };
         let layout = Layout::of(new);
@@ -176,6 +172,7 @@ impl Summary {
             current: Some(version.id.into()),
             properties: properties(old.map(|old| &old.properties), &new.properties),
             dialects: version.queries.into_keys().collect(),
+            effects: Some(Effects::default()),
             ..Self::default()
         };
         summary.set_columns(old.map(View::schema).transpose()?.as_ref(), &new.schema()?)?;
@@ -187,29 +184,55 @@ impl Summary {
         if old.is_some_and(|old| old.fields == new.fields) {
             return Ok(());
         }
-        let comments = new.fields.iter().filter_map(|field| field.doc.as_ref());
-        let has_comments =
-            comments.map(|doc| doc.len().min(TEXT_MAX)).sum::<usize>() <= COMMENTS_MAX;
         let column = |field: &super::Field| Column {
             name: field.name.clone(),
             sql_type: field.kind.sql(),
             required: field.required,
-            comment: field.doc.as_deref().filter(|_| has_comments).map(cut),
+            comment: field.doc.as_deref().map(cut),
         };
-        self.columns = Some(new.fields.iter().map(column).collect());
-        let Some(old) = old else { return Ok(()) };
-        let (old, new) = (Index::new(old)?, Index::new(new)?);
-        for (id, name) in old.names() {
-            match new.get(id) {
-                None => self.dropped.push(name.to_owned()),
-                Some(found) if found.name != name => {
-                    self.renamed.push((name.to_owned(), found.name.clone()));
-                }
-                Some(_) => {}
-            }
-        }
+        self.columns = Some(columns::fit(new.fields.iter().map(column).collect()));
+        let old = old.map(Index::new).transpose()?.unwrap_or_default();
+        let new = Index::new(new)?;
+        let dropped = old.names().filter(|(id, _)| new.get(*id).is_none());
+        self.dropped = dropped.take(NAMES_MAX).map(|(_, name)| cut(name)).collect();
+        let renamed = old.names().filter_map(|(id, name)| {
+            let found = new.get(id).filter(|found| found.name != name)?;
+            Some((cut(name), cut(&found.name)))
+        });
+        self.renamed = renamed.take(NAMES_MAX).collect();
+        self.set_irregular_names(&old, &new);
         Ok(())
     }
+
+    /// Notes the new names that are not in snake_case.
+    fn set_irregular_names(&mut self, old: &Index<'_>, new: &Index<'_>) {
+        let irregular = new.names().filter(|(id, name)| {
+            let own = new.own_name(*id);
+            !is_snake_case(own) && old.own_name(*id) != own && old.find(name).is_none()
+        });
+        let names = irregular.take(NAMES_MAX).map(|(_, name)| cut(name));
+        self.effects.get_or_insert_default().irregular_names = names.collect();
+    }
+
+    /// Compares the names of the fields with those of a document of another history, which the new
+    /// one replaces. Their numbers mean nothing to each other.
+    ///
+    /// # Errors
+    /// Fails if a schema is invalid.
+    pub fn compare_names(&mut self, old: &Schema, new: &Schema) -> Result<()> {
+        let (old, new) = (Index::new(old)?, Index::new(new)?);
+        let dropped = old.names().filter(|(_, name)| new.find(name).is_none());
+        self.dropped = dropped.take(NAMES_MAX).map(|(_, name)| cut(name)).collect();
+        self.set_irregular_names(&old, &new);
+        Ok(())
+    }
+}
+
+/// Returns the default partition spec and the id of a new snapshot, if that adds rows.
+fn written(table: &Table<'_>, snapshot: Option<&Snapshot<'_>>) -> Result<Option<(i64, i64)>> {
+    let facts = snapshot.map(Snapshot::facts).transpose()?;
+    let facts = facts.filter(|facts| facts.count("added-records").is_some_and(|rows| rows > 0));
+    Ok(facts.map(|facts| (table.default_spec_id.into(), facts.id)))
 }
 
 /// The objects that say how new data is laid out.
@@ -302,9 +325,16 @@ fn properties(
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
     let set = set.map(|(name, value)| (name, Some(cut(value))));
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name, None));
-    let changes: BTreeMap<_, _> = set.chain(removed).collect();
-    let changes = changes.into_iter().take(PROPERTIES_MAX);
-    changes.map(|(name, value)| PropertyChange { name: cut(name), value }).collect()
+    let mut changes: Vec<_> = set.chain(removed).collect();
+    changes.sort_by_key(|(name, _)| (!is_essential(name), *name));
+    changes.truncate(PROPERTIES_MAX);
+    let mut bytes = 0;
+    changes.retain(|(name, value)| {
+        bytes += cut(name).len() + value.as_ref().map_or(0, String::len);
+        bytes <= PROPERTIES_BYTES_MAX || is_essential(name)
+    });
+    changes.sort();
+    changes.into_iter().map(|(name, value)| PropertyChange { name: cut(name), value }).collect()
 }
 
 /// Returns the beginning of a text.

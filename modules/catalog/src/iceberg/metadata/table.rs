@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::Result;
-use super::json::Json;
+use super::json::{Json, Object, find_number};
 use super::partition::FIRST_FIELD_ID;
 use super::schema::Schema;
 use super::snapshot::{MAIN, Snapshot, SnapshotRef};
@@ -13,7 +13,7 @@ mod read;
 mod write;
 
 pub(super) use check::find;
-pub(super) use read::{FORMAT_VERSION_MAX, without_slash};
+pub(super) use read::{FORMAT_VERSION_MAX, UNPARTITIONED, UNSORTED, without_slash};
 
 /// The metadata document of a table. Parts that the catalog does not interpret are slices of the
 /// text from which they were read, so a change copies them as they are.
@@ -117,11 +117,22 @@ impl Table<'_> {
         Schema::parse(check::find(&self.schemas, self.current_schema_id, "schema")?)
     }
 
-    /// Returns whether a branch or tag refers to a snapshot. For the branch `main`, earlier times
-    /// count too.
+    /// Returns whether a branch or tag refers to a snapshot, or a branch did so earlier.
     pub(super) fn has_referred(&self, name: &str, snapshot: i64) -> bool {
-        self.refs.get(name).is_some_and(|found| found.snapshot_id == snapshot)
-            || name == MAIN && self.snapshot_log.iter().any(|(_, id)| *id == snapshot)
+        if name == MAIN && self.snapshot_log.iter().any(|(_, id)| *id == snapshot) {
+            return true;
+        }
+        let Some(found) = self.refs.get(name) else { return false };
+        let all: BTreeMap<_, _> = self.snapshots.iter().map(|one| (one.id, &*one.json)).collect();
+        let parent = |id: &i64| find_number(all.get(id)?, "parent-snapshot-id").ok();
+        let steps = if found.is_branch { all.len() } else { 1 };
+        std::iter::successors(Some(found.snapshot_id), parent).take(steps).any(|id| id == snapshot)
+    }
+
+    /// Returns the locations of the earlier documents that the table remembers, the oldest first.
+    pub fn earlier_documents(&self) -> impl Iterator<Item = String> {
+        let location = |entry: &str| Object::parse(entry).ok()?.need("metadata-file").ok();
+        self.metadata_log.iter().filter_map(move |entry| location(entry))
     }
 
     /// Removes all snapshots to which no branch or tag refers, for clients that ask for

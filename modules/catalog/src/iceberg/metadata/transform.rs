@@ -3,7 +3,10 @@
 
 use std::fmt;
 
+use serde_json::value::RawValue;
+
 use super::error::{Result, ensure, invalid};
+use super::json::Object;
 use super::schema::Index;
 use super::types::{Primitive, Type};
 
@@ -38,6 +41,25 @@ const NAMES: [(&str, Transform); 6] = [
     ("hour", Transform::Hour),
     ("void", Transform::Void),
 ];
+
+/// Returns the column of a partition or sort field. Format version 3 can name several, of which
+/// this is the first.
+pub(super) fn source(field: &Object<'_>) -> Result<i32> {
+    let several = field.get::<Vec<i32>>("source-ids")?.unwrap_or_default();
+    several.first().map_or_else(|| field.need("source-id"), |first| Ok(*first))
+}
+
+/// Fails if a field of a new partition spec or sort order has several columns. The specification
+/// has no such transform, and nobody may write with an unknown one.
+pub(super) fn check_single_sources(text: &str) -> Result<()> {
+    for field in Object::parse(text)?.need::<Vec<&RawValue>>("fields")? {
+        let sources = Object::parse(field.get())?.get::<Vec<i32>>("source-ids")?;
+        ensure(sources.is_none_or(|sources| sources.len() <= 1), || {
+            "Cannot add a transform of several columns: name one in source-ids".to_owned()
+        })?;
+    }
+    Ok(())
+}
 
 impl Transform {
     /// Reads a transform, for example `bucket[16]`.

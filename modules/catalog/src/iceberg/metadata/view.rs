@@ -6,6 +6,7 @@ use serde_json::value::RawValue;
 
 use super::error::{Error, Result, ensure};
 use super::json::{Json, Object, Output, find_number, request, text_of};
+use super::properties::check_codec;
 use super::schema::Schema;
 use super::table::{FORMAT_VERSION_MAX, Numbered, find, without_slash};
 
@@ -170,6 +171,7 @@ impl<'a> View<'a> {
     /// # Errors
     /// Fails if clients could not read the view.
     pub fn check(&self) -> Result<()> {
+        check_codec(&self.properties)?;
         self.schema()?.check(FORMAT_VERSION_MAX)
     }
 
@@ -234,6 +236,7 @@ impl<'a> NewView<'a> {
     /// # Errors
     /// Fails if schema or version are invalid.
     pub fn build(self, location: &str, uuid: &str, now_ms: i64) -> Result<View<'a>> {
+        check_codec(&self.properties)?;
         let empty = View {
             uuid: uuid.to_owned(),
             location: without_slash(location),

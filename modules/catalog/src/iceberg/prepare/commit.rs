@@ -2,19 +2,29 @@
 
 use quorate_guest::{Evaluation, Reply};
 
-use super::metadata::Metadata;
+use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
+
+use super::create::given;
+use super::metadata::{Metadata, effects};
 use super::{Found, Place, Prepared, Scope};
 use crate::iceberg::command::{Action, Command, Swap, Target};
 use crate::iceberg::delegation::Keys;
-use crate::iceberg::metadata::{Commit, Identifier, Table};
+use crate::iceberg::keys::RECENT;
+use crate::iceberg::metadata::{Commit, Identifier, Need, Origin, Table, columns};
 use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{answer, keys};
+use crate::shared::grants::Securable;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
 /// for a request.
 const TABLES_MAX: usize = 128;
+/// The size of metadata that the module itself puts into an answer, in bytes.
+const SHOWN_BYTES_MAX: usize = 24 << 20;
+/// The privileges of which a caller needs one for any update.
+const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];
 
 /// The result of one commit.
 enum Step {
@@ -45,7 +55,8 @@ impl Scope<'_> {
         let step = self.step(kind, (warehouse, levels, name), commit, &mut self.random())?;
         Ok(match step {
             Step::Read(location) => Prepared::Read(vec![location]),
-            Step::Unchanged(object) | Step::Repeated(object) => Prepared::Unchanged(object),
+            Step::Unchanged(object) => Prepared::Unchanged(object),
+            Step::Repeated(object) => Prepared::Repeated(object),
             Step::Swap(swap, document) => {
                 let documents = vec![(swap.metadata.location.clone(), document)];
                 Prepared::Write(documents, Action::Commit(swap))
@@ -69,13 +80,18 @@ impl Scope<'_> {
         let mut random = self.random();
         let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
         let (mut unchanged, mut refusal) = (Vec::new(), None);
+        let mut is_repeated = false;
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
             match self.step(Kind::Table, table, commit, &mut random) {
                 Ok(Step::Read(location)) => missing.push(location),
-                Ok(Step::Unchanged(object)) => unchanged.push((object.id, object.version)),
+                Ok(Step::Unchanged(object)) => match self.check_load(&object) {
+                    Ok(()) => unchanged.push((object.id, object.version)),
+                    Err(why) => refusal = refusal.or(Some(why)),
+                },
                 // All tables of a transaction change together, so the others were changed too.
-                Ok(Step::Repeated(_)) => return Ok(None),
+                Ok(Step::Repeated(object)) if self.is_recent(&object, commit) => return Ok(None),
+                Ok(Step::Repeated(_)) => is_repeated = true,
                 Ok(Step::Swap(swap, document)) => {
                     documents.push((swap.metadata.location.clone(), document));
                     swaps.push(*swap);
@@ -83,8 +99,18 @@ impl Scope<'_> {
                 Err(why) => refusal = refusal.or(Some(why)),
             }
         }
+        let lists = swaps.iter().filter_map(|swap| swap.summary.columns.as_deref());
+        if lists.map(columns::bytes).sum::<usize>() > columns::BYTES_MAX {
+            let message = "The tables of the transaction have too many columns; split it";
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
         Ok(match (missing.is_empty(), refusal) {
             (false, _) => Some(Prepared::Read(missing)),
+            (true, _) if is_repeated && swaps.iter().any(|swap| !swap.summary.added.is_empty()) => {
+                let message = "Only some tables of the transaction have its snapshots already";
+                return Err(Refusal::new(Reason::Argument, message));
+            }
+            (true, _) if is_repeated => None,
             (true, Some(refusal)) => return Err(refusal),
             (true, None) if swaps.is_empty() => None,
             (true, None) => {
@@ -107,11 +133,20 @@ impl Scope<'_> {
             Found::Content(document) => document,
             Found::Missing => return Ok(Evaluation::Read(vec![location.clone()])),
         };
-        let table = Table::parse(document).map_err(|why| damaged(object, &why.into()))?;
+        let table = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         let metadata = String::from_utf8(table.without_history().to_json()?).unwrap_or_default();
+        if metadata.len() > SHOWN_BYTES_MAX {
+            return Ok(Evaluation::Reply(Reply::http(answer::loaded(object, keys))));
+        }
         let etag = answer::etag(object, true);
         let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
         Ok(Evaluation::Reply(Reply::http(answer)))
+    }
+
+    /// Returns whether the caller has any privilege with which a table or view can be changed.
+    pub fn may_write(&self, on: Securable) -> bool {
+        let access = self.access();
+        WRITES.into_iter().any(|privilege| access.may(privilege, on))
     }
 
     fn step(
@@ -122,31 +157,107 @@ impl Scope<'_> {
         random: &mut Random,
     ) -> Result<Step, Refusal> {
         if kind == Kind::Table && commit.creates() {
-            return self.end_staging(&self.place(warehouse, levels)?, name, commit, random);
+            let place = self.place_for(Some(kind.creation()), warehouse, levels)?;
+            return self.end_staging(&place, name, commit, random);
         }
         let object = self.object(kind, warehouse, levels, name)?;
+        let warehouse = self.warehouse(warehouse)?;
+        let (access, on) = (self.access(), object.securable(warehouse.id));
+        if kind == Kind::Table {
+            Need::check(&commit.needs_of_snapshots()?, &access, on, name)?;
+        }
+        if commit.is_empty() || !self.may_write(on) {
+            access.check(if commit.is_empty() { Select } else { Alter }, on, name)?;
+        }
         let document = match self.metadata(&object.metadata)? {
             Found::Content(document) => document,
             Found::Missing => return Ok(Step::Read(object.metadata.location)),
         };
-        let old = Metadata::parse(kind, document).map_err(|why| damaged(&object, &why))?;
-        let now_ms = self.now_ms();
-        let new = match &old {
-            Metadata::Table(table) => {
-                let changed = commit.change(table, &object.metadata.location, now_ms);
-                if changed.is_err() && commit.was_applied(table) {
+        let old = Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
+        let (new, needs) = match self.change(&object, on, &old, commit) {
+            Ok(Some(changed)) => changed,
+            _ if self.is_recent(&object, commit) => return Ok(Step::Repeated(Box::new(object))),
+            Ok(None) => return Ok(Step::Unchanged(Box::new(object))),
+            Err(why) => match &old {
+                Metadata::Table(table) if commit.was_applied(table) => {
                     return Ok(Step::Repeated(Box::new(object)));
                 }
-                changed?.map(Metadata::Table)
-            }
-            Metadata::View(view) => commit.change_view(view, now_ms)?.map(Metadata::View),
+                _ => return Err(why),
+            },
         };
-        let Some(new) = new else { return Ok(Step::Unchanged(Box::new(object))) };
         let (id, version) = (object.id, object.version);
         let target = Target::Existing { id, version };
-        let warehouse = self.warehouse(warehouse)?;
-        let (swap, document) = new.swap(&warehouse, target, version + 1, Some(&old), random)?;
+        let (mut swap, document) = new.swap(&warehouse, target, version + 1, Some(&old), random)?;
+        effects(&mut swap).needs = needs;
+        effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))
+    }
+
+    /// Returns the metadata after a commit and the privileges that it needs, which the caller has.
+    /// Returns `None` if the commit changes nothing.
+    fn change<'m>(
+        &self,
+        object: &Object,
+        on: Securable,
+        old: &Metadata<'m>,
+        commit: &Commit<'m>,
+    ) -> Result<Option<(Metadata<'m>, Vec<Need>)>, Refusal> {
+        let table = match old {
+            Metadata::Table(table) => table,
+            Metadata::View(view) => {
+                let new = commit.change_view(view, self.now_ms())?;
+                return Ok(new.map(|view| (Metadata::View(view), vec![Need::Alter])));
+            }
+        };
+        // A writer that lost a race must learn that, and not that it may not go back.
+        commit.check_requirements(table)?;
+        let mut needs = commit.needs(table)?;
+        Need::check(&needs, &self.access(), on, &object.name)?;
+        let Some(new) = commit.change(table, &object.metadata.location, self.now_ms())? else {
+            return Ok(None);
+        };
+        self.check_specs(object, table, &new)?;
+        // Even a document that differs only in its time is a change.
+        if needs.is_empty() {
+            needs.insert(Need::Alter);
+        }
+        Ok(Some((Metadata::Table(new), needs.into_iter().collect())))
+    }
+
+    /// Fails if a commit removes a partition spec with which a remaining snapshot was written. Only
+    /// manifests tell that, so the state remembers it.
+    fn check_specs(
+        &self,
+        object: &Object,
+        old: &Table<'_>,
+        new: &Table<'_>,
+    ) -> Result<(), Refusal> {
+        let has = |table: &Table<'_>, id: i64| {
+            table.partition_specs.iter().any(|one| i64::from(one.id) == id)
+        };
+        if new.partition_specs.starts_with(&old.partition_specs) {
+            return Ok(());
+        }
+        for (spec, snapshot) in RECENT.get(self.store, &object.id).unwrap_or_default().written {
+            if has(old, spec)
+                && !has(new, spec)
+                && new.snapshots.iter().any(|one| one.id == snapshot)
+            {
+                let message = format!(
+                    "Validation failed, please retry: Cannot remove partition spec {spec}: snapshot \
+                     {snapshot} has it"
+                );
+                return Err(Refusal::new(Reason::Conflict, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether one of the last commits to a table or view was the same request of the same
+    /// user.
+    fn is_recent(&self, object: &Object, commit: &Commit<'_>) -> bool {
+        let recent = RECENT.get(self.store, &object.id).unwrap_or_default();
+        recent.requests.contains(&commit.fingerprint(self.context.caller.id))
     }
 
     /// Creates a table from the updates of a commit.
@@ -157,18 +268,32 @@ impl Scope<'_> {
         commit: &Commit<'_>,
         random: &mut Random,
     ) -> Result<Step, Refusal> {
-        self.check_creation(Kind::Table, place)?;
         let existing = keys::object(self.store, place.namespace.id, name);
-        if let Some(object) = existing.filter(|object| commit.assigns(&object.uuid)) {
-            return Ok(Step::Repeated(Box::new(object)));
+        if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
+            // The creator may lack SELECT, so it gets the answer only for a while.
+            let is_young = self.context.time_us < object.created.time_us + LIFETIME_US;
+            let is_recent = self.is_recent(&object, commit);
+            return match is_recent || commit.assigns(&object.uuid) {
+                true if is_recent && is_young => Ok(Step::Repeated(Box::new(object))),
+                true => self.check_load(&object).map(|()| Step::Repeated(Box::new(object))),
+                false => {
+                    let full = place.full_name(name);
+                    let message = format!("Requirement failed: table already exists: {full}");
+                    Err(Refusal::new(Reason::Exists, message))
+                }
+            };
         }
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
-        let table = commit.create(&location, &random.uuid(), self.now_ms())?;
+        let given = given(&place.warehouse);
+        let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let (kind, namespace) = (Kind::Table, place.namespace.id);
         let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
-        let (swap, document) =
+        let (mut swap, document) =
             Metadata::Table(table).swap(&place.warehouse, target, 0, None, random)?;
+        effects(&mut swap).origin = origin;
+        effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))
     }
 

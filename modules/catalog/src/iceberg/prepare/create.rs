@@ -1,15 +1,15 @@
 //! New tables and views.
 
-use super::metadata::Metadata;
+use super::metadata::{Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
-use crate::iceberg::command::{Action, Target};
-use crate::iceberg::metadata::{NewTable, NewView, Table};
-use crate::iceberg::model::Kind;
+use crate::iceberg::command::{Action, Swap, Target};
+use crate::iceberg::folders;
+use crate::iceberg::metadata::{NewTable, NewView, Origin, Table};
+use crate::iceberg::model::{Kind, Properties, Warehouse};
 use crate::iceberg::names::check_name;
+use crate::iceberg::owners::databases;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::Refusal;
-use crate::iceberg::{delegation, folders};
-use crate::shared::draft::Draft;
 
 /// The beginning of warehouse properties that new tables get unless the request has other values.
 /// Clients get them too, and apply them as well.
@@ -17,23 +17,43 @@ pub const TABLE_DEFAULT: &str = "table-default.";
 /// The beginning of warehouse properties that replace those of the request.
 pub const TABLE_OVERRIDE: &str = "table-override.";
 
+/// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
+/// is a document beside the folder of the table, which Trino wants empty.
+const LOGGED_BYTES_MAX: usize = 256 << 10;
+
 /// Documents to write: locations and contents.
 type Documents = Vec<(String, Vec<u8>)>;
 
 impl Scope<'_> {
-    /// Prepares a new table.
+    /// Prepares a new table. A staged one only gets its folders: the client may write data there,
+    /// and creates the table with a commit later.
     ///
     /// # Errors
     /// Fails if the request contradicts itself, or if name or location are invalid.
     pub fn create_table(&self, place: &Place, request: NewTable) -> Result<Prepared, Refusal> {
-        let (name, mut random) = (request.name.clone(), self.random());
-        let table = self.new_table(place, request, &mut random)?;
-        let documents = folder_markers(&table.location, &["data"], &mut random);
-        self.create(place, Kind::Table, name, &Metadata::Table(table), documents, random)
+        let (name, is_staged, mut random) =
+            (request.name.clone(), request.is_staged, self.random());
+        let origin = origin(request.location.as_ref());
+        let (table, mut documents) = self.new_table(place, request, &mut random)?;
+        let staged = is_staged.then(|| table.to_json()).transpose()?;
+        let metadata = Metadata::Table(table);
+        let (mut swap, document) = created(place, Kind::Table, name, &metadata, origin, random)?;
+        let Some(json) = staged else {
+            documents.push((swap.metadata.location.clone(), document));
+            return Ok(Prepared::Write(documents, Action::Commit(swap)));
+        };
+        let mut metadata = None;
+        if json.len() <= LOGGED_BYTES_MAX {
+            metadata = String::from_utf8(json).ok();
+        } else {
+            swap.metadata.location = format!("{}.staged-{}.json", swap.location, swap.uuid);
+            documents.push((swap.metadata.location.clone(), json));
+        }
+        Ok(Prepared::Write(documents, Action::Stage { swap, metadata }))
     }
 
-    /// Returns the first metadata of a table that the client will create with a commit. It may
-    /// write data before, so documents are written where it needs folders. Nothing is logged.
+    /// Returns the first metadata of a staged table, and the folders that it needs on a disk.
+    /// Reserves nothing: [`create_table`](Self::create_table) does.
     ///
     /// # Errors
     /// As [`create_table`](Self::create_table).
@@ -42,16 +62,7 @@ impl Scope<'_> {
         place: &Place,
         request: NewTable,
     ) -> Result<(Table<'static>, Documents), Refusal> {
-        self.check_creation(Kind::Table, place)?;
-        self.check_free(place, &request.name)?;
-        let mut random = self.random();
-        let table = self.new_table(place, request, &mut random)?;
-        // The client writes there before the commit that checks it again. No object has the id 0.
-        let (folder, mut draft) = (folders::normal(&table.location)?, Draft::new(self.store));
-        delegation::check_folder(&self.access(), place, &folder)?;
-        folders::place(&mut draft, &place.warehouse.location, 0, &folder)?;
-        let documents = folder_markers(&table.location, &["data", "metadata"], &mut random);
-        Ok((table, documents))
+        self.new_table(place, request, &mut self.random())
     }
 
     /// Prepares a new view.
@@ -63,26 +74,13 @@ impl Scope<'_> {
         place: &Place,
         mut request: NewView<'_>,
     ) -> Result<Prepared, Refusal> {
+        self.check_creation(Kind::View, place)?;
         let (name, mut random) = (request.name.clone(), self.random());
-        let wanted = request.location.take();
-        let location = self.new_location(place, wanted, &name, &mut random)?;
-        let view = request.build(&location, &random.uuid(), self.now_ms())?;
-        self.create(place, Kind::View, name, &Metadata::View(view), Vec::new(), random)
-    }
-
-    fn create(
-        &self,
-        place: &Place,
-        kind: Kind,
-        name: String,
-        metadata: &Metadata<'_>,
-        mut documents: Documents,
-        mut random: Random,
-    ) -> Result<Prepared, Refusal> {
-        let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
-        let (swap, document) = metadata.swap(&place.warehouse, target, 0, None, &mut random)?;
-        documents.push((swap.metadata.location.clone(), document));
-        Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
+        let origin = origin(request.location.as_ref());
+        let location = self.new_location(place, request.location.take(), &name, &mut random)?;
+        let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
+        let (swap, document) = created(place, Kind::View, name, &view, origin, random)?;
+        Ok(Prepared::Write(vec![(swap.metadata.location.clone(), document)], Action::Commit(swap)))
     }
 
     fn new_table(
@@ -90,46 +88,73 @@ impl Scope<'_> {
         place: &Place,
         mut request: NewTable,
         random: &mut Random,
-    ) -> Result<Table<'static>, Refusal> {
-        let wanted = request.location.take();
-        let location = self.new_location(place, wanted, &request.name, random)?;
-        for (name, value) in &place.warehouse.properties {
-            if let Some(name) = name.strip_prefix(TABLE_DEFAULT) {
-                request.properties.entry(name.to_owned()).or_insert_with(|| value.clone());
-            } else if let Some(name) = name.strip_prefix(TABLE_OVERRIDE) {
-                request.properties.insert(name.to_owned(), value.clone());
-            }
-        }
-        Ok(request.build(&location, &random.uuid(), self.now_ms())?)
+    ) -> Result<(Table<'static>, Documents), Refusal> {
+        self.check_creation(Kind::Table, place)?;
+        self.check_free(place, &request.name)?;
+        let location = self.new_location(place, request.location.take(), &request.name, random)?;
+        let [mut properties, overrides] = given(&place.warehouse);
+        properties.append(&mut request.properties);
+        properties.extend(overrides);
+        request.properties = properties;
+        let table = request.build(&location, &random.uuid(), self.now_ms())?;
+        let folders = empty_folders(&table);
+        Ok((table, folders))
     }
 
-    /// Returns the location of a new object. Keeps the client's spelling if it wants a certain one.
+    /// Returns the location of a new object. Keeps the client's spelling if it wants a certain one,
+    /// unless that has two slashes in a row, which only some clients take for one.
     pub(super) fn new_location(
         &self,
-        place: &Place,
+        Place { warehouse, namespace }: &Place,
         wanted: Option<String>,
         name: &str,
         random: &mut Random,
     ) -> Result<String, Refusal> {
         check_name(name)?;
-        match wanted {
-            Some(location) => in_warehouse(&place.warehouse, &location).map(|_| location),
-            None => {
-                let Place { warehouse, namespace } = place;
-                Ok(folders::new_location(&warehouse.location, &namespace.levels, name, random))
-            }
-        }
+        let Some(location) = wanted else {
+            let database = databases::folder(self.store, warehouse, namespace);
+            return Ok(folders::new_folder(&database, name, random));
+        };
+        let normal = in_warehouse(warehouse, &location)?;
+        let path = location.split_once("://").map_or(&*location, |(_, path)| path);
+        Ok(if path.trim_end_matches('/').contains("//") { normal } else { location })
     }
 }
 
-/// Returns documents below a table in a file system, so that the folders exist. DuckDB does not
+fn origin(wanted: Option<&String>) -> Origin {
+    if wanted.is_some() { Origin::Chosen } else { Origin::Assigned }
+}
+
+/// Returns the swap that creates a table or view, and its document.
+fn created(
+    place: &Place,
+    kind: Kind,
+    name: String,
+    metadata: &Metadata<'_>,
+    origin: Origin,
+    mut random: Random,
+) -> Result<(Box<Swap>, Vec<u8>), Refusal> {
+    let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
+    let (mut swap, document) = metadata.swap(&place.warehouse, target, 0, None, &mut random)?;
+    effects(&mut swap).origin = origin;
+    Ok((Box::new(swap), document))
+}
+
+/// Returns the default properties of new tables, and the overrides.
+pub(super) fn given(warehouse: &Warehouse) -> [Properties; 2] {
+    [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
+        let own = |(name, value): (&String, &String)| {
+            Some((name.strip_prefix(start)?.to_owned(), value.clone()))
+        };
+        warehouse.properties.iter().filter_map(own).collect()
+    })
+}
+
+/// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not
 /// create them. Object stores have no folders.
-fn folder_markers(location: &str, folders: &[&str], random: &mut Random) -> Documents {
-    if !location.starts_with("file:") {
-        return Vec::new();
-    }
-    let Ok(location) = folders::normal(location) else { return Vec::new() };
-    let marker =
-        |folder: &&str| (format!("{location}/{folder}/.folder-{}", random.id()), Vec::new());
-    folders.iter().map(marker).collect()
+fn empty_folders(table: &Table<'_>) -> Documents {
+    let location = folders::resolve(&table.location).ok().filter(|url| url.starts_with("file:"));
+    let inner =
+        |url: String| ["data", "metadata"].map(|name| (format!("{url}/{name}/"), Vec::new()));
+    location.into_iter().flat_map(inner).collect()
 }

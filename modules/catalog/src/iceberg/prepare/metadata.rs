@@ -1,10 +1,12 @@
 //! The metadata of a table or of a view.
 
-use super::{DOCUMENT_BYTES_MAX, document_location, in_warehouse};
+use super::{DOCUMENT_BYTES_MAX, documents, in_warehouse};
 use crate::iceberg::command::{Swap, Target};
 use crate::iceberg::digest::digest;
-use crate::iceberg::metadata::{Summary, Table, View};
-use crate::iceberg::model::{Kind, Pointer, Warehouse};
+use crate::iceberg::folders;
+use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
+use crate::iceberg::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
+use crate::iceberg::model::{Kind, Pointer, Properties, Warehouse};
 use crate::iceberg::random::{Random, parse_uuid};
 use crate::iceberg::refusal::{Reason, Refusal};
 
@@ -35,6 +37,49 @@ impl<'a> Metadata<'a> {
             Self::Table(table) => &table.location,
             Self::View(view) => &view.location,
         }
+    }
+
+    /// Returns the properties.
+    pub fn properties(&self) -> &Properties {
+        match self {
+            Self::Table(table) => &table.properties,
+            Self::View(view) => &view.properties,
+        }
+    }
+
+    /// Returns the current schema.
+    ///
+    /// # Errors
+    /// Fails if it is invalid.
+    pub fn schema(&self) -> Result<Schema, Refusal> {
+        Ok(match self {
+            Self::Table(table) => table.schema()?,
+            Self::View(view) => view.schema()?,
+        })
+    }
+
+    /// Returns the folders that the properties name. A value that has not changed is not checked,
+    /// so that older tables keep working.
+    fn paths(&self, warehouse: &Warehouse, old: Option<&Self>) -> Result<Vec<Path>, Refusal> {
+        let mut paths = Vec::new();
+        for name in PATHS {
+            let is_metadata = name == METADATA_PATH;
+            let is_used = is_metadata || matches!(self, Self::Table(_));
+            let Some(value) = self.properties().get(name).filter(|_| is_used) else { continue };
+            let is_new = old.and_then(|old| old.properties().get(name)) != Some(value);
+            let url = match is_metadata && is_new {
+                true => in_warehouse(warehouse, value),
+                false => folders::resolve(value),
+            };
+            match url {
+                Ok(url) => paths.push(Path { url, is_metadata, is_new }),
+                Err(why) if is_new => {
+                    return Err(Refusal::new(why.reason, format!("{} ({name})", why.message)));
+                }
+                Err(_) => {}
+            }
+        }
+        Ok(paths)
     }
 
     /// Checks a document of another catalog. Gives a table a UUID if it has none, which only old
@@ -89,15 +134,22 @@ impl<'a> Metadata<'a> {
         old: Option<&Self>,
         random: &mut Random,
     ) -> Result<(Swap, Vec<u8>), Refusal> {
-        let document = match self {
+        let folder = in_warehouse(warehouse, self.location())?;
+        let name = format!("{number:05}-{}", random.uuid());
+        let location = documents::location(warehouse, &folder, self.properties(), &name);
+        // The comparison comes first, so that its memory is free again for the document.
+        let metadata = Pointer { location, digest: [0; 16] };
+        let mut swap = self.swap_to(warehouse, target, metadata, folder, old)?;
+        let mut document = match self {
             Self::Table(table) => table.to_json()?,
             Self::View(view) => view.to_json(),
         };
         check_size(&document)?;
-        let folder = in_warehouse(warehouse, self.location())?;
-        let location = document_location(&folder, number, &random.uuid());
-        let metadata = Pointer { location, digest: digest(&document) };
-        Ok((self.swap_to(target, metadata, folder, old)?, document))
+        if is_compressed(self.properties()) {
+            document = compressed(&document);
+        }
+        swap.metadata.digest = digest(&document);
+        Ok((swap, document))
     }
 
     /// Returns the exchange of the pointer to a document that exists. `folder` is the location in
@@ -107,14 +159,23 @@ impl<'a> Metadata<'a> {
     /// Fails if the content is invalid.
     pub fn swap_to(
         &self,
+        warehouse: &Warehouse,
         target: Target,
         metadata: Pointer,
         folder: String,
         old: Option<&Self>,
     ) -> Result<Swap, Refusal> {
+        let paths = self.paths(warehouse, old)?;
         let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
-        Ok(Swap { target, metadata, uuid, location: folder, summary })
+        let mut swap = Swap { target, metadata, uuid, location: folder, summary };
+        effects(&mut swap).paths = paths;
+        Ok(swap)
     }
+}
+
+/// Returns the effects of a swap, for the facts that only the request knows.
+pub fn effects(swap: &mut Swap) -> &mut Effects {
+    swap.summary.effects.get_or_insert_default()
 }
 
 fn check_size(document: &[u8]) -> Result<(), Refusal> {

@@ -1,18 +1,25 @@
 //! Tables and views whose metadata document exists already.
 
+use std::borrow::Cow;
+
 use quorate_guest::Document;
 
-use super::metadata::Metadata;
-use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
-use crate::iceberg::command::{Action, Target};
+use super::create::given;
+use super::metadata::{Metadata, effects};
+use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
+use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::digest::digest;
 use crate::iceberg::folders::is_in;
-use crate::iceberg::keys;
-use crate::iceberg::metadata::json::request;
-use crate::iceberg::metadata::plain;
-use crate::iceberg::model::{Kind, Pointer};
+use crate::iceberg::keys::{self, DEFINITIONS};
+use crate::iceberg::metadata::json::limited;
+use crate::iceberg::metadata::{Column, Field, Need, Origin, Primitive, Schema, Type, plain};
+use crate::iceberg::model::{Kind, Object, Pointer};
 use crate::iceberg::names::{check_name, document_number};
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::rules::{self, Switches};
+
+/// The number of values in a registered document. Real ones of the largest size have a third.
+const VALUES_MAX: usize = 12_000_000;
 
 impl Scope<'_> {
     /// Prepares the registration of a document under a name. With `overwrite`, an object of the
@@ -41,34 +48,88 @@ impl Scope<'_> {
         {
             return Err(Refusal::taken(kind, object.kind, &place.full_name(&name)));
         }
+        if let Some(object) = &existing {
+            let on = object.securable(warehouse.id);
+            Need::check(Need::of_replacement(kind), &self.access(), on, &name)?;
+        }
         let location = in_warehouse(warehouse, location)?;
-        let read = self.documents.iter().find(|document| document.location == location);
-        let document = match read {
-            None => return Ok(Prepared::Read(vec![location])),
-            Some(Document { content: None, .. }) => return Err(no_file(&location)),
-            Some(Document { content: Some(content), .. }) => content,
+        let ruled = existing.as_ref().filter(|object| self.keeps_columns(place, object));
+        let read = |url: &String| self.documents.iter().find(|document| document.location == *url);
+        let mut wanted = vec![location.clone()];
+        wanted.extend(ruled.map(|object| object.metadata.location.clone()));
+        wanted.dedup();
+        wanted.retain(|url| read(url).is_none());
+        if !wanted.is_empty() {
+            return Ok(Prepared::Read(wanted));
+        }
+        let Some(Document { content: Some(document), .. }) = read(&location) else {
+            return Err(no_file(&location));
         };
+        if document.len() > DOCUMENT_BYTES_MAX {
+            let message = format!(
+                "{location} has more than {DOCUMENT_BYTES_MAX} bytes; expire old snapshots first"
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
         let number = document_number(&location).unwrap_or(0);
-        let target = match existing {
+        let target = match &existing {
             Some(object) => Target::Replaced { id: object.id, version: object.version },
             None => Target::New { kind, namespace: namespace.id, name, version: number },
         };
 
         let json = plain(document, DOCUMENT_BYTES_MAX)?;
         // As in requests, a deeply nested value would make the table unreadable for some clients.
-        request(&json)?;
+        limited(&json, VALUES_MAX)?;
         let mut metadata = Metadata::parse(kind, &json)?;
         let mut random = self.random();
-        let is_complete = metadata.complete(&mut random)?;
+        let mut is_complete = metadata.complete(&mut random)?;
+        if let (Metadata::Table(table), None) = (&mut metadata, &existing) {
+            let [_, overrides] = given(warehouse);
+            for (name, value) in
+                overrides.into_iter().filter(|(one, _)| one.starts_with(rules::PREFIX))
+            {
+                is_complete &= table.properties.insert(name, value.clone()) == Some(value);
+            }
+        }
         let folder = in_warehouse(warehouse, metadata.location())?;
-        let is_plain = json.len() == document.len();
-        let (documents, swap) = if is_complete && is_plain && is_in(&location, &folder) {
+        let is_plain = matches!(json, Cow::Borrowed(_));
+        let (documents, mut swap) = if is_complete && is_plain && is_in(&location, &folder) {
             let pointer = Pointer { location, digest: digest(document) };
-            (Vec::new(), metadata.swap_to(target, pointer, folder, None)?)
+            (Vec::new(), metadata.swap_to(warehouse, target, pointer, folder, None)?)
         } else {
             let (swap, copy) = metadata.swap(warehouse, target, number + 1, None, &mut random)?;
             (vec![(swap.metadata.location.clone(), copy)], swap)
         };
+        effects(&mut swap).origin = Origin::Registered;
+        if let Some(object) = &existing {
+            self.compare(object, &metadata, &mut swap)?;
+        }
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
+    }
+
+    /// Returns whether a commit rule keeps the columns of a table or view.
+    fn keeps_columns(&self, Place { warehouse, namespace }: &Place, object: &Object) -> bool {
+        let own = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().properties;
+        let around = Switches::of(self.store, warehouse, Some(namespace.clone())).inherited();
+        let around = around.as_ref().unwrap_or(namespace);
+        rules::keeps_columns(&[&own, &around.properties, &warehouse.properties])
+    }
+
+    /// Notes the columns that a table or view loses when it is replaced. Without its document, only
+    /// the columns of its definition are known: registering repairs a table whose file is gone.
+    fn compare(&self, object: &Object, new: &Metadata<'_>, swap: &mut Swap) -> Result<(), Refusal> {
+        let schema = match self.metadata(&object.metadata) {
+            Ok(Found::Content(json)) => {
+                Metadata::parse(object.kind, &json).and_then(|old| old.schema()).ok()
+            }
+            _ => None,
+        };
+        let old = schema.unwrap_or_else(|| {
+            let columns = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().columns;
+            let kind = Type::Primitive(Primitive::Unknown);
+            let field = |column: &Column| Field::new(0, &column.name, false, kind.clone());
+            Schema::numbered(columns.iter().map(field).collect())
+        });
+        Ok(swap.summary.compare_names(&old, &new.schema()?)?)
     }
 }

@@ -10,13 +10,13 @@ use quorate_guest::WriteStore;
 
 use super::{RECOVERABLE_US, Removal, begin, begin_at};
 use crate::iceberg::changes::{self, Event};
-use crate::iceberg::folders;
 use crate::iceberg::keys::{
     DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
     namespace_key,
 };
 use crate::iceberg::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
+use crate::iceberg::owners::{self, Holder, migration};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
 
@@ -60,6 +60,7 @@ pub fn remove(store: &mut dyn WriteStore, now: Stamp, first: Option<u64>) {
 pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &DroppedPlace) {
     let Some(namespace) = NAMESPACES.get(store, &id) else { return };
     NAMESPACES.delete(store, &id);
+    owners::save(store, id, None);
     NAMESPACE_NAMES.delete(store, &namespace_key(&namespace));
     let Namespace { warehouse, levels, .. } = namespace;
     // Those on tables stay as long as the tables can be recovered.
@@ -81,9 +82,9 @@ pub fn retire(
     purge: bool,
 ) {
     OBJECTS.delete(store, &object.id);
-    for folder in object.left.iter().chain([&object.location]) {
-        folders::remove(store, object.id, folder);
-    }
+    migration::adopt(store, place.warehouse, Holder::Live, &object);
+    let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };
+    owners::set_holder(store, object.id, holder);
     let event = Event {
         action: match (object.kind, purge) {
             (Kind::Table, false) => "drop table",

@@ -1,18 +1,25 @@
 //! A client of Iceberg's REST protocol, with its own catalog.
 
 use quorate_guest::testing::Harness;
-use quorate_guest::{Evaluation, Header, HttpAnswer, HttpRequest, Machine, Request, Writing};
+use quorate_guest::{
+    BodyPart, Evaluation, Header, HttpAnswer, HttpRequest, Machine, Request, Writing,
+};
 use serde_json::{Value, json};
 
 use crate::Catalog;
 use crate::iceberg::command::{Action, Client as Sender, Command};
 use crate::iceberg::http::failure;
+use crate::iceberg::metadata::plain;
 
 /// A command as the module logs it.
 pub type Logged = <Catalog as Machine>::Command;
 
 /// The folder of the warehouse.
 pub const LAKE: &str = "s3://bucket/lake";
+/// The path of the namespaces.
+pub const NAMESPACES: &str = "/v1/lake/namespaces";
+/// The number of the user `jack`.
+pub const JACK: u64 = 100;
 /// The path of the tables in the namespace `shop`.
 pub const TABLES: &str = "/v1/lake/namespaces/shop/tables";
 /// The path of the table that most tests use.
@@ -68,7 +75,9 @@ pub fn request(method: &str, path: &str, body: &Value, headers: &[(&str, &str)])
 impl Client {
     /// Creates a client without a warehouse.
     pub fn empty() -> Self {
-        Self { harness: Harness::new() }
+        let mut harness = Harness::new();
+        harness.accounts.add_user(JACK, "jack");
+        Self { harness }
     }
 
     /// Creates a client with the warehouse `lake` in [`LAKE`].
@@ -107,8 +116,14 @@ impl Client {
         self.read(answer)
     }
 
-    /// Reads an answer, with its documents.
-    pub fn read(&self, answer: HttpAnswer) -> Answer {
+    /// Reads an answer, with its documents. The host decompresses them.
+    pub fn read(&self, mut answer: HttpAnswer) -> Answer {
+        for part in &mut answer.body {
+            if let BodyPart::Document(location) = part {
+                let content = self.harness.documents.get(location).unwrap();
+                *part = BodyPart::Bytes(plain(content, 1 << 30).unwrap().into_owned());
+            }
+        }
         let body = match self.harness.body(&answer) {
             body if body.is_empty() => Value::Null,
             body => serde_json::from_slice(&body).unwrap(),
@@ -166,6 +181,29 @@ impl Client {
         self.ask("POST", &path, &append(parent, id))
     }
 
+    /// Continues as another user.
+    pub fn log_in(&mut self, user: u64) {
+        self.harness.caller = self.harness.accounts.caller(user, &[]);
+    }
+
+    /// Continues as `root`, and runs statements that must succeed.
+    pub fn run_as_root(&mut self, statements: &[&str]) {
+        self.harness.caller = self.harness.accounts.caller(1, &[1]);
+        for statement in statements {
+            self.harness.text(statement).unwrap_or_else(|why| panic!("{statement}: {why}"));
+        }
+    }
+
+    /// Returns the rows of `quorate.warehouse_folders` without the catalog, each as one text.
+    pub fn folders(&self) -> Vec<String> {
+        let text = |cell: &quorate_guest::Value| match cell {
+            quorate_guest::Value::Text(text) => text.clone(),
+            other => panic!("{other:?}"),
+        };
+        let rows = self.harness.rows("quorate.warehouse_folders", &[]).unwrap();
+        rows.iter().map(|row| row[1..].iter().map(text).collect::<Vec<_>>().join(" ")).collect()
+    }
+
     /// Checks that the state has no contradictions, and that its log gives the same state again.
     pub fn check(&self) {
         assert_eq!(self.harness.check().unwrap(), []);
@@ -190,6 +228,23 @@ pub fn new_table(name: &str) -> Value {
             ],
         },
     })
+}
+
+/// Returns a request for a table in a certain folder.
+pub fn placed(name: &str, location: &str) -> Value {
+    let mut table = new_table(name);
+    table["location"] = location.into();
+    table
+}
+
+/// Returns the commit of one update.
+pub fn update(update: Value) -> Value {
+    json!({ "updates": [update] })
+}
+
+/// Returns the commit that sets properties.
+pub fn set(properties: Value) -> Value {
+    update(json!({ "action": "set-properties", "updates": properties }))
 }
 
 /// Returns the commit of a snapshot that adds 10 rows.

@@ -2,16 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Answer, Client, LAKE, ORDERS, TABLES, new_table, request};
+use super::client::{Answer, Client, JACK, LAKE, ORDERS, TABLES, new_table, request};
 
 const DELEGATION: (&str, &str) =
     ("x-iceberg-access-delegation", "remote-signing, vended-credentials");
-const JACK: u64 = 100;
 
 /// Returns a client of `root` with the table `shop.orders`, whose catalog gives keys to engines.
 fn client() -> Client {
     let mut client = Client::with_table();
-    client.harness.accounts.add_user(JACK, "jack");
     enable(&mut client, "true");
     client
 }

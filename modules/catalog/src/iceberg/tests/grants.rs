@@ -2,11 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, TABLES, append, new_table, request, snapshot};
+use super::client::{Client, JACK, ORDERS, TABLES, append, new_table, request, snapshot};
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::shared::keys::GRANTS;
 
-const JACK: u64 = 100;
 const JILL: u64 = 101;
 
 /// Returns a client with the tables `shop.orders` and `shop.users`. Its user is `jack`, who has no
@@ -14,7 +13,6 @@ const JILL: u64 = 101;
 fn client() -> Client {
     let mut client = Client::with_table();
     client.create("users");
-    client.harness.accounts.add_user(JACK, "jack");
     client.harness.accounts.add_user(JILL, "jill");
     log_in(&mut client, JACK);
     client
@@ -257,6 +255,7 @@ fn the_list_for_cleaning_is_whole_or_refused() {
     by_root(&mut client, &["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     let relation = "quorate.warehouse_tables";
     assert_eq!(client.harness.rows(relation, &[]).unwrap_err().code, 5203);
+    assert_eq!(client.harness.rows("quorate.warehouse_folders", &[]).unwrap_err().code, 5203);
     client.harness.accounts.grant("OPERATE", JACK);
     assert_eq!(client.harness.rows(relation, &[]).unwrap().len(), 2);
     assert!(client.harness.rows("lake.shop.orders$snapshots", &[]).unwrap().is_empty());

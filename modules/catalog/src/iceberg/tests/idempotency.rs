@@ -34,6 +34,7 @@ fn each_definite_no_stays_a_no() {
     let first = send(&mut client, KEY, "POST", path, &table);
     assert_eq!(first.status, 400);
     client.done("DELETE", ORDERS, &Value::Null);
+    table["name"] = "orders".into();
     assert_eq!(send(&mut client, KEY, "POST", path, &table), first);
     assert_eq!(client.done("POST", path, &table).status, 200);
 }

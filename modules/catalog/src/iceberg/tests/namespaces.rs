@@ -116,12 +116,17 @@ fn names_may_have_any_characters_that_clients_can_show() {
 fn properties_are_set_removed_and_shown() {
     let mut client = Client::new();
     let body = json!({ "namespace": ["a"], "properties": { "owner": "ann", "x": "1" } });
-    assert_eq!(client.done("POST", "/v1/lake/namespaces", &body).body, body);
+    let (location, mut wanted) = ("s3://bucket/lake/a", body.clone());
+    wanted["properties"]["location"] = location.into();
+    assert_eq!(client.done("POST", "/v1/lake/namespaces", &body).body, wanted);
     let change = json!({ "updates": { "owner": "bob" }, "removals": ["x", "y"] });
     let answer = client.done("POST", "/v1/lake/namespaces/a/properties", &change);
     assert_eq!(answer.body, json!({ "updated": ["owner"], "removed": ["x"], "missing": ["y"] }));
     let loaded = client.get("/v1/lake/namespaces/a");
-    assert_eq!(loaded.body, json!({ "namespace": ["a"], "properties": { "owner": "bob" } }));
+    assert_eq!(
+        loaded.body,
+        json!({ "namespace": ["a"], "properties": { "location": location, "owner": "bob" } })
+    );
 }
 
 #[test]

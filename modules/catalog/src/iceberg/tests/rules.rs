@@ -3,7 +3,7 @@
 use quorate_guest::errors;
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, TABLES, new_table};
+use super::client::{Client, JACK, LAKE, NAMESPACES, ORDERS, TABLES, new_table};
 
 fn set(properties: Value) -> Value {
     json!({ "updates": properties })
@@ -94,4 +94,73 @@ fn the_nearest_property_counts_until_it_is_changed() {
     assert_eq!(client.refused("POST", ORDERS, &both).0, 403);
     client.done("POST", ORDERS, &json!({ "updates": [off] }));
     client.done("POST", ORDERS, &columns(&[(1, "id")]));
+}
+
+#[test]
+fn an_exception_needs_alter_where_the_rule_was_set() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[
+        "CREATE DATABASE lake.free",
+        "CREATE TABLE lake.free.t (a INT) PROPERTIES ('rule.columns' = 'off')",
+        "ALTER CATALOG lake SET ('rule.naming' = 'snake_case')",
+        "ALTER DATABASE lake.shop SET ('rule.columns' = 'keep', 'rule.naming' = 'snake_case')",
+        "GRANT CREATE DATABASE ON CATALOG lake TO USER jack",
+        "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack",
+        "GRANT ALTER, DROP ON ALL TABLES IN DATABASE lake.shop TO USER jack",
+        "GRANT DROP ON TABLE lake.free.t TO USER jack",
+    ]);
+    let denied = |client: &mut Client, statement: &str, place: &str| {
+        client.log_in(JACK);
+        let message = client.harness.text(statement).unwrap_err().message;
+        assert!(
+            message.contains(&format!("ALTER privilege(s) on {place}")),
+            "{statement}: {message}"
+        );
+    };
+    let off = "ALTER TABLE lake.shop.orders SET ('rule.columns' = 'off')";
+    let create = "CREATE TABLE lake.shop.Bad (a INT) PROPERTIES ('rule.naming' = 'off')";
+    let nested = "CREATE DATABASE lake.`shop.x` PROPERTIES ('rule.columns' = 'off')";
+    for statement in [off, create, nested] {
+        denied(&mut client, statement, "DATABASE shop");
+    }
+    let rename = json!({
+        "source": { "namespace": ["free"], "name": "t" },
+        "destination": { "namespace": ["shop"], "name": "t" },
+    });
+    assert_eq!(client.refused("POST", "/v1/lake/tables/rename", &rename).0, 403);
+    client.run_as_root(&["GRANT ALTER ON DATABASE lake.shop TO USER jack"]);
+    denied(&mut client, create, "CATALOG lake");
+    denied(&mut client, "ALTER DATABASE lake.shop SET ('rule.naming' = 'off')", "CATALOG lake");
+    client.harness.text(off).unwrap();
+    client.run_as_root(&[
+        "ALTER CATALOG lake SET ('table-override.rule.columns' = 'keep')",
+        "CREATE TABLE lake.shop.kept (a INT)",
+    ]);
+    denied(&mut client, &off.replace("orders", "kept"), "CATALOG lake");
+}
+
+#[test]
+fn rules_hold_for_nested_namespaces_nested_fields_and_registered_documents() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[
+        "CREATE TABLE lake.shop.t (s STRUCT<x INT, y INT>)",
+        "ALTER DATABASE lake.shop SET ('rule.columns' = 'keep', 'rule.naming' = 'snake_case')",
+    ]);
+    client.done("POST", NAMESPACES, &json!({ "namespace": ["shop", "old"] }));
+    for statement in [
+        "CREATE TABLE lake.`shop.old`.Bad (a INT)",
+        "CREATE TABLE lake.shop.u (s ARRAY<STRUCT<Bad INT>>)",
+    ] {
+        assert!(
+            errors::RULE_VIOLATED.is(&client.harness.text(statement).unwrap_err()),
+            "{statement}"
+        );
+    }
+    let mut metadata = client.get(&format!("{TABLES}/t")).body["metadata"].clone();
+    metadata["schemas"][0]["fields"][0]["type"]["fields"].as_array_mut().unwrap().pop();
+    let file = format!("{LAKE}/less.json");
+    client.harness.documents.put(&file, metadata.to_string());
+    let register = json!({ "name": "t", "metadata-location": file, "overwrite": true });
+    let refused = client.refused("POST", "/v1/lake/namespaces/shop/register", &register);
+    assert!(refused.2.contains("column s.y must stay"), "{refused:?}");
 }

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, new_table};
+use super::client::{Client, LAKE, new_table, request};
 
 /// Returns the commit that ends a staged creation, from the metadata that the client got.
-fn creation(metadata: &Value) -> Value {
+pub fn creation(metadata: &Value) -> Value {
     json!({
         "requirements": [{ "type": "assert-create" }],
         "updates": [
@@ -22,7 +22,7 @@ fn creation(metadata: &Value) -> Value {
     })
 }
 
-fn staged(name: &str) -> Value {
+pub fn staged(name: &str) -> Value {
     let mut table = new_table(name);
     table["stage-create"] = true.into();
     table
@@ -43,7 +43,11 @@ fn of_two_staged_tables_with_one_name_the_second_is_refused() {
     let again = client.done("POST", &path, &creation(&one.body["metadata"]));
     assert_eq!(again.body, created.body);
     let late = client.refused("POST", &path, &creation(&other.body["metadata"]));
-    let wanted = (409, "AlreadyExistsException".into(), "Table already exists: shop.t".into());
+    let wanted = (
+        409,
+        "AlreadyExistsException".into(),
+        "Requirement failed: table already exists: shop.t".into(),
+    );
     assert_eq!(late, wanted);
     client.check();
 }
@@ -54,14 +58,29 @@ fn a_table_in_a_file_system_has_its_folders_before_data_is_written() {
     client.create_warehouse("lake", "file:///lake", &[]);
     client.done("POST", "/v1/lake/namespaces", &json!({ "namespace": ["shop"] }));
     let path = "/v1/lake/namespaces/shop/tables";
-    let location = client.done("POST", path, &staged("t")).text("/metadata/location").to_owned();
-    let has = |client: &Client, folder: &str| {
-        client.harness.documents.iter().any(|(found, _)| found.starts_with(folder))
-    };
-    assert!(has(&client, &format!("{location}/data/.")), "{location}");
-    assert!(has(&client, &format!("{location}/metadata/.")), "{location}");
-    let location = client.done("POST", path, &new_table("u")).text("/metadata/location").to_owned();
-    assert!(has(&client, &format!("{location}/data/.")), "{location}");
+    for (body, files) in [(staged("t"), 0), (new_table("u"), 1)] {
+        let writing = client.evaluate(&request("POST", path, &body, &[]));
+        let location = client.write(&writing).text("/metadata/location").to_owned();
+        let folders = ["data", "metadata"].map(|name| (format!("{location}/{name}/"), Vec::new()));
+        assert_eq!(writing.documents[..2], folders);
+        assert_eq!(client.harness.documents.iter().count(), files);
+    }
+}
+
+#[test]
+fn a_staged_table_gets_defaults_and_overrides() {
+    let mut client = Client::with_table();
+    let path = "/v1/lake/namespaces/shop/tables";
+    let mut commit = creation(&client.done("POST", path, &staged("t")).body["metadata"]);
+    let own =
+        json!({ "action": "set-properties", "updates": { "a": "own", "rule.columns": "off" } });
+    commit["updates"].as_array_mut().unwrap().push(own);
+    client.run_as_root(&["ALTER CATALOG lake SET ('table-default.a' = '1', 'table-default.b' = '2', 'table-override.rule.columns' = 'keep')"]);
+    let created = client.done("POST", &format!("{path}/t"), &commit);
+    assert_eq!(
+        created.body["metadata"]["properties"],
+        json!({ "a": "own", "b": "2", "rule.columns": "keep" })
+    );
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
+use crate::iceberg::removal::RECOVERABLE_US;
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {
@@ -217,11 +218,13 @@ fn a_table_that_moves_keeps_its_old_files_to_itself() {
     client.done("POST", ORDERS, &moved(&old));
     client.done("POST", ORDERS, &moved(&format!("{old}/inner")));
     client.check();
-    for number in 0..6 {
+    for number in 0..253 {
         client.done("POST", ORDERS, &moved(&format!("{LAKE}/{number}")));
     }
-    assert_eq!(client.refused("POST", ORDERS, &moved(&format!("{LAKE}/6"))).0, 400);
+    assert_eq!(client.refused("POST", ORDERS, &moved(&format!("{LAKE}/last"))).0, 400);
     client.done("DELETE", ORDERS, &Value::Null);
+    client.harness.time_us += RECOVERABLE_US;
+    client.harness.run_jobs().unwrap();
     client.done("POST", TABLES, &other);
     client.check();
 

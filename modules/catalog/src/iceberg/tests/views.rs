@@ -17,7 +17,7 @@ fn version(id: i32, sql: &str) -> Value {
     })
 }
 
-fn view(name: &str) -> Value {
+pub fn view(name: &str) -> Value {
     json!({
         "name": name,
         "schema": new_table(name)["schema"],

@@ -72,6 +72,9 @@ impl<'a> Change<'a> {
     pub(super) fn remove_key(&mut self, id: &str) {
         let before = self.table.encryption_keys.len();
         self.table.encryption_keys.retain(|(known, _)| known != id);
-        self.is_changed |= self.table.encryption_keys.len() < before;
+        if self.table.encryption_keys.len() < before {
+            self.is_changed = true;
+            self.removed_keys.insert(id.to_owned());
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::{Change, Result, ensure};
 use crate::iceberg::metadata::commit::outdated;
 use crate::iceberg::metadata::error::Error;
 use crate::iceberg::metadata::json::Object;
-use crate::iceberg::metadata::snapshot::{MAIN, Snapshot, SnapshotFacts, SnapshotRef};
+use crate::iceberg::metadata::snapshot::{MAIN, NUMBER_MAX, Snapshot, SnapshotFacts, SnapshotRef};
 
 /// The time by which clocks may differ. Clients refuse a document whose snapshot log runs backwards
 /// by more, or whose last entry is younger than the document by more.
@@ -36,6 +36,8 @@ impl<'a> Change<'a> {
         if version > 2 {
             self.count_rows(&facts)?;
         }
+        self.check_schema(&facts)?;
+        self.parents.add(&facts);
         self.new_snapshots.insert(id, facts.timestamp_ms);
         self.table.snapshots.push(Snapshot { id, json: json.into() });
         self.is_changed = true;
@@ -53,7 +55,7 @@ impl<'a> Change<'a> {
                 "Cannot add a snapshot, first-row-id is behind table next-row-id: {first} < {next}"
             ));
         }
-        let end = first.checked_add(added).filter(|_| added >= 0);
+        let end = first.checked_add(added).filter(|end| added >= 0 && *end <= NUMBER_MAX);
         self.table.next_row_id =
             end.ok_or_else(|| Error::Invalid(format!("Invalid added-rows: {added}")))?;
         Ok(())
@@ -66,13 +68,14 @@ impl<'a> Change<'a> {
 
     /// Creates or moves a branch or tag.
     pub(super) fn set_ref(&mut self, name: String, fields: &Object<'a>) -> Result<()> {
-        let reference = SnapshotRef::parse(fields)?;
+        let reference = SnapshotRef::parse(fields)?.after(self.table.refs.get(&name));
         reference.check()?;
         if self.table.refs.get(&name) == Some(&reference) {
             return Ok(());
         }
         let id = reference.snapshot_id;
         ensure(self.has_snapshot(id), || format!("Cannot set {name} to unknown snapshot: {id}"))?;
+        self.check_parent(&name, id)?;
         if name == MAIN {
             ensure(reference.is_branch, || {
                 format!("Cannot set {MAIN} to a tag, it must be a branch")
@@ -105,10 +108,14 @@ impl<'a> Change<'a> {
         if name == MAIN {
             self.table.current_snapshot_id = None;
         }
-        self.is_changed |= self.table.refs.remove(name).is_some();
+        let Some(removed) = self.table.refs.remove(name) else { return };
+        self.is_changed = true;
+        if !self.asserted.contains(name) {
+            self.removed_refs.push((name.to_owned(), removed));
+        }
     }
 
-    /// Removes snapshots, with their statistics and the references to them.
+    /// Removes snapshots, with their statistics.
     fn remove_snapshots(&mut self) {
         let leaving = std::mem::take(&mut self.leaving);
         let before = self.table.snapshots.len();
@@ -116,11 +123,8 @@ impl<'a> Change<'a> {
         if self.table.snapshots.len() == before {
             return;
         }
-        (self.is_changed, self.has_removed_snapshots) = (true, true);
-        let names =
-            self.table.refs.iter().filter(|(_, found)| leaving.contains(&found.snapshot_id));
-        let names: Vec<_> = names.map(|(name, _)| name.clone()).collect();
-        names.iter().for_each(|name| self.remove_ref(name));
+        self.is_changed = true;
+        self.removed.extend(&leaving);
         for id in &leaving {
             self.new_snapshots.remove(id);
         }
@@ -138,14 +142,14 @@ impl<'a> Change<'a> {
         }
         let current = self.table.current_snapshot_id;
         self.new_currents.retain(|id| Some(*id) != current);
-        if self.new_currents.is_empty() && !self.has_removed_snapshots {
+        if self.new_currents.is_empty() && self.removed.is_empty() {
             return;
         }
         let ids: std::collections::BTreeSet<_> =
             self.table.snapshots.iter().map(|snapshot| snapshot.id).collect();
         let mut log = std::mem::take(&mut self.table.snapshot_log);
         let gap = log.iter().rposition(|(_, id)| !ids.contains(id));
-        if let Some(gap) = gap.filter(|_| self.has_removed_snapshots) {
+        if let Some(gap) = gap.filter(|_| !self.removed.is_empty()) {
             log.drain(..=gap);
         }
         log.retain(|(_, id)| ids.contains(id) && !self.new_currents.contains(id));

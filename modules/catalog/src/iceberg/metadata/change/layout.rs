@@ -58,7 +58,7 @@ impl<'a> Change<'a> {
 
     /// Adds a partition spec.
     pub(super) fn add_spec(&mut self, json: &'a str) -> Result<()> {
-        let mut spec = PartitionSpec::parse(json)?;
+        let mut spec = PartitionSpec::parse_new(json)?;
         let fingerprint = |old: &str| Ok(PartitionSpec::parse(old)?.fingerprint());
         let specs = &self.table.partition_specs;
         let Some(id) = self.specs.add(specs, 0, spec.fingerprint(), fingerprint)? else {
@@ -98,7 +98,7 @@ impl<'a> Change<'a> {
 
     /// Adds a sort order. The one without fields has the id 0, the others count from 1.
     pub(super) fn add_sort_order(&mut self, json: &'a str) -> Result<()> {
-        let mut order = SortOrder::parse(json)?;
+        let mut order = SortOrder::parse_new(json)?;
         let orders = &self.table.sort_orders;
         let added = if order.fields.is_empty() {
             self.orders.set_last(0);

@@ -6,7 +6,9 @@ use super::{Error, Field, Part, Primitive, Result, Schema, Type, ensure, invalid
 
 /// The total length of the full names in a schema, in bytes. Names of deeply nested fields repeat
 /// those of their parents, so they can be much longer than the schema's text.
-const NAMES_BYTES_MAX: usize = 4 << 20;
+const NAMES_BYTES_MAX: usize = 16 << 20;
+/// The length of one full name, in bytes.
+const NAME_BYTES_MAX: usize = 500_000;
 
 /// All fields of a schema, and the parts of lists and maps.
 #[derive(Debug, Default)]
@@ -74,6 +76,13 @@ impl<'s> Index<'s> {
         self.entries.iter().map(|(id, entry)| (*id, entry.name.as_str()))
     }
 
+    /// Returns the name of a field without those of its parents; empty if there is no such field.
+    pub(in super::super) fn own_name(&self, id: i32) -> &str {
+        let Some(entry) = self.get(id) else { return "" };
+        let parent = self.parents(id).next().filter(|parent| !parent.name.is_empty());
+        &entry.name[parent.map_or(0, |parent| parent.name.len() + 1)..]
+    }
+
     /// Returns the highest number, or 0 if there are no fields.
     pub(in super::super) fn highest_id(&self) -> i32 {
         self.entries.keys().next_back().copied().unwrap_or(0).max(0)
@@ -133,6 +142,9 @@ impl<'s> Index<'s> {
 
     fn add(&mut self, id: i32, entry: Entry<'s>, short: String) -> Result<()> {
         let name = entry.name.clone();
+        ensure(name.len() <= NAME_BYTES_MAX, || {
+            format!("Invalid schema: the name of field {id} exceeds {NAME_BYTES_MAX} bytes")
+        })?;
         self.name_bytes += name.len();
         ensure(self.name_bytes <= NAMES_BYTES_MAX, || {
             format!("Invalid schema: the full names of its fields exceed {NAMES_BYTES_MAX} bytes")
@@ -149,7 +161,9 @@ impl<'s> Index<'s> {
                 "Invalid schema: multiple fields for id {id}: {other}, {name}"
             ));
         }
-        self.short_names.entry(short).or_insert(id);
+        if short != name {
+            self.short_names.entry(short).or_insert(id);
+        }
         Ok(())
     }
 

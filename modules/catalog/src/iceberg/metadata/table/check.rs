@@ -8,7 +8,7 @@ use crate::iceberg::metadata::json::Object;
 use crate::iceberg::metadata::order::SortOrder;
 use crate::iceberg::metadata::partition::PartitionSpec;
 use crate::iceberg::metadata::schema::Index;
-use crate::iceberg::metadata::snapshot::MAIN;
+use crate::iceberg::metadata::snapshot::{MAIN, NUMBER_MAX, SnapshotRef};
 
 /// Returns the object with this number. `what` names its kind in the error.
 pub(in super::super) fn find<'t>(
@@ -30,7 +30,13 @@ impl Table<'_> {
         ensure(self.uuid.is_some() || self.format_version == 1, || {
             format!("UUID is required in format v{}", self.format_version)
         })?;
+        self.schema()?.check(self.format_version)?;
         self.check_layout(&[], &[])?;
+        self.check_properties(&self.properties)?;
+        self.refs.values().try_for_each(SnapshotRef::check)?;
+        ensure(self.last_sequence_number.max(self.next_row_id) <= NUMBER_MAX, || {
+            "Invalid table metadata: it has used up its sequence numbers or row ids".to_owned()
+        })?;
         for entry in &self.metadata_log {
             let entry = Object::parse(entry)?;
             entry.need::<i64>("timestamp-ms")?;

@@ -13,6 +13,10 @@ use crate::iceberg::metadata::snapshot::MAIN;
 /// The highest format version that this program knows.
 pub(in super::super) const FORMAT_VERSION_MAX: u8 = 3;
 
+/// The partition spec and the sort order without fields.
+pub(in super::super) const UNPARTITIONED: &str = r#"{"spec-id":0,"fields":[]}"#;
+pub(in super::super) const UNSORTED: &str = r#"{"order-id":0,"fields":[]}"#;
+
 /// The fields that [`Table`] has. All others are kept as they are.
 const KNOWN: [&str; 25] = [
     "format-version",
@@ -146,44 +150,86 @@ fn must_exist<T>(name: &str, format_version: u8) -> Result<T> {
 }
 
 fn schemas<'a>(object: &Object<'a>, version: u8) -> Result<(i32, Vec<Numbered<'a>>)> {
-    if let Some(schemas) = numbered(object, "schemas", "schema-id")? {
-        let current = object.need("current-schema-id")?;
-        ensure(schemas.iter().any(|schema| schema.id == current), || {
-            format!("Cannot find schema with current-schema-id={current} from schemas")
-        })?;
-        return Ok((current, schemas));
+    let listed = items(object, "schemas")?;
+    let (current, schemas) = match (listed, object.get("current-schema-id")?) {
+        (None, _) if version > 1 => return must_exist("schemas", version),
+        (Some(_), None) if version > 1 => return must_exist("current-schema-id", version),
+        (Some(listed), Some(current)) if !listed.is_empty() => {
+            (current, listed.into_iter().map(schema).collect::<Result<Vec<_>>>()?)
+        }
+        // In version 1, only the field `schema` is required.
+        (listed, _) => {
+            let current = schema(object.need_raw("schema")?)?;
+            let others = listed.into_iter().flatten().map(schema);
+            let mut schemas = others.collect::<Result<Vec<_>>>()?;
+            schemas.retain(|other| other.id != current.id);
+            let id = current.id;
+            schemas.push(current);
+            (id, schemas)
+        }
+    };
+    ensure(schemas.iter().any(|schema| schema.id == current), || {
+        format!("Cannot find schema with current-schema-id={current} from schemas")
+    })?;
+    Ok((current, schemas))
+}
+
+/// Returns a schema with its id, which is 0 if it has none.
+fn schema(json: &str) -> Result<Numbered<'_>> {
+    if let Ok(Ok(id)) = find_number(json, "schema-id").map(i32::try_from) {
+        return Ok(Numbered { id, json: Cow::Borrowed(json) });
     }
-    if version > 1 {
-        return must_exist("schemas", version);
-    }
-    let schema = object.need_raw("schema")?;
-    let parts = Object::parse(schema)?;
+    let parts = Object::parse(json)?;
     let id = parts.get("schema-id")?.unwrap_or(0);
-    let json = Cow::Owned(parts.with_numbers(&[("schema-id", id)]));
-    Ok((id, vec![Numbered { id, json }]))
+    Ok(Numbered { id, json: Cow::Owned(parts.with_numbers(&[("schema-id", id)])) })
 }
 
 fn partition_specs<'a>(object: &Object<'a>, version: u8) -> Result<(i32, Vec<Numbered<'a>>)> {
-    if let Some(specs) = numbered(object, "partition-specs", "spec-id")? {
+    let listed = numbered(object, "partition-specs", "spec-id")?;
+    if version > 1 {
+        let Some(mut specs) = listed else { return must_exist("partition-specs", version) };
+        if specs.is_empty() {
+            specs.push(Numbered { id: 0, json: Cow::Borrowed(UNPARTITIONED) });
+        }
         return Ok((object.need("default-spec-id")?, specs));
     }
-    if version > 1 {
-        return must_exist("partition-specs", version);
+    // In version 1, only the field `partition-spec` is required, and fields need no ids.
+    let mut specs = listed.unwrap_or_default();
+    for Numbered { json, .. } in &mut specs {
+        let mut spec = PartitionSpec::parse(json)?;
+        if spec.fields.iter().any(|field| field.field_id.is_none()) {
+            spec.number_fields(1, &BTreeMap::new(), 0)?;
+            *json = Cow::Owned(spec.to_json());
+        }
+    }
+    if let Some(default) = object.get("default-spec-id")?.filter(|_| !specs.is_empty()) {
+        return Ok((default, specs));
     }
     let fields = PartitionSpec::parse_fields(object.need_raw("partition-spec")?)?;
-    let mut spec = PartitionSpec { id: 0, fields };
+    let id = specs.iter().map(|spec| spec.id.saturating_add(1)).max().unwrap_or(0);
+    let mut spec = PartitionSpec { id, fields };
     spec.number_fields(1, &BTreeMap::new(), 0)?;
-    Ok((0, vec![Numbered { id: 0, json: Cow::Owned(spec.to_json()) }]))
+    for known in &specs {
+        if PartitionSpec::parse(&known.json)?.fields == spec.fields {
+            return Ok((known.id, specs));
+        }
+    }
+    specs.push(Numbered { id, json: Cow::Owned(spec.to_json()) });
+    Ok((id, specs))
 }
 
 fn sort_orders<'a>(object: &Object<'a>, version: u8) -> Result<(i32, Vec<Numbered<'a>>)> {
-    if let Some(orders) = numbered(object, "sort-orders", "order-id")? {
-        return Ok((object.need("default-sort-order-id")?, orders));
+    let (mut orders, default) = match numbered(object, "sort-orders", "order-id")? {
+        Some(orders) if version > 1 => (orders, object.need("default-sort-order-id")?),
+        None if version > 1 => return must_exist("sort-orders", version),
+        Some(orders) => (orders, object.get("default-sort-order-id")?.unwrap_or(0)),
+        None => (Vec::new(), 0),
+    };
+    // The id 0 is reserved for the order without fields, so a list need not have it.
+    if default == 0 && orders.iter().all(|order| order.id != 0) {
+        orders.push(Numbered { id: 0, json: Cow::Borrowed(UNSORTED) });
     }
-    if version > 1 {
-        return must_exist("sort-orders", version);
-    }
-    Ok((0, vec![Numbered { id: 0, json: Cow::Borrowed(r#"{"order-id":0,"fields":[]}"#) }]))
+    Ok((default, orders))
 }
 
 fn last_partition_id(specs: &[Numbered<'_>], version: u8) -> Result<i32> {
@@ -197,16 +243,15 @@ fn last_partition_id(specs: &[Numbered<'_>], version: u8) -> Result<i32> {
     Ok(last)
 }
 
-/// Returns the references. Old documents have only the current snapshot.
+/// Returns the references. A current snapshot implies the branch `main`.
 fn refs(object: &Object<'_>, current: Option<i64>) -> Result<BTreeMap<String, SnapshotRef>> {
-    let Some(refs) = object.get::<BTreeMap<String, &RawValue>>("refs")? else {
-        return Ok(current
-            .map(|id| (MAIN.to_owned(), SnapshotRef::branch(id)))
-            .into_iter()
-            .collect());
-    };
     let read = |(name, json): (String, &RawValue)| {
         Ok((name, SnapshotRef::parse(&Object::parse(json.get())?)?))
     };
-    refs.into_iter().map(read).collect()
+    let refs = object.get::<BTreeMap<String, &RawValue>>("refs")?.unwrap_or_default();
+    let mut refs: BTreeMap<_, _> = refs.into_iter().map(read).collect::<Result<_>>()?;
+    if let Some(id) = current {
+        refs.entry(MAIN.to_owned()).or_insert_with(|| SnapshotRef::branch(id));
+    }
+    Ok(refs)
 }

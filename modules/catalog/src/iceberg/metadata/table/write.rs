@@ -42,11 +42,17 @@ impl Table<'_> {
         let snapshots = self.snapshots.iter().map(|snapshot| snapshot.json.len() + 1);
         let files = self.statistics.iter().chain(&self.partition_statistics);
         let files = files.map(|(_, json)| json.len() + 1);
-        let properties = self.properties.iter().map(|(key, value)| key.len() + value.len() + 8);
+        let properties =
+            self.properties.iter().map(|(key, value)| key.len() + value.len() * 5 / 4 + 8);
         let entries = self.metadata_log.iter().map(|entry| entry.len() + 1);
         let lists: usize =
             numbered.chain(snapshots).chain(files).chain(properties).chain(entries).sum();
-        lists + 70 * self.snapshot_log.len() + FIELDS_BYTES
+        let others = self.others.iter().chain(&self.encryption_keys);
+        let others: usize = others.map(|(name, json)| name.len() + json.len() + 4).sum();
+        let refs: usize = self.refs.keys().map(|name| name.len() + 200).sum();
+        let schema = check::find(&self.schemas, self.current_schema_id, "schema");
+        let copy = schema.ok().filter(|_| self.format_version == 1).map_or(0, str::len);
+        lists + others + refs + copy + 70 * self.snapshot_log.len() + FIELDS_BYTES
     }
 
     /// Writes schemas, partition specs and sort orders. Readers of format version 1 also want the

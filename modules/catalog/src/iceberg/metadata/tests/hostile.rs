@@ -68,7 +68,7 @@ fn integers_out_of_range_and_floats_are_refused() {
 
 #[test]
 fn names_that_grow_with_the_depth_are_limited() {
-    let name = "n".repeat(100_000);
+    let name = "n".repeat(300_000);
     let inner: Vec<_> = (10..90)
         .map(|id| format!(r#"{{"id": {id}, "name": "f{id}", "required": true, "type": "int"}}"#))
         .collect();

@@ -113,7 +113,7 @@ fn wrong_clocks_of_clients_do_not_make_a_table_unreadable() {
 }
 
 #[test]
-fn removed_snapshots_take_references_statistics_and_log_with_them() {
+fn removed_snapshots_take_statistics_and_log_with_them() {
     let mut document = orders();
     for id in 5..9 {
         document = append(&document, id);
@@ -125,13 +125,15 @@ fn removed_snapshots_take_references_statistics_and_log_with_them() {
     assert_eq!(refusal(&document, &incomplete), "Cannot parse missing field: blob-metadata");
     let document = change(&document, &format!("{}, {statistics}", branch("old", 6)));
     // Java clients send an update for each snapshot.
-    let document = change(&document, &format!("{}, {}", remove("6"), remove("1, 2")));
+    let expire = format!("{}, {}", remove("6"), remove("1, 2"));
+    assert!(conflict(&document, &expire).ends_with("branch old refers to it"));
+    let unset = r#"{"action": "remove-snapshot-ref", "ref-name": "old"}"#;
+    let document = change(&document, &format!("{expire}, {unset}"));
     assert_eq!((ids(&document), log(&document)), (vec![5, 7, 8], vec![7, 8]));
     let found = json(&document);
     assert_eq!((found["refs"].get("old"), &found["statistics"]), (None, &serde_json::json!([])));
 
-    let empty = change(&document, &remove("8"));
-    assert_eq!(json(&empty)["current-snapshot-id"], -1);
+    assert!(conflict(&document, &remove("8")).ends_with("branch main refers to it"));
     assert_eq!(try_change(&document, &remove("99")), Ok(None));
     let moved = refusal(&document, &format!("{}, {}", remove("5"), branch("b", 5)));
     assert_eq!(moved, "Cannot set b to unknown snapshot: 5");

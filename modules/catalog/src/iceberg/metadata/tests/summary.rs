@@ -9,7 +9,7 @@ fn summary(old: Option<&[u8]>, new: &[u8]) -> Summary {
     let old = old.map(|old| Table::parse(old).unwrap());
     let summary = Summary::of_table(old.as_ref(), &Table::parse(new).unwrap()).unwrap();
     assert_eq!(Summary::unpack(&summary.pack()).as_ref(), Ok(&summary));
-    summary
+    Summary { effects: None, ..summary }
 }
 
 #[test]
@@ -123,6 +123,7 @@ fn the_format_of_summaries_is_fixed() {
         partition: Some(String::new()),
         sort: None,
         dialects: Vec::new(),
+        effects: None,
     };
     let bytes = b"\x01\x06append\x02\x01\x02\x01\x01\x02\x00\x06\x08\x06append\x01\x05\0\0\0\0\0\0\
         \x01\x0c\x01\x01\x01\x01a\x07int(11)\x01\x01\x01c\x01\x01b\x01\x01x\x01y\x01\x01\x01p\0\x01\0\0\0";

@@ -8,6 +8,7 @@ use super::{
 use crate::iceberg::metadata::additions::{Additions, LAST_ADDED};
 use crate::iceberg::metadata::commit::Update;
 use crate::iceberg::metadata::error::{Error, invalid};
+use crate::iceberg::metadata::properties::check_codec;
 use crate::iceberg::metadata::table::{FORMAT_VERSION_MAX, without_slash};
 
 /// The property with the number of versions that a view keeps, and its default.
@@ -72,6 +73,7 @@ impl<'a> ViewChange<'a> {
             }
             "set-properties" => {
                 let properties = update.properties()?;
+                check_codec(&properties)?;
                 self.is_changed |= !properties.is_empty();
                 self.view.properties.extend(properties);
                 Ok(())

@@ -1,0 +1,427 @@
+//! Decides who may take a folder.
+//!
+//! The users of a table get keys for all its folders, and its files can be deleted with it. So a
+//! folder of a table or view overlaps with none of another one, and contains no database. With
+//! privileges on all tables of a catalog, a user may choose any such folder, and may let tables
+//! share a path.
+
+use quorate_sql::ObjectPrivilege;
+
+use super::{Change, Place};
+use crate::iceberg::delegation::gives_keys;
+use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::keys::{
+    DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
+};
+use crate::iceberg::metadata::properties::PATHS;
+use crate::iceberg::metadata::{Effects, Origin, Path};
+use crate::iceberg::model::{Dropped, Kind, Namespace, Warehouse};
+use crate::iceberg::names::dotted;
+use crate::iceberg::owners::databases::{self, LOCATION};
+use crate::iceberg::owners::{self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration};
+use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::removal;
+use crate::shared::grants::{ALL, Securable};
+use crate::shared::keys::Tail;
+
+/// The number of folders of a table: its location, its paths, and the earlier ones.
+const FOLDERS_MAX: usize = 256;
+
+/// A table or view that wants folders.
+pub(super) struct Claimant<'a> {
+    pub id: u64,
+    pub kind: Kind,
+    pub place: &'a Place,
+    pub name: &'a str,
+    pub uuid: &'a str,
+    pub effects: &'a Effects,
+}
+
+impl Change<'_> {
+    /// Gives a table or view its location and its paths. Returns its earlier locations.
+    pub(super) fn hold(
+        &mut self,
+        who: &Claimant<'_>,
+        holder: Holder,
+        location: &str,
+    ) -> Result<Vec<String>, Refusal> {
+        let old = OWNERS.get(self.store, &who.id);
+        let new = Owner { warehouse: who.place.warehouse.id, holder, folders: Vec::new() };
+        let mut owner = old.clone().unwrap_or(new);
+        if owner.location() != location {
+            let own = owner.folders.iter().find(|one| !one.is_path() && one.url == location);
+            let is_checked = match own.map(|own| own.is_checked) {
+                Some(is_checked) => is_checked,
+                None => self.take_location(who, &mut owner, location)?,
+            };
+            owner.move_to(location, is_checked);
+        }
+        self.take_paths(who, &mut owner)?;
+        // The newest document is all that a view needs.
+        if who.kind == Kind::View {
+            owner.folders.retain(|one| !matches!(one.role, Role::Earlier | Role::EarlierPath));
+        }
+        if owner.folders.len() > FOLDERS_MAX {
+            let message = format!(
+                "Invalid location: {} has files in {FOLDERS_MAX} folders, more are not possible. \
+                 Choose one of them, or copy the rows into a new table",
+                who.name
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        if old.as_ref() != Some(&owner) {
+            owners::save(self.store, who.id, Some(&owner));
+        }
+        let earlier = owner.folders.into_iter().filter(|one| one.role == Role::Earlier);
+        Ok(earlier.map(|one| one.url).collect())
+    }
+
+    /// Checks a new location. Returns whether it is certain that no other owner overlaps with it.
+    fn take_location(
+        &mut self,
+        who: &Claimant<'_>,
+        owner: &mut Owner,
+        url: &str,
+    ) -> Result<bool, Refusal> {
+        let Place { warehouse, namespace } = who.place;
+        if !is_in(url, &warehouse.location) {
+            return Err(folders::outside(url, &warehouse.location));
+        }
+        let is_complete = migration::advance(self.store);
+        let is_assigned = who.effects.origin == Origin::Assigned;
+        let is_staged = owners::within(self.store, Part::Locations, url).into_iter().any(|id| {
+            let other = OWNERS.get(self.store, &id).filter(|other| other.location() == url);
+            other.is_some_and(|other| self.is_own_staging(who, &other.holder))
+        });
+        if !is_complete {
+            // A folder with a random name can only collide with one around it.
+            let mut outer = url.match_indices('/').map(|(at, _)| Tail(url[..=at].into()));
+            let is_plain = is_assigned && !namespace.properties.contains_key(LOCATION);
+            if !(is_plain || is_staged) || outer.any(|key| FOLDERS.contains(self.store, &key)) {
+                migration::finish(self.store)?;
+            }
+        }
+        if !is_assigned && !is_staged && !owner.contains(url) {
+            self.check_choice(warehouse, namespace, url)?;
+        }
+        self.check_no_database(url)?;
+        let mut others = owners::overlapping(self.store, Part::Locations, url, "");
+        let floor = self.floor(warehouse, url);
+        others.extend(owners::overlapping(self.store, Part::Paths, url, floor));
+        Ok(self.displace(who, owner, url, others)? && is_complete)
+    }
+
+    /// Replaces the paths of an owner by those of its new properties.
+    fn take_paths(&mut self, who: &Claimant<'_>, owner: &mut Owner) -> Result<(), Refusal> {
+        let paths = &who.effects.paths;
+        let role = |path: &Path| if path.is_metadata { Role::Metadata } else { Role::Data };
+        let is_for = |one: &Folder, path: &Path| one.url == path.url && one.role == role(path);
+        let mut added: Vec<Folder> = Vec::new();
+        for path in paths {
+            if owner.folders.iter().chain(&added).any(|one| is_for(one, path)) {
+                continue;
+            }
+            let own = owner.folders.iter().find(|one| one.is_path() && one.url == path.url);
+            let is_checked = match own.map(|own| own.is_checked) {
+                Some(is_checked) => is_checked,
+                None => path.is_new && self.take_path(who, owner, &path.url)?,
+            };
+            added.push(Folder { url: path.url.clone(), role: role(path), is_checked });
+        }
+        let (old, locations): (Vec<_>, Vec<_>) = owner.folders.drain(..).partition(Folder::is_path);
+        owner.folders = locations;
+        for mut one in old {
+            if !paths.iter().any(|path| is_for(&one, path)) {
+                // The migration records the folder around a path that it knows only in part.
+                let is_replaced = |path: &Path| {
+                    path.url == one.url
+                        || one.role != Role::EarlierPath
+                            && !path.is_new
+                            && is_in(&path.url, &one.url)
+                            && added.iter().any(|new| new.url == path.url)
+                };
+                if owner.contains(&one.url) || paths.iter().any(is_replaced) {
+                    continue;
+                }
+                one.role = Role::EarlierPath;
+            }
+            owner.folders.push(one);
+        }
+        owner.folders.extend(added);
+        // The order must not depend on the last change, or each commit would write the owner.
+        owner.folders.sort_by_key(Folder::is_path);
+        Ok(())
+    }
+
+    /// Checks a new path. Returns whether it is a folder that the table could have for itself.
+    fn take_path(
+        &mut self,
+        who: &Claimant<'_>,
+        owner: &mut Owner,
+        url: &str,
+    ) -> Result<bool, Refusal> {
+        if owner.contains(url) {
+            return Ok(false);
+        }
+        let is_given = is_given(&who.place.warehouse, url);
+        if !is_given {
+            migration::finish(self.store)?;
+        }
+        let inside = format!("{url}/");
+        let outer = owners::around(self.store, Part::Locations, &inside, "");
+        self.displace(who, owner, url, outer.into_iter().map(|(_, id)| id).collect())?;
+        if is_given {
+            return Ok(false);
+        }
+        let mut home = None;
+        for (_, warehouse) in WAREHOUSES.iter(self.store) {
+            if is_in(url, &warehouse.location) {
+                home = Some(warehouse);
+            } else if is_in(&format!("{}/", warehouse.location), url) {
+                self.check_all_tables(&warehouse, url, "it contains a warehouse")?;
+            }
+        }
+        let Some(warehouse) = home else { return Ok(false) };
+        self.check_choice(&warehouse, &who.place.namespace, url)?;
+        self.check_no_database(url)?;
+        let mut others = owners::within(self.store, Part::Locations, url);
+        if !self.uses_tables(warehouse.id, ALL) {
+            let floor = self.floor(&warehouse, url);
+            others.extend(owners::overlapping(self.store, Part::Paths, url, floor));
+        }
+        self.displace(who, owner, url, others)?;
+        Ok(true)
+    }
+
+    /// Returns the folder of the database or warehouse around a folder. A path that contains this
+    /// one is no table's own, so it is in nobody's way.
+    fn floor<'u>(&self, warehouse: &'u Warehouse, url: &'u str) -> &'u str {
+        databases::around(self.store, url).map_or(&warehouse.location, |(folder, _)| folder)
+    }
+
+    /// Fails unless all other owners give way. Returns false if one of them shares the folder.
+    fn displace(
+        &mut self,
+        who: &Claimant<'_>,
+        owner: &mut Owner,
+        url: &str,
+        others: Vec<u64>,
+    ) -> Result<bool, Refusal> {
+        let mut is_alone = true;
+        if let Some(id) = others.get(OVERLAPS_MAX - 1) {
+            return Err(self.taken(url, *id));
+        }
+        for id in others.into_iter().filter(|id| *id != who.id) {
+            let Some(other) = owners::find(self.store, id) else { continue };
+            let Place { warehouse, namespace } = who.place;
+            match other.holder {
+                Holder::Staged { .. } if self.is_own_staging(who, &other.holder) => {
+                    removal::unstage(self.store, id);
+                }
+                Holder::Staged { namespace: at, name, .. }
+                    if (at, &*name) == (namespace.id, who.name)
+                        && self.uses_tables(warehouse.id, at) =>
+                {
+                    removal::unstage(self.store, id);
+                }
+                Holder::Dropped { levels, name } if other.warehouse == warehouse.id => {
+                    let is_near = levels == namespace.levels;
+                    let is_namesake = is_near && name == who.name;
+                    let key = (warehouse.id, Levels(levels), name, id);
+                    let Some(dropped) = DROPPED.get(self.store, &key) else { continue };
+                    let uses = |at: u64| self.uses_tables(warehouse.id, at);
+                    // Registering a dropped table brings it back, as RECOVER TABLE does.
+                    let is_back = who.effects.origin == Origin::Registered
+                        && dropped.object.uuid.eq_ignore_ascii_case(who.uuid)
+                        && (is_near || uses(ALL));
+                    let is_purged = !DEFINITIONS.contains(self.store, &id);
+                    let is_trusted =
+                        uses(dropped.object.namespace) || is_namesake && !gives_keys(warehouse);
+                    if is_back {
+                        owner.folders.extend(other.folders);
+                    } else if is_namesake && !is_purged && is_trusted {
+                        self.share(&key, dropped);
+                        is_alone = false;
+                        continue;
+                    } else if !(is_purged && is_trusted) {
+                        return Err(self.taken(url, id));
+                    }
+                    removal::forget(self.store, &key, &dropped);
+                }
+                _ => return Err(self.taken(url, id)),
+            }
+        }
+        Ok(is_alone)
+    }
+
+    /// Lets a new table share the folders of a dropped one with the same name, as when a script
+    /// runs again. The dropped one keeps its files for its day, and is not purged then.
+    fn share(&mut self, key: &(u64, Levels, String, u64), dropped: Dropped) {
+        let id = dropped.object.id;
+        DROPPED.put(self.store, key, &Dropped { purge: false, ..dropped });
+        if let Some(mut owner) = OWNERS.get(self.store, &id) {
+            owner.folders.iter_mut().for_each(|folder| folder.is_checked = false);
+            OWNERS.put(self.store, &id, &owner);
+        }
+    }
+
+    /// Returns whether an owner is the staged form of a table, or an earlier attempt at it.
+    fn is_own_staging(&self, who: &Claimant<'_>, holder: &Holder) -> bool {
+        let Holder::Staged { namespace, name, uuid, user } = holder else { return false };
+        *user == self.context.caller.id
+            && *namespace == who.place.namespace.id
+            && (name == who.name || uuid.eq_ignore_ascii_case(who.uuid))
+    }
+
+    /// Fails if a folder is that of a database or contains one.
+    fn check_no_database(&self, url: &str) -> Result<(), Refusal> {
+        let inner = owners::within(self.store, Part::Databases, url);
+        let live = inner.iter().find(|id| live_namespace(self.store, **id).is_some());
+        live.or(inner.get(OVERLAPS_MAX - 1)).map_or(Ok(()), |id| Err(self.taken(url, *id)))
+    }
+
+    /// Checks that the caller may choose a folder for something in a database. Tables that the
+    /// catalog has forgotten may have left files in any other than those directly in that of the
+    /// database, and keys would open them.
+    fn check_choice(
+        &self,
+        warehouse: &Warehouse,
+        namespace: &Namespace,
+        url: &str,
+    ) -> Result<(), Refusal> {
+        check_characters(warehouse, url)?;
+        let is_allowed = match databases::around(self.store, url) {
+            Some((_, other)) if other.id != namespace.id => false,
+            Some((folder, _)) => !gives_keys(warehouse) || folders::parent(url) == folder,
+            None => !gives_keys(warehouse) && warehouse.id == namespace.warehouse,
+        };
+        if is_allowed {
+            return Ok(());
+        }
+        let own = OWNERS.get(self.store, &namespace.id);
+        let why = format!("it is not directly in {}", own.as_ref().map_or("", Owner::location));
+        self.check_all_tables(warehouse, url, &why)
+    }
+
+    fn check_all_tables(&self, warehouse: &Warehouse, url: &str, why: &str) -> Result<(), Refusal> {
+        if self.uses_tables(warehouse.id, ALL) {
+            return Ok(());
+        }
+        let message = format!(
+            "Access denied; only users with SELECT and INSERT on all tables of the catalog can \
+             choose the folder {url}, because {why}. Choose another folder, or none"
+        );
+        Err(Refusal::new(Reason::Denied, message))
+    }
+
+    /// Returns whether the caller may read and write all tables of a database, or of [`ALL`].
+    fn uses_tables(&self, warehouse: u64, namespace: u64) -> bool {
+        let (access, all) =
+            (self.access(), Securable::object(warehouse, namespace, Kind::Table, ALL));
+        access.may(ObjectPrivilege::Select, all) && access.may(ObjectPrivilege::Insert, all)
+    }
+
+    /// Gives a database the folder that its property names, or else a free one.
+    pub(super) fn place_database(
+        &mut self,
+        warehouse: &Warehouse,
+        namespace: &Namespace,
+    ) -> Result<(), Refusal> {
+        migration::finish(self.store)?;
+        let Some(wanted) = namespace.properties.get(LOCATION) else {
+            let message = "The default folder of the database is taken. Give it a location";
+            let url = databases::choose(self.store, warehouse, namespace);
+            let url = url.ok_or_else(|| Refusal::new(Reason::Argument, message))?;
+            databases::assign(self.store, namespace, &url, true);
+            return Ok(());
+        };
+        let url = folders::resolve(wanted)?;
+        if OWNERS.get(self.store, &namespace.id).is_some_and(|own| own.location() == url) {
+            return Ok(());
+        }
+        if !is_in(&url, &warehouse.location) {
+            return Err(folders::outside(&url, &warehouse.location));
+        }
+        check_characters(warehouse, &url)?;
+        if let Some(other) = databases::obstacle(self.store, warehouse, namespace, &url) {
+            return Err(self.taken(&url, other));
+        }
+        let parent = OWNERS.get(self.store, &namespace.parent);
+        let parent = parent.as_ref().map_or(&*warehouse.location, Owner::location);
+        if gives_keys(warehouse) && folders::parent(&url) != parent {
+            self.check_all_tables(warehouse, &url, &format!("it is not directly in {parent}"))?;
+        }
+        databases::assign(self.store, namespace, &url, true);
+        Ok(())
+    }
+
+    /// Fails if a table or view that exists has a location of a dropped one, which only the catalog
+    /// 1.0.0 allowed.
+    pub(super) fn check_recovery(&mut self, id: u64) -> Result<(), Refusal> {
+        migration::finish(self.store)?;
+        let folders = OWNERS.get(self.store, &id).map(|owner| owner.folders).unwrap_or_default();
+        for Folder { url, .. } in folders.iter().filter(|one| !one.is_path()) {
+            let mut others = owners::overlapping(self.store, Part::Locations, url, "").into_iter();
+            let is_live = |id: &u64| {
+                owners::find(self.store, *id).is_some_and(|other| other.holder == Holder::Live)
+            };
+            if let Some(other) = others.find(is_live) {
+                return Err(self.taken(url, other));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the refusal for a folder that overlaps with one of an owner. Names that only if the
+    /// caller sees it.
+    fn taken(&self, url: &str, id: u64) -> Refusal {
+        let (store, access) = (&*self.store, self.access());
+        let named = OWNERS.get(store, &id).and_then(|Owner { warehouse, holder, .. }| {
+            let (on, name) = match holder {
+                Holder::Database => {
+                    let name = dotted(&live_namespace(store, id)?.levels, None);
+                    (Securable::database(warehouse, id), format!("database {name}"))
+                }
+                Holder::Live => {
+                    let object = OBJECTS.get(store, &id)?;
+                    (object.securable(warehouse), format!("{} {}", object.kind.name(), object.name))
+                }
+                Holder::Dropped { levels, name } => {
+                    let object = DROPPED.get(store, &(warehouse, Levels(levels), name, id))?.object;
+                    let name = format!("the dropped {} {}", object.kind.name(), object.name);
+                    (object.securable(warehouse), name)
+                }
+                Holder::Staged { namespace, name, .. } => {
+                    let on = Securable::object(warehouse, namespace, Kind::Table, ALL);
+                    (on, format!("table {name}, which is being created"))
+                }
+            };
+            access.sees(on).then_some(name)
+        });
+        let owner = named.as_deref().unwrap_or("another database, table or view");
+        let message = format!(
+            "Invalid location: {url} overlaps with the folder of {owner}. Choose another folder, or \
+             none"
+        );
+        Refusal::new(Reason::Argument, message)
+    }
+}
+
+/// Returns whether the catalog gives this path to all new tables.
+fn is_given(warehouse: &Warehouse, url: &str) -> bool {
+    let names =
+        [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| PATHS.map(|name| format!("{start}{name}")));
+    let mut values = names.iter().flatten().filter_map(|name| warehouse.properties.get(name));
+    values.any(|value| folders::resolve(value).is_ok_and(|given| given == url))
+}
+
+/// Fails if the policy of temporary keys could not name a folder.
+fn check_characters(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
+    let own = url.strip_prefix(&warehouse.location).unwrap_or(url);
+    if !gives_keys(warehouse) || !own.contains(['*', '$']) {
+        return Ok(());
+    }
+    let message = format!("Invalid location: keys cannot be limited to {url}, which has a * or $");
+    Err(Refusal::new(Reason::Argument, message))
+}

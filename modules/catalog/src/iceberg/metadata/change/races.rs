@@ -1,0 +1,95 @@
+//! Finds updates that would destroy the work of another client. Clients send them without a
+//! requirement that protects it, so the commit itself must show that it was made for an older
+//! version of the table. The answer is a conflict, after which the client loads the table again.
+
+use std::collections::BTreeSet;
+
+use super::{Change, Result};
+use crate::iceberg::metadata::commit::outdated;
+use crate::iceberg::metadata::json::{Object, find_number};
+use crate::iceberg::metadata::snapshot::{MAIN, SnapshotFacts};
+
+/// The property with the age at which expiry removes branches and tags without one of their own.
+const REF_AGE: &str = "history.expire.max-ref-age-ms";
+
+impl Change<'_> {
+    /// Fails if a branch gets new snapshots that continue an earlier one than its head, unless the
+    /// client has named the head in a requirement.
+    pub(super) fn check_parent(&self, name: &str, id: i64) -> Result<()> {
+        let branch = self.table.refs.get(name).filter(|found| found.is_branch);
+        let Some(head) = branch.map(|branch| branch.snapshot_id) else { return Ok(()) };
+        if self.asserted.contains(name) || !self.new_snapshots.contains_key(&id) {
+            return Ok(());
+        }
+        match self.parents.base(id, Some(head)) {
+            Some(base) if base != head => {
+                outdated(format!("snapshot {id} continues {base}, but branch {name} is at {head}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the schema of a new snapshot was removed.
+    pub(super) fn check_schema(&self, snapshot: &SnapshotFacts) -> Result<()> {
+        let Some(id) = snapshot.schema_id.filter(|id| *id >= 0) else { return Ok(()) };
+        let ids = || self.table.schemas.iter().map(|schema| schema.id);
+        match ids().all(|known| known != id) && ids().any(|known| known > id) {
+            true => outdated(format!("schema {id} of snapshot {} was removed", snapshot.id)),
+            false => Ok(()),
+        }
+    }
+
+    /// Fails if the commit removes something that the table still needs after all updates.
+    pub(super) fn check_removals(&self) -> Result<()> {
+        let table = &self.table;
+        if !self.removed.is_empty() {
+            let left: BTreeSet<_> = table.snapshots.iter().map(|snapshot| snapshot.id).collect();
+            for (name, found) in &table.refs {
+                let (kind, id) = (found.kind(), found.snapshot_id);
+                if self.removed.contains(&id) && !left.contains(&id) {
+                    return outdated(format!(
+                        "Cannot remove snapshot {id}: {kind} {name} refers to it"
+                    ));
+                }
+            }
+            self.check_expired_refs()?;
+        }
+        let schemas = self.schemas.leaving();
+        if schemas.is_empty() && self.removed_keys.is_empty() {
+            return Ok(());
+        }
+        let is_leaving = |key: &String| {
+            self.removed_keys.contains(key) && table.encryption_keys.iter().all(|(id, _)| id != key)
+        };
+        for snapshot in &table.snapshots {
+            let (id, fields) = (snapshot.id, Object::parse(&snapshot.json)?);
+            if let Some(schema) = fields.get::<i32>("schema-id")?.filter(|id| schemas.contains(id))
+            {
+                return outdated(format!("Cannot remove schema {schema}: snapshot {id} has it"));
+            }
+            if let Some(key) = fields.get("key-id")?.filter(is_leaving) {
+                return outdated(format!("Cannot remove key {key}: snapshot {id} needs it"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if an expiry removes a branch or tag that is not old enough, because it has moved.
+    fn check_expired_refs(&self) -> Result<()> {
+        let table = &self.table;
+        let default = table.properties.get(REF_AGE).and_then(|age| age.parse::<i64>().ok());
+        for (name, removed) in &self.removed_refs {
+            let Some(age_max) = removed.max_ref_age_ms.or(default) else { continue };
+            let head = table.snapshots.iter().find(|one| one.id == removed.snapshot_id);
+            let Some(head) = head.filter(|_| name != MAIN && !table.refs.contains_key(name)) else {
+                continue;
+            };
+            let age =
+                table.last_updated_ms.saturating_sub(find_number(&head.json, "timestamp-ms")?);
+            if age < age_max {
+                return outdated(format!("{} {name} is too young to expire", removed.kind()));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,49 @@
+//! The facts about a change on which `apply` decides. Unlike the rest of a
+//! [`Summary`](super::Summary), they leave out nothing that a decision depends on.
+
+use quorate_guest::{codec, versioned};
+
+use super::needs::Need;
+
+/// The facts about a change on which `apply` decides.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Effects {
+    /// The privileges that the updates need. Empty for a new or registered table or view.
+    pub needs: Vec<Need>,
+    /// All folders that properties name after the change.
+    pub paths: Vec<Path>,
+    /// The origin of the location.
+    pub origin: Origin,
+    /// The first new names of columns and nested fields that are not in snake_case.
+    pub irregular_names: Vec<String>,
+    /// The digest of a commit and its user, by which a repetition is recognised.
+    pub request: Option<u64>,
+    /// The default partition spec and the last snapshot, if that adds rows.
+    pub written: Option<(i64, i64)>,
+}
+versioned!(struct Effects { 1 = { needs, paths, origin, irregular_names, request, written } });
+
+/// A folder that a property such as `write.data.path` names.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Path {
+    /// The URL in normal form.
+    pub url: String,
+    /// True if it is for metadata files.
+    pub is_metadata: bool,
+    /// False if the property had this value before the change.
+    pub is_new: bool,
+}
+codec!(struct Path { url, is_metadata, is_new });
+
+/// The origin of the location of a table or view.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Origin {
+    /// A client chose it.
+    #[default]
+    Chosen,
+    /// The catalog made it up, with a random part.
+    Assigned,
+    /// A registered document has it.
+    Registered,
+}
+codec!(enum Origin { 0 = Chosen, 1 = Assigned, 2 = Registered });

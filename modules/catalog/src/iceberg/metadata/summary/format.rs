@@ -1,0 +1,56 @@
+//! The bytes of a summary. Version 2 adds the effects and compresses a long list of columns.
+
+use quorate_guest::{Codec, DecodeError, Reader, Writer};
+
+use super::{Summary, columns};
+
+impl Codec for Summary {
+    fn encode(&self, out: &mut Writer) {
+        out.byte(if self.effects.is_some() { 2 } else { 1 });
+        self.operation.encode(out);
+        self.format_version.encode(out);
+        self.current.encode(out);
+        self.added.encode(out);
+        self.removed.encode(out);
+        match &self.effects {
+            None => self.columns.encode(out),
+            Some(effects) => {
+                effects.encode(out);
+                self.columns.is_some().encode(out);
+                self.columns.iter().for_each(|list| columns::encode(list, out));
+            }
+        }
+        self.dropped.encode(out);
+        self.renamed.encode(out);
+        self.properties.encode(out);
+        self.partition.encode(out);
+        self.sort.encode(out);
+        self.dialects.encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let has_effects = match input.byte()? {
+            1 => false,
+            2 => true,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self {
+            operation: Codec::decode(input)?,
+            format_version: Codec::decode(input)?,
+            current: Codec::decode(input)?,
+            added: Codec::decode(input)?,
+            removed: Codec::decode(input)?,
+            effects: has_effects.then(|| Codec::decode(input)).transpose()?,
+            columns: match has_effects {
+                true => bool::decode(input)?.then(|| columns::decode(input)).transpose()?,
+                false => Codec::decode(input)?,
+            },
+            dropped: Codec::decode(input)?,
+            renamed: Codec::decode(input)?,
+            properties: Codec::decode(input)?,
+            partition: Codec::decode(input)?,
+            sort: Codec::decode(input)?,
+            dialects: Codec::decode(input)?,
+        })
+    }
+}

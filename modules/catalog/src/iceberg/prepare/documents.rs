@@ -1,0 +1,46 @@
+//! The places of metadata documents.
+
+use std::collections::BTreeSet;
+
+use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::metadata::Table;
+use crate::iceberg::metadata::properties::{METADATA_PATH, deletes_old_documents, is_compressed};
+use crate::iceberg::model::{Properties, Warehouse};
+
+/// Returns the location of a new document. `folder` is that of its table or view. A table from the
+/// catalog 1.0.0 may name a path outside of the warehouse, where no frontend can write.
+pub(super) fn location(
+    warehouse: &Warehouse,
+    folder: &str,
+    properties: &Properties,
+    name: &str,
+) -> String {
+    let path = properties.get(METADATA_PATH).and_then(|path| folders::resolve(path).ok());
+    let path = path.filter(|path| is_in(&format!("{path}/"), &warehouse.location));
+    let path = path.unwrap_or_else(|| format!("{folder}/metadata"));
+    let codec = if is_compressed(properties) { ".gz" } else { "" };
+    format!("{path}/{name}{codec}.metadata.json")
+}
+
+/// Returns the documents, in normal form, that leave the metadata log with a commit and that the
+/// table wants deleted once the commit is applied. `replaced` is the location of `old`, and `own`
+/// are the folders that the table has for itself. A log may name any file, so nothing else goes.
+pub fn obsolete_documents(
+    (old, replaced): (&Table<'_>, &str),
+    new: &Table<'_>,
+    own: &[String],
+) -> Vec<String> {
+    if !deletes_old_documents(&new.properties) {
+        return Vec::new();
+    }
+    let logged = |table: &Table<'_>| -> BTreeSet<String> {
+        table.earlier_documents().filter_map(|url| folders::resolve(&url).ok()).collect()
+    };
+    let (before, after) = (logged(old), logged(new));
+    let may_go = |url: &&String| {
+        *url != replaced
+            && [".metadata.json", ".metadata.json.gz"].iter().any(|end| url.ends_with(end))
+            && own.iter().any(|folder| is_in(url, folder))
+    };
+    before.difference(&after).filter(may_go).cloned().collect()
+}
