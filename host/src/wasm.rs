@@ -98,7 +98,7 @@ pub struct RuntimeOptions {
 /// The WebAssembly engines. Cheap to clone. Loaded modules stay usable after it is dropped.
 #[derive(Clone)]
 pub struct Runtime {
-    /// The engines, by the first level of their rules. Empty if this runtime runs native modules only.
+    /// The engines, by the first level of their rules. Empty if only native modules run.
     engines: BTreeMap<Level, Arc<Engines>>,
     levels: Levels,
     artefacts: Option<Arc<Path>>,

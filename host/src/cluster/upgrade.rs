@@ -112,8 +112,8 @@ pub async fn raise_level(
 }
 
 /// Registers the levels of this program, whenever the registry has other levels for this frontend.
-/// That can also happen long after the start, when a command is applied late that an earlier release
-/// on this machine proposed. Also records `builtin`, the module in this program, once it is
+/// That can also happen long after the start, when a command is applied late that an earlier
+/// release on this machine proposed. Also records `builtin`, the module in this program, once it is
 /// installed. Never returns.
 pub async fn announce_release(cluster: Cluster, builtin: Option<ModuleDigest>) {
     let mut applied = cluster.machine().subscribe();

@@ -31,7 +31,7 @@ use crate::raft::{Apply, Node, NodeOptions};
 use crate::session::{Audit, Backend, Sessions, Settings};
 use crate::state_machine::Machine;
 use crate::storage::{Identity, Log, Snapshots, StateStore};
-use crate::types::{ConnectionId, Frontend, NodeId};
+use crate::types::{ConnectionId, Frontend, ModuleDigest, NodeId};
 use crate::wasm::Runtime;
 
 /// The MySQL version that is reported to clients: the default of StarRocks.
@@ -69,7 +69,7 @@ pub struct Parts {
     /// The file of the first module, which a founder installs.
     pub first_module: bytes::Bytes,
     /// The digest of the module inside the program, if it has one.
-    pub builtin: Option<crate::types::ModuleDigest>,
+    pub builtin: Option<ModuleDigest>,
     /// Sets the filter of the program's log, if that can be changed.
     pub set_log_level: Option<SetLogLevel>,
     /// The audit log.

@@ -40,7 +40,7 @@ use crate::storage::{
     DataDirectory, DirectorySnapshots, Identity, LOG_BUFFER_BYTES, Log, LogOptions, PidFile,
     RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories, StateError,
 };
-use crate::types::{Frontend as Registered, FrontendKind, NodeId, Ports};
+use crate::types::{Frontend as Registered, FrontendKind, ModuleDigest, NodeId, Ports};
 use crate::{grpc, http, mysql, rest};
 
 /// Time for running statements to end when the frontend stops gracefully.
@@ -113,7 +113,6 @@ impl Frontend {
         let limits = ConnectionLimits::of_process(clients.handle());
         let listeners = Listeners::bind(config).await?;
         let first_module = first_module(&options).await?;
-        let builtin = Some(crate::types::ModuleDigest::of(&options.default_module));
         warn_of_exposure(config, &tls);
         Disk::new(config).check_start(config)?;
         let pid_file = pid_file(config)?;
@@ -127,7 +126,8 @@ impl Frontend {
         let (log, state) = open_databases(&directory, identity.node)?;
         let state_failure = state.failure();
         let snapshots = open_snapshots(&directory, &log, &state)?;
-        let runtime = engine::runtime(config, &directory.modules())?;
+        let (copies, modules) = (directory.shadow(), directory.modules());
+        let runtime = engine::runtime(config, &modules)?;
         recover_state(&log, &state, &runtime);
         let parts = Parts {
             identity,
@@ -140,14 +140,11 @@ impl Frontend {
             runtime,
             documents: Arc::new(Stores::of_frontend(config)),
             disk: Arc::new(disk),
-            check_folders: Some(CheckFolders {
-                copies: directory.shadow(),
-                modules: directory.modules(),
-            }),
+            check_folders: Some(CheckFolders { copies, modules }),
             members: directory.members()?,
             helpers: options.helpers.clone(),
             first_module,
-            builtin,
+            builtin: Some(ModuleDigest::of(&options.default_module)),
             set_log_level: options.set_log_level.clone(),
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),

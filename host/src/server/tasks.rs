@@ -43,7 +43,7 @@ use crate::cluster::{Cluster, Health};
 use crate::raft::Timing;
 use crate::session::Sessions;
 use crate::storage::Log;
-use crate::types::NodeId;
+use crate::types::{ModuleDigest, NodeId};
 use crate::wasm::Runtime;
 
 /// Maximum time that a stopping frontend waits for its tasks.
@@ -62,7 +62,7 @@ pub(super) struct TaskParts {
     pub members: Vec<(NodeId, String)>,
     pub helpers: Vec<String>,
     pub first_module: Bytes,
-    pub builtin: Option<crate::types::ModuleDigest>,
+    pub builtin: Option<ModuleDigest>,
     pub set_log_level: Option<SetLogLevel>,
     pub timeline: Arc<CommitTimeline>,
     pub record: Arc<AddressRecord>,

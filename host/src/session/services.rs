@@ -90,7 +90,7 @@ use crate::raft::{NodeStatus, StageCounts};
 use crate::security::{Tls, TlsStatus};
 use crate::session::Sessions;
 use crate::storage::log::WriteCounters;
-use crate::types::{Caller, ClusterId, Frontend, NodeId, Rejection};
+use crate::types::{Caller, ClusterId, Frontend, Level, NodeId, Rejection};
 
 pub use crate::cluster::health::report::HealthReport;
 pub use crate::cluster::modules::install::MODULE_BYTES_MAX;
@@ -198,7 +198,7 @@ pub struct FrontendStatus {
     /// The state of certificates.
     pub tls: TlsStatus,
     /// The level in force.
-    pub level: crate::types::Level,
+    pub level: Level,
     /// The parts of this program that are not in force yet.
     pub waiting: crate::cluster::upgrade::Waiting,
 }

@@ -69,7 +69,7 @@ fn slot(lsn: Lsn) -> Bytes {
     keys::digest(u32::try_from(slot).expect("below a 32-bit number"))
 }
 
-/// Who has worded the refusal of a command.
+/// The author of the words with which a command was refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Author {
     /// The active module, whose words are the same on all frontends.

@@ -33,8 +33,8 @@ pub(crate) struct Prices {
     /// Each row that is written or deleted, and each event. It goes through the overlay, the digest
     /// and the log of the database.
     pub write: u64,
-    /// Each change of a job. A job has two rows (see `state_machine::jobs`), and those of an earlier
-    /// job with the same key are removed.
+    /// Each change of a job. A job has two rows (see `state_machine::jobs`), and those of an
+    /// earlier job with the same key are removed.
     pub job: u64,
     /// Each byte that is read or written.
     pub byte: u64,
@@ -102,7 +102,8 @@ mod tests {
         (func $leaf)
         (func (export "branches") (local $n i32)
             (loop $again
-                (block $odd (block $even (br_table $even $odd (i32.and (local.get $n) (i32.const 1))))
+                (block $odd (block $even
+                        (br_table $even $odd (i32.and (local.get $n) (i32.const 1))))
                     (if (local.get $n) (then nop) (else (global.set $g (i32.const 1)))))
                 (br_if $again (i32.lt_u (local.tee $n (i32.add (local.get $n) (i32.const 1)))
                     (i32.const 10)))))

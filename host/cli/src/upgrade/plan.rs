@@ -46,7 +46,7 @@ pub struct Active {
     migration: Option<String>,
 }
 
-/// What happens to the active module.
+/// The effect of the upgrade on the active module.
 pub enum Catalog {
     /// It is the program's catalog.
     Present,

@@ -20,7 +20,7 @@ use crate::proto::cluster::{JoinRequest, Marker, Membership, join_response::Answ
 use crate::raft::{Dial, GrpcChannel};
 use crate::security::problem_of;
 use crate::storage::Identity;
-use crate::types::{Address, ClusterId, Frontend, FrontendKind, Generation, NodeId};
+use crate::types::{Address, ClusterId, Frontend, FrontendKind, Generation, Level, NodeId};
 
 /// Pause between two rounds of requests to the helpers.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
@@ -225,7 +225,7 @@ fn request(frontend: &Frontend, environment: &Environment) -> JoinRequest {
         rpc_port: u32::from(frontend.ports.rpc),
         http_port: u32::from(frontend.ports.http),
         version: VERSION.to_owned(),
-        newest_level: crate::types::Level::NEWEST.0,
+        newest_level: Level::NEWEST.0,
         machine: environment.machine_id.clone(),
         clock_us: 0,
         join_nonce: 0,

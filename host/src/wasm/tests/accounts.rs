@@ -13,7 +13,7 @@ use crate::wasm::call::{Call, Mode};
 use crate::wasm::call_error::CallError;
 use crate::wasm::engine::{Codegen, Purpose, engine};
 use crate::wasm::overlay::Overlay;
-use crate::wasm::{AccountLookup, CallAccounts, EntryContext, imports};
+use crate::wasm::{AccountLookup, CallAccounts, EntryContext};
 
 /// A component that passes on each function of the interface.
 const PROXY: &str = r#"(component
@@ -112,7 +112,10 @@ where
     let call = Call::new("proxy".into(), Bytes::new(), &Limits::default(), true);
     let mut store = Store::new(&engine, call);
     store.set_fuel(1_000_000).unwrap();
-    let instance = imports::linker(&engine).unwrap().instantiate(&mut store, &component).unwrap();
+    let instance = crate::wasm::interfaces::linker(&engine)
+        .unwrap()
+        .instantiate(&mut store, &component)
+        .unwrap();
     let caller = Caller { id: 100, name: "jack".into(), roles: vec![101], ..Caller::NOBODY };
     let accounts = CallAccounts::new(&Arc::new(Known));
     let context = EntryContext { caller, accounts, ..EntryContext::default() };
