@@ -159,12 +159,13 @@ impl World<'_> {
                 table.snapshots.retain(|one| table.refs.contains(&one.list) || one.list == any)
             }
             // `add_files`, with any file that has rows, also an old one that nobody needs.
-            12 => {
+            12 | 13 => {
                 let all: Vec<_> = self.store.lock().files.keys().cloned().collect();
                 let rows: Vec<_> =
                     all.into_iter().filter(|file| file.name().ends_with("parquet")).collect();
                 table.has_adopted = true;
-                let adopted = self.dice.pick(&rows);
+                let unused = self.garbage().filter(|file| rows.contains(file));
+                let adopted = unused.or_else(|| self.dice.pick(&rows));
                 self.append(table, adopted, false);
             }
             _ => self.append(table, None, choice > 16),
