@@ -42,7 +42,7 @@ impl Default for Calls {
 
 impl Calls {
     /// Creates calls whose pauses depend on `seed` alone, as the simulation needs it.
-    pub(super) fn seeded(seed: u64) -> Self {
+    pub fn seeded(seed: u64) -> Self {
         let jitter = Arc::new(Mutex::new(StdRng::seed_from_u64(seed)));
         Self { running: Arc::new(Semaphore::new(CALLS_MAX)), jitter }
     }

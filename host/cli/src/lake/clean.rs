@@ -116,9 +116,9 @@ fn tell(wanted: &Wanted, summary: &Summary) -> Result<(), Exit> {
         (0, 0) => return Ok(()),
         (0, failed) => anyhow!("{failed} files could not be deleted; repeat the command"),
         (tables, _) => anyhow!(
-            "files of {tables} tables could not be read, so all that these may need is kept. If the \
-             store has failed or refused, repeat the command with keys for all catalogs; else repair \
-             or drop these tables"
+            "files of {tables} tables could not be read, so all that these may need is kept. If \
+             the store has failed or refused, repeat the command with keys for all catalogs; else \
+             repair or drop these tables"
         ),
     };
     Err(problem.into())

@@ -36,12 +36,13 @@ pub struct Files {
 }
 
 impl Files {
+    /// Returns the files of a simulated store. The pauses between attempts are always the same.
     pub fn new(store: Arc<dyn DocumentStore>) -> Self {
-        Self { store, real: None, calls: Calls::default(), failures: Arc::default() }
+        Self { store, real: None, calls: Calls::seeded(0), failures: Arc::default() }
     }
 
     pub fn real(stores: Stores) -> Self {
-        Self { real: Some(stores.clone()), ..Self::new(Arc::new(stores)) }
+        Self { real: Some(stores.clone()), calls: Calls::default(), ..Self::new(Arc::new(stores)) }
     }
 
     async fn call<T: Send + 'static>(

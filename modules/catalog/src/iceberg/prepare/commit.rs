@@ -1,21 +1,22 @@
 //! Commits: changes of existing tables and views, and the end of staged creations.
 
+use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 use quorate_guest::{Evaluation, Reply};
-
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::create::given;
 use super::metadata::{Metadata, effects};
-use super::{Found, Place, Prepared, Scope};
+use super::{Found, Place, Prepared, Scope, obsolete_documents};
 use crate::iceberg::command::{Action, Command, Swap, Target};
 use crate::iceberg::delegation::Keys;
 use crate::iceberg::keys::RECENT;
+use crate::iceberg::metadata::properties::deletes_old_documents;
 use crate::iceberg::metadata::{Commit, Identifier, Need, Origin, Table, columns};
-use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::model::{Kind, Object, Warehouse};
 use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{answer, keys};
+use crate::iceberg::{answer, keys, owners};
 use crate::shared::grants::Securable;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
@@ -52,7 +53,8 @@ impl Scope<'_> {
         (warehouse, levels, name): (&str, &[String], &str),
         commit: &Commit<'_>,
     ) -> Result<Prepared, Refusal> {
-        let step = self.step(kind, (warehouse, levels, name), commit, &mut self.random())?;
+        let object = (warehouse, levels, name);
+        let step = self.step(kind, object, commit, &mut self.random(), DELETIONS_MAX)?;
         Ok(match step {
             Step::Read(location) => Prepared::Read(vec![location]),
             Step::Unchanged(object) => Prepared::Unchanged(object),
@@ -83,7 +85,8 @@ impl Scope<'_> {
         let mut is_repeated = false;
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
-            match self.step(Kind::Table, table, commit, &mut random) {
+            match self.step(Kind::Table, table, commit, &mut random, DELETIONS_MAX / commits.len())
+            {
                 Ok(Step::Read(location)) => missing.push(location),
                 Ok(Step::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
@@ -149,12 +152,14 @@ impl Scope<'_> {
         WRITES.into_iter().any(|privilege| access.may(privilege, on))
     }
 
+    /// Prepares one commit, after which the host deletes at most `deletions_max` old documents.
     fn step(
         &self,
         kind: Kind,
         (warehouse, levels, name): (&str, &[String], &str),
         commit: &Commit<'_>,
         random: &mut Random,
+        deletions_max: usize,
     ) -> Result<Step, Refusal> {
         if kind == Kind::Table && commit.creates() {
             let place = self.place_for(Some(kind.creation()), warehouse, levels)?;
@@ -185,12 +190,35 @@ impl Scope<'_> {
                 _ => return Err(why),
             },
         };
+        if let (Metadata::Table(old), Metadata::Table(new)) = (&old, &new) {
+            let obsolete = self.obsolete(&warehouse, &object, old, new);
+            obsolete
+                .iter()
+                .take(deletions_max)
+                .for_each(|url| delete_after_command(self.store, url));
+        }
         let (id, version) = (object.id, object.version);
         let target = Target::Existing { id, version };
         let (mut swap, document) = new.swap(&warehouse, target, version + 1, Some(&old), random)?;
         effects(&mut swap).needs = needs;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))
+    }
+
+    /// Returns the documents of a table that a commit makes obsolete.
+    fn obsolete(
+        &self,
+        warehouse: &Warehouse,
+        object: &Object,
+        old: &Table<'_>,
+        new: &Table<'_>,
+    ) -> Vec<String> {
+        if !deletes_old_documents(&new.properties) {
+            return Vec::new();
+        }
+        let mut own = owners::own_paths(self.store, object.id, &warehouse.location);
+        own.push(object.location.clone());
+        obsolete_documents((old, &object.metadata.location), new, &own)
     }
 
     /// Returns the metadata after a commit and the privileges that it needs, which the caller has.

@@ -111,6 +111,26 @@ fn each_value_but_true_switches_the_deletion_of_files_off() {
 }
 
 #[test]
+fn documents_that_leave_the_log_are_deleted_if_the_table_says_so() {
+    for (enabled, left) in [("true", 3), ("false", 13)] {
+        let mut client = Client::with_table();
+        let mut written = vec![client.get(ORDERS).text("/metadata-location").to_owned()];
+        for number in 0..12 {
+            let change = set(json!({
+                "write.metadata.delete-after-commit.enabled": enabled,
+                "write.metadata.previous-versions-max": "2",
+                "number": number.to_string(),
+            }));
+            written
+                .push(client.done("POST", ORDERS, &change).text("/metadata-location").to_owned());
+        }
+        let documents = &client.harness.documents;
+        let kept: Vec<_> = written.iter().filter(|url| documents.get(url).is_some()).collect();
+        assert!(kept.into_iter().eq(&written[written.len() - left..]), "{enabled}");
+    }
+}
+
+#[test]
 fn only_own_documents_that_leave_the_log_are_obsolete() {
     let document = |files: &[&str], properties: Value| {
         let mut document = smallest("t");
