@@ -146,6 +146,7 @@ fn a_summary_stays_small_whatever_the_table_has() {
         columns.join(","),
         properties.join(",")
     );
-    let found = summary(None, &create(&request).unwrap());
+    let document = create(&request).unwrap();
+    let found = Summary::of_table(None, &Table::parse(&document).unwrap()).unwrap();
     assert!(found.pack().len() < 400_000, "{} bytes", found.pack().len());
 }
