@@ -184,8 +184,20 @@ async fn import(
     progress: &ProgressBar,
 ) -> anyhow::Result<BTreeMap<Object, Outcome>> {
     for (namespace, properties) in &content.namespaces {
-        if !new.create(namespace, properties).await? {
-            new.add(namespace, properties).await?;
+        let mut properties = properties.clone();
+        let mut created = new.create(namespace, &properties).await;
+        // The old catalog may place new tables in a folder that a namespace cannot have here.
+        if let Err(error) = &created
+            && super::rest::is(error, reqwest::StatusCode::BAD_REQUEST)
+            && properties.remove("location").is_some()
+        {
+            let note =
+                format!("{} gets another location for new tables: {error}", namespace.join("."));
+            progress.suspend(|| table::print_error(&note));
+            created = new.create(namespace, &properties).await;
+        }
+        if !created? {
+            new.add(namespace, &properties).await?;
         }
     }
     let taken = decisions.iter().map(|(object, decision)| async move {

@@ -1,11 +1,15 @@
 //! Reads and writes the documents of a request, within limits.
 
+use std::io::Read;
+
 use bytes::Bytes;
+use flate2::read::MultiGzDecoder;
 use futures_util::future::try_join_all;
 use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
 
 use super::Services;
 use crate::documents::DOCUMENT_BYTES_MAX;
+use crate::server::backend::blocking;
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, Writing};
 
@@ -18,6 +22,9 @@ const BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 
 /// The advice for a request beyond these limits.
 const ADVICE: &str = "use fewer objects in one request";
+
+/// The first bytes of gzip, with which no JSON begins.
+const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// The documents that were written for a command.
 #[derive(Default)]
@@ -183,12 +190,19 @@ impl Services {
             true => Vec::new(),
             false => self.documents.read(&unknown, context.deadline).await?,
         };
+        let is_json = answer.headers.iter().any(|header| {
+            header.name.eq_ignore_ascii_case("content-type")
+                && header.value.starts_with("application/json")
+        });
         let (mut read, mut contents) = (read.into_iter(), Vec::new());
         for part in parts {
             contents.push(match part {
                 BodyPart::Bytes(_) => continue,
                 BodyPart::Document(location) => {
                     match in_hand(location).or_else(|| read.next().flatten()) {
+                        Some(content) if is_json && content.starts_with(&GZIP) => {
+                            blocking(&self.cluster, move || decompressed(&content)).await?
+                        }
                         Some(content) => content,
                         None => return Ok(Err(location.clone())),
                     }
@@ -199,5 +213,21 @@ impl Services {
             });
         }
         Ok(Ok(contents))
+    }
+}
+
+/// Returns the content of a document that is compressed with gzip.
+fn decompressed(content: &[u8]) -> Result<Bytes, Failure> {
+    let mut plain = Vec::new();
+    let mut decoder = MultiGzDecoder::new(content).take(DOCUMENT_BYTES_MAX as u64 + 1);
+    match decoder.read_to_end(&mut plain) {
+        Ok(bytes) if bytes <= DOCUMENT_BYTES_MAX => Ok(plain.into()),
+        Ok(_) => {
+            let message = format!("a compressed document has more than {DOCUMENT_BYTES_MAX} bytes");
+            Err(Failure::of(errors::TOO_LARGE, message))
+        }
+        Err(error) => {
+            Err(Failure::of(errors::OTHER, format!("a compressed document is damaged: {error}")))
+        }
     }
 }
