@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate::cluster::VERSION;
-use quorate_tests::{Ended, Frontend, binary, eventually, files};
+use quorate_tests::{Ended, Frontend, binary, eventually, files, modules};
 use serde_json::Value;
 
 /// The folder that the stored locations of tables name.
@@ -267,4 +267,17 @@ fn an_upgrade_replaces_a_module_of_the_operator_only_when_it_is_told_to() {
     release.quorate(&["upgrade", "--replace-catalog", "--breaking", token]).expect(0, &[]);
     assert_eq!(release.active("Version"), own);
     release.assert_answers(&["read"]);
+}
+
+#[test]
+fn a_module_of_the_new_level_is_checked_with_entries_from_before_the_level_rose() {
+    let mut release = Release::with_data_directory();
+    release.frontend.start_and_wait();
+    release.quorate(&["module", "install", modules::CATALOG_1]).expect(1, &[]);
+    let client = release.frontend.mariadb();
+    client.ok("CREATE DATABASE before_the_rise");
+    eventually("the level rises", || client.run("ALTER SYSTEM SET ENGINE EPOCH 2").ok());
+    release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
+    let found = client.ok(&format!("CHECK MODULE 'catalog@{VERSION}' LIMIT 100"));
+    assert!(!found.column("Severity").contains(&"ERROR"), "{}", found.text);
 }

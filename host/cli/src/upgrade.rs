@@ -25,6 +25,9 @@ const FRONTENDS_TIMEOUT: Duration = Duration::from_secs(300);
 /// Pause between two questions to the cluster.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The subjects of findings that the token of a breaking change accepts.
+const BREAKS: [&str; 2] = ["statements", "relations"];
+
 #[derive(Args)]
 pub struct Arguments {
     #[command(flatten)]
@@ -141,8 +144,6 @@ async fn replace(
         }
     })
     .await?;
-    table::print_error(&format!("checking {to} on a copy of the state"));
-    check::check(client, to, None, Duration::from_secs(arguments.check_timeout)).await?;
     let plan = rows(client, &explain, TIMEOUT).await?;
     if let Some(token) = plan::property(&plan, "Token")
         && arguments.breaking.as_ref() != Some(&token)
@@ -152,6 +153,10 @@ async fn replace(
             anyhow!("clients will notice {to}; to accept that, add --breaking {token}").into()
         );
     }
+    table::print_error(&format!("checking {to} on a copy of the state"));
+    // No log is replayed: a newer catalog may refuse on purpose what an older one has accepted.
+    let timeout = Duration::from_secs(arguments.check_timeout);
+    check::check(client, to, Some(0), timeout, &BREAKS).await?;
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
     activate::watch_migration(client).await

@@ -1,6 +1,13 @@
 //! The lifecycle of modules in a cluster: installation, activation, migration, jobs, and the
 //! removal of their rows.
 
+/// The task of release 0.1.0, which called levels engine epochs.
+#[doc(hidden)]
+pub mod epochs {
+    pub async fn announce_epochs(cluster: crate::cluster::Cluster) {
+        crate::cluster::upgrade::announce_release(cluster, None).await;
+    }
+}
 pub mod install;
 pub mod jobs;
 pub mod migration;

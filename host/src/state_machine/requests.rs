@@ -198,7 +198,7 @@ impl Client {
 }
 
 /// Returns what is remembered of an outcome. An applied command stays applied: a reply that is too
-/// long becomes a warning, never an error.
+/// long becomes a warning, never an error. State digests cover its words at all levels.
 pub fn kept(lsn: Lsn, outcome: &Outcome) -> Outcome {
     match outcome {
         Outcome::Applied(reply) if reply.len() > REPLY_BYTES_KEPT_MAX => {

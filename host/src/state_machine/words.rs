@@ -1,12 +1,13 @@
 //! Leaves the words of the host's refusals out of what frontends compare.
 //!
 //! From the second level on, two releases may word a refusal differently. The words still reach
-//! clients and are stored, in outcomes, in the history of activations and in a stopped migration.
-//! State digests and comparisons of states see these values without them.
+//! clients and are stored, in outcomes, the history of activations, stopped migrations and failed
+//! jobs. State digests and comparisons of states see these values without them.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure};
 
+use super::jobs::Job;
 use super::keys;
 use super::registry::{Activation, Migration};
 use super::requests::RequestsRow;
@@ -32,6 +33,9 @@ pub fn row_without(key: &[u8], row: &[u8]) -> Option<Bytes> {
         let mut migration = Migration::unpack(row).ok()?;
         migration.stopped = migration.stopped.map(|_| String::new());
         migration.pack()
+    } else if key.starts_with(keys::JOBS) {
+        let job = Job::unpack(row).ok().filter(|job| job.error.is_some())?;
+        Job { error: Some(String::new()), ..job }.pack()
     } else if key.starts_with(keys::REQUESTS) {
         let mut requests = RequestsRow::unpack(row).ok()?;
         requests.outcomes.iter_mut().for_each(|(_, outcome)| *outcome = outcome_without(outcome));

@@ -188,7 +188,7 @@ async fn import(
         let mut created = new.create(namespace, &properties).await;
         // The old catalog may place new tables in a folder that a namespace cannot have here.
         if let Err(error) = &created
-            && super::rest::is(error, reqwest::StatusCode::BAD_REQUEST)
+            && is(error, StatusCode::BAD_REQUEST)
             && properties.remove("location").is_some()
         {
             let note =

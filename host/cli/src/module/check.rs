@@ -25,15 +25,18 @@ pub struct Arguments {
 
 pub async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let Arguments { module, limit, timeout } = arguments;
-    check(&mut endpoints.connect().await?, module, *limit, Duration::from_secs(*timeout)).await
+    let timeout = Duration::from_secs(*timeout);
+    check(&mut endpoints.connect().await?, module, *limit, timeout, &[]).await
 }
 
-/// Prints the findings about an installed module, and fails if one of them is an error.
+/// Prints the findings about an installed module, and fails if one of them is an error whose
+/// subject is not `accepted`.
 pub async fn check(
     client: &mut Client,
     module: &str,
     limit: Option<u64>,
     timeout: Duration,
+    accepted: &[&str],
 ) -> Result<(), Exit> {
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
     let statement = format!("CHECK MODULE {}{limit}", quorate_sql::quote_string(module));
@@ -47,7 +50,7 @@ pub async fn check(
         let [severity, subject, finding] = cells.as_slice() else {
             return Err(anyhow!("the frontend sent an unexpected result").into());
         };
-        errors += usize::from(severity == ERROR);
+        errors += usize::from(severity == ERROR && !accepted.contains(&subject.as_str()));
         table::print(&format!("{severity:<6} {subject}: {finding}"))?;
     }
     match errors {

@@ -159,8 +159,12 @@ impl Shadow {
     ) -> Result<Self, LoadError> {
         let modules = Modules::new(runtime);
         let view = state.view();
-        let level = rows::find(&*view, &keys::LEVEL)?.unwrap_or_default();
-        let module = modules.inspect(level, file, CompilePriority::Background)?;
+        let load = |level| Ok((level, modules.inspect(level, file, CompilePriority::Background)?));
+        let (level, module) = match load(rows::find(&*view, &keys::LEVEL)?.unwrap_or_default()) {
+            // A replay may begin before the cluster has reached the level of the module.
+            Err(crate::wasm::LoadError::Level { needed, .. }) => load(needed)?,
+            loaded => loaded?,
+        };
         let description = Arc::new(module.description().clone());
         let manifest = ModuleManifest {
             digest: module.digest(),

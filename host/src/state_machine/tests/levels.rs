@@ -4,11 +4,12 @@ use quorate_wire::{Codec, Failure};
 
 use super::cluster::*;
 use super::support::*;
+use crate::state_machine::jobs::Job;
 use crate::state_machine::position::{Author, DigestInput};
 use crate::state_machine::registry::{Activation, Migration};
 use crate::state_machine::{Machine, keys};
 use crate::types::{
-    HostCommand, Level, Levels, Lsn, NodeId, Outcome, Ports, Rejection, StateDigest, Writes,
+    HostCommand, JobId, Level, Levels, Lsn, NodeId, Outcome, Ports, Rejection, StateDigest, Writes,
 };
 use crate::wasm::Runtime;
 
@@ -112,7 +113,7 @@ fn a_command_of_the_second_level_is_refused_at_the_first() {
     assert_eq!((view.shipped_with(digest), view.first_module()), (Some("0.2.0"), Some(digest)));
 }
 
-/// Returns the digest of an entry with a refusal, which is also in both rows that keep its words.
+/// Returns the digest of an entry with a refusal, which is also in all rows that keep its words.
 fn digest_of_refusal(level: Level, author: Author, code: u16, words: &str) -> StateDigest {
     let outcome = Outcome::Refused(Failure::new(code, "HY000", words));
     let mut input = DigestInput::new(StateDigest::default(), Lsn(7), level);
@@ -130,8 +131,13 @@ fn digest_of_refusal(level: Level, author: Author, code: u16, words: &str) -> St
         schema_to: None,
         outcome,
     };
-    let rows =
-        [(keys::activation(Lsn(7), 0), activation.pack()), (keys::MIGRATION, migration.pack())];
+    let id = JobId { due_us: 1, since: Lsn(7), key: "k".into() };
+    let job = Job { id, payload: "p".into(), failures: 1, error: Some(words.to_owned()) };
+    let rows = [
+        (keys::activation(Lsn(7), 0), activation.pack()),
+        (keys::MIGRATION, migration.pack()),
+        (keys::JOBS.into(), job.pack()),
+    ];
     let writes: Writes = rows.into_iter().map(|(key, row)| (key, Some(row.into()))).collect();
     input.finish(&writes)
 }
