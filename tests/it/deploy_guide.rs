@@ -70,7 +70,8 @@ impl Site {
 
     fn shell(&self, text: &str, machine: &str) -> String {
         let path = std::env::var("PATH").expect("there is a PATH");
-        let path = format!("{}:{path}", xtask::workspace().join("tests/machine").display());
+        let (scripts, root) = (xtask::workspace().join("tests/machine"), self.folder(machine));
+        let path = format!("{}:{}/usr/bin:{path}", scripts.display(), root.display());
         let mut bash = Command::new("bash");
         bash.args(["-euo", "pipefail", "-c", &self.here(text, machine)]);
         bash.env("PATH", path).env("ROOT", self.folder(machine)).env_remove("CARGO_TARGET_DIR");

@@ -213,9 +213,16 @@ impl Release {
     }
 
     /// Returns the metrics that say whether a level and a catalog wait.
-    fn waiting(&self) -> [Option<f64>; 2] {
-        let metric = |part| format!("quorate_upgrade_waiting{{part=\"{part}\"}}");
-        ["level", "catalog"].map(|part| self.frontend.metric(&metric(part)))
+    fn waiting(&self) -> [bool; 2] {
+        let url = format!("http://127.0.0.1:{}/metrics", self.frontend.http_port());
+        let login = format!("root:{}", password("root"));
+        let mut curl = Command::new("curl");
+        let metrics = Ended::of(curl.args(["-fsS", "--noproxy", "*", "-u", &login, &url]));
+        let metrics = metrics.expect(0, &[]);
+        ["level", "catalog"].map(|part| {
+            let name = format!("quorate_upgrade_waiting{{part=\"{part}\"}} ");
+            metrics.lines().find_map(|line| line.strip_prefix(&name)).expect("a metric") == "1"
+        })
     }
 
     fn level(&self) -> String {
@@ -230,14 +237,14 @@ fn an_upgrade_brings_level_and_catalog_and_the_answers_stay() {
     release.quorate(&["upgrade", "--plan"]).expect(0, &[]);
     assert_eq!((release.level(), release.active("ShippedWith")), ("1".into(), "0.1.0".into()));
     assert_ne!(release.active("Upgrade"), "NULL");
-    assert_eq!(release.waiting(), [Some(1.0); 2]);
+    assert_eq!(release.waiting(), [true; 2]);
 
     release.quorate(&["upgrade"]).expect(0, &[]);
     assert_eq!(release.level(), quorate::types::Level::NEWEST.to_string());
     eventually("the catalog's release", || {
         (release.active("ShippedWith") == VERSION).then_some(())
     });
-    assert_eq!((release.active("Upgrade"), release.waiting()), ("NULL".into(), [Some(0.0); 2]));
+    assert_eq!((release.active("Upgrade"), release.waiting()), ("NULL".into(), [false; 2]));
     let since = release.active("ActiveSinceLsn");
     release.quorate(&["upgrade"]).expect(0, &[]);
     assert_eq!(release.active("ActiveSinceLsn"), since);

@@ -23,6 +23,7 @@ def pyiceberg(frontend):
 def duck(frontend):
     """Returns a DuckDB connection with the catalog `lake` of the frontend at this position."""
     connection = duckdb.connect()
+    connection.sql("SET enable_progress_bar = false")
     connection.sql("INSTALL iceberg; LOAD iceberg; INSTALL httpfs; LOAD httpfs")
     if "AWS_ENDPOINT_URL" in os.environ:
         connection.sql(

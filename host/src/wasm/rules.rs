@@ -138,7 +138,7 @@ mod tests {
                 function.call(&mut store, ()).unwrap();
                 FUEL - store.get_fuel().unwrap()
             });
-            assert_eq!(used, [0; 5], "see \"A new wasmtime\" in docs/formats.md");
+            assert_eq!(used, [123, 6, 17, 1835, 52], "see \"A new wasmtime\" in docs/formats.md");
         }
     }
 }
