@@ -214,19 +214,16 @@ pub fn failure(failure: &Failure) -> HttpAnswer {
         let answer = answer::error(503, "ServiceUnavailableException", message);
         return answer.with_header("retry-after", "1");
     }
-    let forbidden = [errors::RULE_VIOLATED, errors::OTHER_OWNER, errors::DENIED];
-    let (status, exception) = match () {
-        () if is(&[errors::CONFLICT]) => (409, "CommitFailedException"),
+    let mut refusals = Reason::ALL.iter().map(|reason| reason.forms());
+    let (status, exception) = match refusals.find(|(.., code)| code.is(failure)) {
+        Some((status, exception, _)) => (status, exception),
         // Clients get a new token and repeat the request.
-        () if is(&[errors::ACCESS_DENIED]) => (401, "NotAuthorizedException"),
-        () if is(&forbidden) => (403, "ForbiddenException"),
-        () if is(&[errors::MISSING_DOCUMENT]) => (404, "NotFoundException"),
-        () if is(&[errors::TOO_LARGE, errors::MEMORY_LIMIT]) => (413, "RequestTooLargeException"),
-        () if is(&[errors::MALFORMED, errors::SYNTAX, errors::INVALID_ARGUMENT]) => {
-            (400, "BadRequestException")
-        }
+        None if is(&[errors::ACCESS_DENIED]) => (401, "NotAuthorizedException"),
+        None if is(&[errors::OTHER_OWNER]) => (403, "ForbiddenException"),
+        None if is(&[errors::MEMORY_LIMIT]) => (413, "RequestTooLargeException"),
+        None if is(&[errors::MALFORMED, errors::INVALID_ARGUMENT]) => (400, "BadRequestException"),
         // Everything else may have taken effect. Clients then keep their files.
-        () => (500, "CommitStateUnknownException"),
+        None => (500, "CommitStateUnknownException"),
     };
     answer::error(status, exception, message)
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
-use super::metadata::{Column, SnapshotSummary, columns};
+use super::metadata::{Column, Extent, SnapshotSummary, columns};
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;
@@ -112,15 +112,17 @@ pub struct Pointer {
 }
 codec!(struct Pointer { location, digest });
 
-/// The definition of a table or view, for SQL and for commit rules. Long comments and values are
+/// The definition of a table or view, for SQL and for commit rules. Long values of properties are
 /// cut: see [`Summary`](super::metadata::Summary).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Definition {
     /// The columns.
     pub columns: Vec<Column>,
-    /// The partition spec, for example `day(time), bucket(id, 16)`; empty if there is none.
+    /// The part of the schema that the columns have.
+    pub extent: Extent,
+    /// The partition spec, which only the catalog 1.0.0 has stored.
     pub partition: String,
-    /// The sort order, for example `id ASC NULLS FIRST`; empty if there is none.
+    /// The sort order, which only the catalog 1.0.0 has stored.
     pub sort: String,
     /// The properties.
     pub properties: Properties,
@@ -128,12 +130,13 @@ pub struct Definition {
     pub dialects: Vec<String>,
 }
 
-/// Version 2 differs only in its compressed columns, and only a long list of them has it.
+/// Version 2 adds the extent, and compresses a long list of columns.
 impl Codec for Definition {
     fn encode(&self, out: &mut Writer) {
-        if columns::is_long(&self.columns) {
+        if self.extent != Extent::Unknown || columns::is_long(&self.columns) {
             out.byte(2);
             columns::encode(&self.columns, out);
+            self.extent.encode(out);
         } else {
             out.byte(1);
             self.columns.encode(out);
@@ -145,12 +148,14 @@ impl Codec for Definition {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let (columns, extent) = match input.byte()? {
+            1 => (Codec::decode(input)?, Extent::Unknown),
+            2 => (columns::decode(input)?, Codec::decode(input)?),
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
         Ok(Self {
-            columns: match input.byte()? {
-                1 => Codec::decode(input)?,
-                2 => columns::decode(input)?,
-                unknown => return Err(DecodeError::Unknown(unknown)),
-            },
+            columns,
+            extent,
             partition: Codec::decode(input)?,
             sort: Codec::decode(input)?,
             properties: Codec::decode(input)?,
@@ -166,8 +171,10 @@ pub struct Recent {
     pub requests: Vec<u64>,
     /// The last snapshot that added rows while a partition spec was the default, by the spec.
     pub written: BTreeMap<i64, i64>,
+    /// The number of snapshots in the document. The history may have fewer.
+    pub snapshots: u64,
 }
-versioned!(struct Recent { 1 = { requests, written } });
+versioned!(struct Recent { 1 = { requests, written, snapshots } });
 
 /// A snapshot with the commit that added it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -27,7 +27,7 @@ mod documents;
 mod metadata;
 mod register;
 
-pub use create::{TABLE_DEFAULT, TABLE_OVERRIDE};
+pub use create::{TABLE_DEFAULT, TABLE_OVERRIDE, given, with_given};
 pub use documents::obsolete_documents;
 
 /// The maximum size of a metadata document, in bytes. It must fit several times into the memory of

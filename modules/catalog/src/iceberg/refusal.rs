@@ -34,6 +34,9 @@ macro_rules! reasons {
         codec!(enum Reason { $($tag = $name,)* });
 
         impl Reason {
+            /// All reasons.
+            pub const ALL: &[Reason] = &[$(Reason::$name,)*];
+
             /// Returns the HTTP status, the type in the answer, and the code for SQL clients.
             pub fn forms(self) -> (u16, &'static str, ErrorCode) {
                 match self {

@@ -4,37 +4,42 @@
 //! names for SQL and for the clients of Iceberg. Writes become the requests that those clients
 //! send: [`prepare`](super::prepare) turns them into documents and a command. So SQL is an engine
 //! like any other, and does the work that the protocol leaves to engines. Reads use the records of
-//! the state, so they need no warehouse. Only `SHOW CREATE` of a table or view reads a document.
+//! the state, so they need no warehouse. `SHOW CREATE` of a table or view reads a document, and
+//! so does `DESC` if the state lacks something.
 //!
 //! - [`catalogs`]: `CREATE EXTERNAL CATALOG` and other statements about whole catalogs
 //! - [`write`](mod@write): statements that change databases, tables and views. [`create`] and
 //!   [`alter`] make their requests, and `definition` makes a statement from a document
-//! - `types`, `defaults`, `layout`, `properties` and `mapping`: the parts of a table
-//! - [`list`], [`show`] and [`recycled`]: `SHOW`
+//! - `types`, `defaults`, `layout` and `properties`: the parts of a table
+//! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
+
+use std::borrow::Cow;
 
 use quorate_guest::{Document, Evaluation, Failure, ReadStore, errors};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::Command;
+use super::digest::digest;
 use super::model::{Definition, Namespace, Object, Warehouse};
+use super::prepare::DOCUMENT_BYTES_MAX;
 use super::{keys, metadata};
 use crate::shared::grants::Securable;
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
-use crate::shared::sql::columns::{Described, Line, Type};
+use crate::shared::sql::columns::Described;
 use crate::shared::sql::list::alter_jobs;
 use crate::shared::sql::relations::{self, Relation};
 use crate::shared::sql::{Catalog, Scope};
 
 pub mod alter;
 pub mod catalogs;
+mod columns;
 pub mod create;
 mod defaults;
 mod definition;
 mod layout;
 pub mod list;
-mod mapping;
 mod names;
 mod paths;
 mod properties;
@@ -44,11 +49,6 @@ pub mod show;
 pub mod types;
 mod walk;
 pub mod write;
-
-/// The number of characters of a comment that the state has.
-const STORED_CHARS: usize = 256;
-/// The number of columns above which the state may have none of their comments.
-const COMMENTED_COLUMNS: usize = 512;
 
 /// An external catalog that a statement concerns.
 pub struct Lake<'a> {
@@ -93,7 +93,7 @@ impl Catalog for Lake<'_> {
     fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
         Ok(match self.system_relation(name)? {
             Some(relation) => relation.described(),
-            None => described(self.find(name)?.definition),
+            None => self.whole(self.find(name)?)?,
         })
     }
 
@@ -101,6 +101,7 @@ impl Catalog for Lake<'_> {
         if is_information_schema(name) {
             return Ok(name.to_ascii_lowercase());
         }
+        self.check_seen()?;
         self.scope.access().check_seen(self.find_database(name)?, name)?;
         Ok(name.to_owned())
     }
@@ -133,6 +134,25 @@ impl<'a> Lake<'a> {
         self.scope.documents.iter().find(|document| document.location == location)
     }
 
+    /// Returns the JSON of a table or view, or why there is none, once the host has read it.
+    fn content(&self, object: &Object) -> Option<Result<Cow<'a, [u8]>, String>> {
+        let (kind, pointer) = (object.kind.name(), &object.metadata);
+        let content = match self.document(&pointer.location)?.content.as_deref() {
+            None => Err("gone"),
+            Some(content) if digest(content) != pointer.digest => Err("damaged"),
+            Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
+        };
+        let message =
+            |why| format!("The metadata file of the {kind} is {why}: {}", pointer.location);
+        Some(content.map_err(message))
+    }
+
+    /// Fails if the caller has no privilege in the catalog. It must not learn which names exist.
+    fn check_seen(&self) -> Result<(), Failure> {
+        let Warehouse { id, name, .. } = &self.warehouse;
+        Ok(self.scope.access().check_seen(Securable::catalog(*id), name)?)
+    }
+
     /// Returns the namespace of a database.
     ///
     /// # Errors
@@ -155,6 +175,7 @@ impl<'a> Lake<'a> {
     /// Fails if the database, or the table or view in it, does not exist, or if the caller has no
     /// privilege on it.
     pub fn find(&self, name: &ObjectName) -> Result<Found, Failure> {
+        self.check_seen()?;
         let object = self.object(name)?;
         self.scope.access().check_seen(object.securable(self.warehouse.id), &name.name)?;
         let definition = keys::DEFINITIONS.get(self.store(), &object.id).unwrap_or_default();
@@ -181,35 +202,6 @@ impl<'a> Lake<'a> {
 /// Returns the warehouse that SQL calls the catalog `name`. Fails if there is none.
 fn warehouse(store: &dyn ReadStore, name: &str) -> Result<Warehouse, Failure> {
     keys::warehouse(store, name).ok_or_else(|| refusal::unknown_catalog(name))
-}
-
-/// Returns the description of a table or view, for `DESC` and information_schema.
-fn described(Definition { columns, .. }: Definition) -> Described {
-    let mut comments = columns.iter().filter_map(|column| column.comment.as_deref()).peekable();
-    let is_lacking = match comments.peek() {
-        None => columns.len() > COMMENTED_COLUMNS,
-        Some(_) => comments.any(is_cut),
-    };
-    let lines = columns.into_iter().map(|column| Line {
-        nullable: !column.required,
-        comment: column.comment.map(marked).unwrap_or_default(),
-        ..Line::new(column.name, Type::Named(column.sql_type))
-    });
-    Described { lacks_comments: is_lacking, ..Described::of(lines) }
-}
-
-/// Returns the comment of a table or view, as far as the state has it.
-fn comment(mut definition: Definition) -> String {
-    definition.properties.remove(properties::COMMENT).map(marked).unwrap_or_default()
-}
-
-fn is_cut(comment: &str) -> bool {
-    comment.len() >= STORED_CHARS && comment.chars().count() == STORED_CHARS
-}
-
-/// Returns a comment from the state, with dots at its end if the document may have more.
-fn marked(comment: String) -> String {
-    if is_cut(&comment) { comment + "..." } else { comment }
 }
 
 fn json_text(value: &impl serde_core::Serialize) -> String {

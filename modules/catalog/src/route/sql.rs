@@ -16,6 +16,7 @@ use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
+use crate::shared::sql::columns::Described;
 
 /// The comment of the internal catalog in `SHOW CATALOGS`.
 const COMMENT: &str = "An internal catalog contains this cluster's self-managed tables.";
@@ -52,9 +53,7 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
     let catalog = match statement {
         CatalogStatement::Show(statement) => return show(scope, statement),
         CatalogStatement::Describe(describe) => {
-            let table = &describe.table;
-            let described = choose(scope, table.catalog.as_deref())?.describe(table)?;
-            return described.describe(&describe).map(Evaluation::Reply);
+            return show_columns(scope, &describe.table, |found| found.describe(&describe));
         }
         CatalogStatement::Use(name) => return use_database(scope, &name).map(Evaluation::Reply),
         CatalogStatement::SetCatalog(name) => {
@@ -94,7 +93,6 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
 
 /// Answers a `SHOW`, or finds the name of its catalog and passes it on.
 fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
-    let describe = |table: &ObjectName| choose(scope, table.catalog.as_deref())?.describe(table);
     let catalog = match &show {
         Show::Catalogs(filter) => {
             return show_catalogs(scope, filter.as_ref()).map(Evaluation::Reply);
@@ -104,10 +102,11 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
             return Answer::new(list.columns.split(", ")).reply(None).map(Evaluation::Reply);
         }
         Show::Columns(show) => {
-            return describe(&show.table)?.show_columns(show).map(Evaluation::Reply);
+            return show_columns(scope, &show.table, |found| found.show_columns(show));
         }
         Show::Index { table, filter } => {
-            return describe(table)?
+            return choose(scope, table.catalog.as_deref())?
+                .describe(table)?
                 .show_index(&table.name, filter.as_ref())
                 .map(Evaluation::Reply);
         }
@@ -123,6 +122,19 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::Create(CreateOf::Table(name) | CreateOf::View(name)) => name.catalog.as_deref(),
     };
     choose(scope, catalog)?.show(show)
+}
+
+/// Answers with the columns of a table or view, once the catalog has all of them.
+fn show_columns(
+    scope: &Scope<'_>,
+    table: &ObjectName,
+    answer: impl FnOnce(&Described) -> Result<Reply, Failure>,
+) -> Evaluated {
+    let described = choose(scope, table.catalog.as_deref())?.describe(table)?;
+    match described.unread {
+        Some(location) => Ok(Evaluation::Read(vec![location])),
+        None => answer(&described).map(Evaluation::Reply),
+    }
 }
 
 fn show_catalogs(scope: &Scope<'_>, filter: Option<&ShowFilter>) -> Result<Reply, Failure> {

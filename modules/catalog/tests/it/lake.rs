@@ -1,11 +1,13 @@
 //! Tests of SQL on Iceberg catalogs.
 
 mod catalogs;
+mod columns;
 mod databases;
 mod duties;
 mod history;
 mod relations;
 mod script;
+mod seams;
 mod shown;
 mod tables;
 

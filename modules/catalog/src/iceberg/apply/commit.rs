@@ -119,9 +119,12 @@ impl Change<'_> {
         if is_replaced {
             RECENT.delete(self.store, &id);
         }
-        let Some(request) = effects.request else { return };
+        if effects.request.is_none() && effects.snapshots == 0 {
+            return;
+        }
         let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
-        recent.requests.push(request);
+        recent.snapshots = effects.snapshots;
+        recent.requests.extend(effects.request);
         recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
         recent.written.extend(effects.written);
         if recent.written.len() > SPECS_MAX {
@@ -197,12 +200,7 @@ impl Change<'_> {
 fn defined(mut definition: Definition, summary: &Summary) -> Definition {
     if let Some(columns) = &summary.columns {
         definition.columns.clone_from(columns);
-    }
-    if let Some(partition) = &summary.partition {
-        definition.partition.clone_from(partition);
-    }
-    if let Some(sort) = &summary.sort {
-        definition.sort.clone_from(sort);
+        definition.extent = summary.extent;
     }
     let properties = &mut definition.properties;
     let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();

@@ -1,6 +1,7 @@
 //! `GET /v1/config`, the first request of each client.
 
 use quorate_guest::{HttpAnswer, percent_encode};
+use quorate_sql::is_catalog_property;
 
 use super::path::parameter;
 use super::{Call, Evaluated, reply, routes};
@@ -69,6 +70,8 @@ impl Call<'_> {
 fn config(warehouse: &Warehouse) -> HttpAnswer {
     let beginning = |prefix: &str| {
         let found = warehouse.properties.iter().filter(|(name, _)| name.starts_with(prefix));
+        // The catalog 1.0.0 has accepted keys of stores.
+        let found = found.filter(|(name, _)| is_catalog_property(name));
         found.map(|(name, value)| (name.clone(), value.clone())).collect::<Properties>()
     };
     let mut defaults = beginning(TABLE_DEFAULT);

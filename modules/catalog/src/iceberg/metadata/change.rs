@@ -17,7 +17,7 @@ mod layout;
 mod races;
 
 /// The format version of new tables whose request names none.
-pub(super) const FORMAT_VERSION_DEFAULT: u8 = 2;
+pub const FORMAT_VERSION_DEFAULT: u8 = 2;
 /// The number of earlier documents that a table remembers, unless a property gives another.
 const PREVIOUS_DEFAULT: usize = 100;
 
@@ -144,7 +144,7 @@ impl<'a> Change<'a> {
     /// of a new table, because they come with the definition that Spark shows of another one.
     pub(super) fn set_properties(&mut self, properties: BTreeMap<String, String>) -> Result<()> {
         if let Some(version) = format_version(&properties)? {
-            self.upgrade(version)?;
+            self.upgrade(version.into())?;
             self.is_changed |= self.table.properties.remove(FORMAT_VERSION).is_some();
         }
         for (name, value) in properties {

@@ -170,11 +170,13 @@ impl<'a> Commit<'a> {
         })?;
         // The first upgrade says which version the new table has, or else the properties do.
         let upgrade = self.all("upgrade-format-version").next();
-        let mut version = upgrade.map(|fields| fields.need("format-version")).transpose()?;
+        let version = upgrade.map(|fields| fields.need("format-version")).transpose()?;
+        let mut stated = None;
         for update in self.updates.iter().filter(|update| update.action == "set-properties") {
-            version = version.or(format_version(&update.properties()?)?);
+            stated = stated.or(format_version(&update.properties()?)?);
         }
-        let version = version.or(format_version(&overrides)?).or(format_version(&defaults)?);
+        let stated = stated.or(format_version(&overrides)?).or(format_version(&defaults)?);
+        let version = version.or(stated.map(i32::from));
         defaults.remove(FORMAT_VERSION);
         let mut change = Change::new_table(version, now_ms)?;
         change.set_properties(defaults)?;

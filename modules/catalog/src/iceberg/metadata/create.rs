@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::change::{FORMAT_VERSION_DEFAULT, supported};
+use super::change::FORMAT_VERSION_DEFAULT;
 use super::error::{Error, Result};
 use super::json::{Json, Object, request};
 use super::order::SortOrder;
@@ -63,8 +63,8 @@ impl NewTable {
     /// another format version.
     pub fn build(self, location: &str, uuid: &str, now_ms: i64) -> Result<Table<'static>> {
         let Self { mut schema, mut partition_spec, mut sort_order, properties, .. } = self;
-        let version = format_version(&properties)?.unwrap_or(FORMAT_VERSION_DEFAULT.into());
-        let mut table = Table::empty(supported(version)?, now_ms);
+        let version = format_version(&properties)?.unwrap_or(FORMAT_VERSION_DEFAULT);
+        let mut table = Table::empty(version, now_ms);
         schema.check(table.format_version)?;
 
         let numbers = schema.renumber();

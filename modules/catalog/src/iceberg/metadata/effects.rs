@@ -20,8 +20,12 @@ pub struct Effects {
     pub request: Option<u64>,
     /// The default partition spec and the last snapshot, if that adds rows.
     pub written: Option<(i64, i64)>,
+    /// The number of snapshots after the change.
+    pub snapshots: u64,
 }
-versioned!(struct Effects { 1 = { needs, paths, origin, irregular_names, request, written } });
+versioned!(struct Effects { 1 = {
+    needs, paths, origin, irregular_names, request, written, snapshots,
+} });
 
 /// A folder that a property such as `write.data.path` names.
 #[derive(Debug, Clone, PartialEq, Eq)]

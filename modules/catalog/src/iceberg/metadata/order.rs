@@ -49,7 +49,10 @@ impl fmt::Display for SortField {
 
 impl SortOrder {
     /// Reads an order. The id in the text only counts if it is in a document.
-    pub(super) fn parse(text: &str) -> Result<Self> {
+    ///
+    /// # Errors
+    /// Fails if the text is none.
+    pub fn parse(text: &str) -> Result<Self> {
         let object = Object::parse(text)?;
         let fields = read::<Vec<&serde_json::value::RawValue>>(object.need_raw("fields")?)?;
         let fields = fields.into_iter().map(|field| {
@@ -118,17 +121,5 @@ impl SortOrder {
         ensure(self.fields.is_empty() == (self.id == 0), || {
             "Sort order ID 0 is reserved for unsorted order".to_owned()
         })
-    }
-
-    /// Describes the order as in SQL, for example `day(time) DESC NULLS LAST, id ASC NULLS FIRST`.
-    /// Empty if rows are not sorted.
-    pub(super) fn describe(&self, index: &Index<'_>) -> String {
-        let terms = self.fields.iter().map(|field| {
-            let column = index.get(field.source_id).map_or("?", |source| source.name.as_str());
-            let direction = if field.descending { "DESC" } else { "ASC" };
-            let nulls = if field.nulls_first { "FIRST" } else { "LAST" };
-            format!("{} {direction} NULLS {nulls}", field.transform.of(column))
-        });
-        terms.collect::<Vec<_>>().join(", ")
     }
 }

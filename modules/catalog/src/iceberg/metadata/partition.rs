@@ -47,7 +47,10 @@ impl fmt::Display for PartitionField {
 
 impl PartitionSpec {
     /// Reads a spec. Its id is 0 if the text has none.
-    pub(super) fn parse(text: &str) -> Result<Self> {
+    ///
+    /// # Errors
+    /// Fails if the text is no spec.
+    pub fn parse(text: &str) -> Result<Self> {
         let object = Object::parse(text)?;
         let id = object.get("spec-id")?.unwrap_or(0);
         Ok(Self { id, fields: Self::parse_fields(object.need_raw("fields")?)? })
@@ -200,16 +203,5 @@ impl PartitionSpec {
             }
         }
         Ok(())
-    }
-
-    /// Describes the spec in the notation of StarRocks, for example `day(time), bucket(id, 16)`.
-    /// Empty if the table has no partitions.
-    pub(super) fn describe(&self, index: &Index<'_>) -> String {
-        let fields = self.fields.iter().filter(|field| field.transform != Transform::Void);
-        let terms = fields.map(|field| {
-            let column = index.get(field.source_id).map_or("?", |source| source.name.as_str());
-            field.transform.of(column)
-        });
-        terms.collect::<Vec<_>>().join(", ")
     }
 }

@@ -1,17 +1,23 @@
 //! The standard properties of tables and views that the catalog follows or checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::change::supported;
 use super::error::{Error, Result, ensure, invalid};
-use super::schema::Index;
+use super::mapping::{MAPPING, Mapping};
+use super::schema::{Index, Schema};
 use super::table::Table;
+
+mod values;
+
+pub use values::check_value;
 
 type Properties = BTreeMap<String, String>;
 
 /// The property that chooses the version of the format. It is not stored.
 pub const FORMAT_VERSION: &str = "format-version";
 /// The properties that are facts about the table. They are never stored as properties.
-pub(super) const RESERVED: [&str; 9] = [
+pub const RESERVED: [&str; 9] = [
     FORMAT_VERSION,
     "uuid",
     "snapshot-count",
@@ -22,6 +28,8 @@ pub(super) const RESERVED: [&str; 9] = [
     "default-partition-spec",
     "default-sort-order",
 ];
+/// The property that holds the comment of a table or view.
+pub const COMMENT: &str = "comment";
 /// The property with the folder for metadata files.
 pub const METADATA_PATH: &str = "write.metadata.path";
 /// The properties that name other folders for the files of a table.
@@ -35,18 +43,10 @@ const GC: &str = "gc.enabled";
 const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
 /// The property with the compression of metadata files.
 const CODEC: &str = "write.metadata.compression-codec";
-/// Properties that must be integers from 0 on, or no client can commit.
-const COUNTS: [&str; 5] = [
-    "commit.retry.num-retries",
-    "commit.retry.min-wait-ms",
-    "commit.retry.max-wait-ms",
-    "commit.retry.total-timeout-ms",
-    PREVIOUS_MAX,
-];
 /// Properties that need format version 3.
 const ENCRYPTION: [&str; 2] = ["encryption.key-id", "encryption.data-key-length"];
-/// The beginning of properties that name a column.
-const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
+/// The beginning of the properties that say which statistics the files have for a column.
+pub const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
 
 /// Returns a flag as Iceberg's Java library reads it: each value but `true` is false.
 fn flag(properties: &Properties, name: &str) -> Option<bool> {
@@ -70,50 +70,53 @@ pub fn is_compressed(properties: &Properties) -> bool {
 
 /// Returns whether the state needs a property, however many others a table has.
 pub fn is_essential(name: &str) -> bool {
-    name.starts_with("rule.") || [GC, "comment"].contains(&name) || PATHS.contains(&name)
+    name.starts_with("rule.") || [GC, COMMENT].contains(&name) || PATHS.contains(&name)
 }
 
 /// Returns the version of the format that properties ask for.
-pub(super) fn format_version(properties: &Properties) -> Result<Option<i32>> {
+///
+/// # Errors
+/// Fails if it is no number, or if this program does not know it.
+pub fn format_version(properties: &Properties) -> Result<Option<u8>> {
     let read = |text: &String| {
         let message = || format!("Invalid format-version: {text}. It must be a number");
-        text.trim().parse().map_err(|_| Error::Invalid(message()))
+        supported(text.trim().parse().map_err(|_| Error::Invalid(message()))?)
     };
     properties.get(FORMAT_VERSION).map(read).transpose()
 }
 
-/// Checks properties that a table or view gets.
+/// Checks properties that a view gets.
 pub(super) fn check_codec(properties: &Properties) -> Result<()> {
-    let Some(codec) = properties.get(CODEC) else { return Ok(()) };
-    ensure(is_compressed(properties) || codec.eq_ignore_ascii_case("none"), || {
-        format!("Invalid value for {CODEC}: {codec}. Use none or gzip")
-    })
+    properties.get(CODEC).map_or(Ok(()), |codec| check_value(CODEC, codec))
+}
+
+/// Checks the properties that refer to the fields of a table. A name mapping may have numbers up to
+/// `last_id`.
+///
+/// # Errors
+/// Fails if they do not fit.
+pub fn check_columns(properties: &Properties, schema: &Schema, last_id: i32) -> Result<()> {
+    let index = Index::new(schema)?;
+    let mut columns = properties.keys().filter_map(|name| name.strip_prefix(COLUMN_METRICS));
+    if let Some(column) = columns.find(|column| index.find(column).is_none()) {
+        return invalid(format!(
+            "Invalid metrics config, could not find column {column} from table prop \
+             {COLUMN_METRICS}{column}"
+        ));
+    }
+    let mapping = properties.get(MAPPING).map(|text| Mapping::parse(text)).transpose()?;
+    mapping.unwrap_or_default().check(last_id, &mut BTreeSet::new())
 }
 
 impl Table<'_> {
     /// Checks properties that the table gets.
     pub(super) fn check_properties(&self, properties: &Properties) -> Result<()> {
-        check_codec(properties)?;
-        for name in COUNTS {
-            let Some(text) = properties.get(name) else { continue };
-            match text.parse::<i32>() {
-                Err(_) => return invalid(format!("Table property {name} must have integer value")),
-                Ok(value) => ensure(value >= 0, || {
-                    format!("Table property {name} must have non negative integer value")
-                })?,
-            }
-        }
-        let columns = properties.keys().filter_map(|name| name.strip_prefix(COLUMN_METRICS));
-        let mut columns = columns.peekable();
-        if columns.peek().is_some() {
-            let schema = self.schema()?;
-            let index = Index::new(&schema)?;
-            if let Some(column) = columns.find(|column| index.find(column).is_none()) {
-                return invalid(format!(
-                    "Invalid metrics config, could not find column {column} from table prop \
-                     {COLUMN_METRICS}{column}"
-                ));
-            }
+        // A registered document may have a stored version, which means nothing.
+        let mut own = properties.iter().filter(|(name, _)| *name != FORMAT_VERSION);
+        own.try_for_each(|(name, value)| check_value(name, value))?;
+        if properties.keys().any(|name| name == MAPPING || name.starts_with(COLUMN_METRICS)) {
+            // An engine may set a mapping before it adds the columns.
+            check_columns(properties, &self.schema()?, i32::MAX)?;
         }
         let found = ENCRYPTION.into_iter().filter(|name| properties.contains_key(*name));
         let (found, version) = (found.collect::<Vec<_>>(), self.format_version);

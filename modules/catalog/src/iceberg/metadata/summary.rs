@@ -3,17 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_guest::versioned;
+use quorate_guest::{Codec as _, versioned};
 
-use super::columns::{self, Column};
+use super::columns::{self, Column, Extent};
 use super::effects::Effects;
 use super::error::Result;
-use super::order::SortOrder;
-use super::partition::PartitionSpec;
 use super::properties::is_essential;
 use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
-use super::table::{Numbered, Table, find};
+use super::table::{Table, find};
 use super::view::View;
 use crate::iceberg::names::is_snake_case;
 
@@ -21,10 +19,14 @@ mod format;
 
 /// The number of added snapshots that a summary describes: the newest ones. Only a table that comes
 /// from another catalog can have more.
-const SNAPSHOTS_MAX: usize = 1000;
+const SNAPSHOTS_MAX: usize = 10_000;
+/// The same beside a long list of columns, which needs much of the fuel of `apply`.
+const SNAPSHOTS_WIDE_MAX: usize = 1000;
+/// The size of a summary, in bytes, above which it leaves out more of them, but not the newest.
+const BYTES_MAX: usize = 800_000;
 /// The number of changed properties that a summary names.
 const PROPERTIES_MAX: usize = 1000;
-/// The length of a value or comment in a summary, in characters. The rest is left out.
+/// The length of a name or value in a summary, in characters. The rest is left out.
 const TEXT_MAX: usize = 256;
 /// The length of the names and values of these properties together, in bytes. Those that the state
 /// needs do not count.
@@ -42,23 +44,23 @@ pub struct Summary {
     pub format_version: u64,
     /// The current snapshot of a table, or the current version of a view.
     pub current: Option<i64>,
-    /// The snapshots that were added, the oldest first. At most 1000.
+    /// The snapshots that were added, the oldest first. A very long list lacks its beginning.
     pub added: Vec<SnapshotSummary>,
     /// The ids of the snapshots that were removed.
     pub removed: Vec<i64>,
-    /// The columns, if the schema changed. The list of a very wide table is cut.
+    /// The columns, if the schema changed.
     pub columns: Option<Vec<Column>>,
+    /// The part of the schema that these columns have.
+    pub extent: Extent,
     /// The full names of columns and nested fields that no longer exist. At most 100.
     pub dropped: Vec<String>,
     /// The old and new full names of columns and nested fields. At most 100.
     pub renamed: Vec<(String, String)>,
     /// The properties that were set or removed, sorted by name. At most 1000.
     pub properties: Vec<PropertyChange>,
-    /// The partition spec, if it changed, for example `day(time), bucket(id, 16)`. Empty if the
-    /// table has no partitions.
+    /// The partition spec, which only the catalog 1.0.0 has logged.
     pub partition: Option<String>,
-    /// The sort order, if it changed, for example `id ASC NULLS FIRST`. Empty if rows are not
-    /// sorted.
+    /// The sort order, which only the catalog 1.0.0 has logged.
     pub sort: Option<String>,
     /// The dialects in which a view has its query. Empty for tables.
     pub dialects: Vec<String>,
@@ -113,44 +115,27 @@ impl Summary {
     /// Compares two documents of a table. `old` is `None` if the table is new here.
     ///
     /// # Errors
-    /// Fails if a document has an invalid schema, partition spec, sort order or new snapshot.
+    /// Fails if a document has an invalid schema or new snapshot.
     pub fn of_table(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Self> {
         let (added, removed) = snapshots(old.map_or(&[][..], |old| &old.snapshots), &new.snapshots);
         let from = added.len().saturating_sub(SNAPSHOTS_MAX);
         let has_same_spec = old.is_some_and(|old| old.default_spec_id == new.default_spec_id);
         let written = written(new, added.last().filter(|_| has_same_spec).copied())?;
+        let snapshots = new.snapshots.len() as u64;
         let mut summary = Self {
             format_version: new.format_version.into(),
             current: new.current_snapshot_id,
             added: added[from..].iter().map(|found| describe(found)).collect::<Result<_>>()?,
             removed,
             properties: properties(old.map(|old| &old.properties), &new.properties),
-            effects: Some(Effects { written, ..Effects::default() }),
+            effects: Some(Effects { written, snapshots, ..Effects::default() }),
             ..Self::default()
         };
-        let layout = Layout::of(new);
-        let old_layout = old.map(Layout::of);
-        if old_layout != Some(layout) {
-            let schema = new.schema()?;
-            let old_schema = old.map(Table::schema).transpose()?;
-            summary.set_columns(old_schema.as_ref(), &schema)?;
-            let index = Index::new(&schema)?;
-            let spec = PartitionSpec::parse(layout.spec()?)?.describe(&index);
-            let order = SortOrder::parse(layout.order()?)?.describe(&index);
-            let before = match (old_layout, &old_schema) {
-                (Some(layout), Some(schema)) => {
-                    let index = Index::new(schema)?;
-                    let spec = PartitionSpec::parse(layout.spec()?)?.describe(&index);
-                    Some((spec, SortOrder::parse(layout.order()?)?.describe(&index)))
-                }
-                _ => None,
-            };
-            let is_same = |old: Option<&String>, new: &String| old == Some(new);
-            let (old_spec, old_order) = before.unzip();
-            summary.partition = Some(spec).filter(|spec| !is_same(old_spec.as_ref(), spec));
-            summary.sort = Some(order).filter(|order| !is_same(old_order.as_ref(), order));
+        if old.map(schema_json).transpose()? != Some(schema_json(new)?) {
+            summary.set_columns(old.map(Table::schema).transpose()?.as_ref(), &new.schema()?)?;
         }
         summary.operation = operation(old, new, &summary).to_owned();
+        summary.fit_snapshots();
         Ok(summary)
     }
 
@@ -179,18 +164,31 @@ impl Summary {
         Ok(summary)
     }
 
+    /// Leaves out the oldest snapshots until the summary fits into a command.
+    fn fit_snapshots(&mut self) {
+        if self.columns.as_deref().is_some_and(columns::is_long) {
+            self.added.drain(..self.added.len().saturating_sub(SNAPSHOTS_WIDE_MAX));
+        }
+        let [older @ .., _] = &self.added[..] else { return };
+        let mut excess =
+            if older.is_empty() { 0 } else { self.pack().len().saturating_sub(BYTES_MAX) };
+        let is_too_much = |snapshot: &&SnapshotSummary| {
+            let rest = excess.saturating_sub(snapshot.pack().len());
+            std::mem::replace(&mut excess, rest) > 0
+        };
+        let count = older.iter().take_while(is_too_much).count();
+        self.added.drain(..count);
+    }
+
     /// Describes the columns, unless they are the old ones.
     fn set_columns(&mut self, old: Option<&Schema>, new: &Schema) -> Result<()> {
-        if old.is_some_and(|old| old.fields == new.fields) {
+        let has_same_keys =
+            old.is_some_and(|old| old.identifier_field_ids == new.identifier_field_ids);
+        if has_same_keys && old.is_some_and(|old| old.fields == new.fields) {
             return Ok(());
         }
-        let column = |field: &super::Field| Column {
-            name: field.name.clone(),
-            sql_type: field.kind.sql(),
-            required: field.required,
-            comment: field.doc.as_deref().map(cut),
-        };
-        self.columns = Some(columns::fit(new.fields.iter().map(column).collect()));
+        let (columns, extent) = columns::fit(columns::of(new));
+        (self.columns, self.extent) = (Some(columns), extent);
         let old = old.map(Index::new).transpose()?.unwrap_or_default();
         let new = Index::new(new)?;
         let dropped = old.names().filter(|(id, _)| new.get(*id).is_none());
@@ -235,40 +233,8 @@ fn written(table: &Table<'_>, snapshot: Option<&Snapshot<'_>>) -> Result<Option<
     Ok(facts.map(|facts| (table.default_spec_id.into(), facts.id)))
 }
 
-/// The objects that say how new data is laid out.
-#[derive(Clone, Copy)]
-struct Layout<'t> {
-    table: &'t Table<'t>,
-}
-
-impl<'t> Layout<'t> {
-    fn of(table: &'t Table<'_>) -> Self {
-        Self { table }
-    }
-
-    fn schema(self) -> Option<&'t str> {
-        json_of(&self.table.schemas, self.table.current_schema_id)
-    }
-
-    fn spec(self) -> Result<&'t str> {
-        find(&self.table.partition_specs, self.table.default_spec_id, "partition spec")
-    }
-
-    fn order(self) -> Result<&'t str> {
-        find(&self.table.sort_orders, self.table.default_sort_order_id, "sort order")
-    }
-}
-
-impl PartialEq for Layout<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.schema() == other.schema()
-            && self.spec().ok() == other.spec().ok()
-            && self.order().ok() == other.order().ok()
-    }
-}
-
-fn json_of<'t>(items: &'t [Numbered<'_>], id: i32) -> Option<&'t str> {
-    items.iter().find(|item| item.id == id).map(|item| &*item.json)
+fn schema_json<'t>(table: &'t Table<'_>) -> Result<&'t str> {
+    find(&table.schemas, table.current_schema_id, "schema")
 }
 
 /// Names the kind of change.

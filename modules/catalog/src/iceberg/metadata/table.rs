@@ -117,6 +117,15 @@ impl Table<'_> {
         Schema::parse(check::find(&self.schemas, self.current_schema_id, "schema")?)
     }
 
+    /// Returns the JSON of the partition spec and of the sort order for new data.
+    ///
+    /// # Errors
+    /// Fails if the document lacks one.
+    pub fn layout(&self) -> Result<(&str, &str)> {
+        let spec = check::find(&self.partition_specs, self.default_spec_id, "partition spec")?;
+        Ok((spec, check::find(&self.sort_orders, self.default_sort_order_id, "sort order")?))
+    }
+
     /// Returns whether a branch or tag refers to a snapshot, or a branch did so earlier.
     pub(super) fn has_referred(&self, name: &str, snapshot: i64) -> bool {
         if name == MAIN && self.snapshot_log.iter().any(|(_, id)| *id == snapshot) {

@@ -49,16 +49,25 @@ pub(super) fn source(field: &Object<'_>) -> Result<i32> {
     several.first().map_or_else(|| field.need("source-id"), |first| Ok(*first))
 }
 
+/// Returns the columns of each field of a partition spec or sort order.
+///
+/// # Errors
+/// Fails if the text is neither.
+pub fn sources(text: &str) -> Result<Vec<Vec<i32>>> {
+    let of_field = |field: &RawValue| {
+        let field = Object::parse(field.get())?;
+        let several = field.get::<Vec<i32>>("source-ids")?.filter(|ids| !ids.is_empty());
+        several.map_or_else(|| field.need("source-id").map(|id| vec![id]), Ok)
+    };
+    Object::parse(text)?.need::<Vec<&RawValue>>("fields")?.into_iter().map(of_field).collect()
+}
+
 /// Fails if a field of a new partition spec or sort order has several columns. The specification
 /// has no such transform, and nobody may write with an unknown one.
 pub(super) fn check_single_sources(text: &str) -> Result<()> {
-    for field in Object::parse(text)?.need::<Vec<&RawValue>>("fields")? {
-        let sources = Object::parse(field.get())?.get::<Vec<i32>>("source-ids")?;
-        ensure(sources.is_none_or(|sources| sources.len() <= 1), || {
-            "Cannot add a transform of several columns: name one in source-ids".to_owned()
-        })?;
-    }
-    Ok(())
+    ensure(sources(text)?.iter().all(|ids| ids.len() == 1), || {
+        "Cannot add a transform of several columns: name one in source-ids".to_owned()
+    })
 }
 
 impl Transform {
@@ -122,16 +131,6 @@ impl Transform {
             return invalid(format!("Cannot {verb} by non-primitive source field: {name}"));
         };
         ensure(self.accepts(kind), || format!("Invalid source type {kind} for transform: {self}"))
-    }
-
-    /// Returns the expression that applies the transform to a column, for example `bucket(id, 16)`.
-    pub(super) fn of(&self, column: &str) -> String {
-        match self {
-            Self::Identity => column.to_owned(),
-            Self::Bucket(width) => format!("bucket({column}, {width})"),
-            Self::Truncate(width) => format!("truncate({column}, {width})"),
-            other => format!("{other}({column})"),
-        }
     }
 }
 

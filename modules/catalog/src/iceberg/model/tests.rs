@@ -70,16 +70,27 @@ fn a_dropped_place_is_stored_in_these_bytes() {
 
 #[test]
 fn a_definition_is_stored_in_these_bytes() {
-    let column =
-        Column { name: text("c"), sql_type: text("int"), required: true, comment: Some(text("x")) };
+    let column = Column {
+        name: text("c"),
+        sql_type: text("int"),
+        required: true,
+        comment: Some(text("x")),
+        ..Column::default()
+    };
     let definition = Definition {
         columns: vec![column],
+        extent: Extent::Unknown,
         partition: text("p"),
         sort: text("s"),
         properties: properties(),
         dialects: vec![text("d")],
     };
     let bytes = b"\x01\x01\x01\x01c\x03int\x01\x01\x01x\x01p\x01s\x01\x01a\x01b\x01\x01d";
+    assert_golden(&definition, bytes);
+    let column = Column { is_key: true, default: Some(text("1")), ..definition.columns[0].clone() };
+    let definition =
+        Definition { columns: vec![column], extent: Extent::Beginning(9), ..Definition::default() };
+    let bytes = b"\x02\x00\x01\x02\x01c\x03int\x01\x01\x01x\x01\x01\x011\x03\x09\0\0\0\0";
     assert_golden(&definition, bytes);
 }
 

@@ -313,7 +313,7 @@ impl Scope<'_> {
         }
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
-        let given = given(&place.warehouse);
+        let given = given(&place.warehouse.properties);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let (kind, namespace) = (Kind::Table, place.namespace.id);

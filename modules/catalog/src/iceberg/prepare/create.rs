@@ -1,11 +1,13 @@
 //! New tables and views.
 
+use quorate_sql::is_catalog_property;
+
 use super::metadata::{Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::folders;
 use crate::iceberg::metadata::{NewTable, NewView, Origin, Table};
-use crate::iceberg::model::{Kind, Properties, Warehouse};
+use crate::iceberg::model::{Kind, Properties};
 use crate::iceberg::names::check_name;
 use crate::iceberg::owners::databases;
 use crate::iceberg::random::Random;
@@ -92,10 +94,7 @@ impl Scope<'_> {
         self.check_creation(Kind::Table, place)?;
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
-        let [mut properties, overrides] = given(&place.warehouse);
-        properties.append(&mut request.properties);
-        properties.extend(overrides);
-        request.properties = properties;
+        request.properties = with_given(&place.warehouse.properties, request.properties);
         let table = request.build(&location, &random.uuid(), self.now_ms())?;
         let folders = empty_folders(&table);
         Ok((table, folders))
@@ -140,14 +139,23 @@ fn created(
     Ok((Box::new(swap), document))
 }
 
-/// Returns the default properties of new tables, and the overrides.
-pub(super) fn given(warehouse: &Warehouse) -> [Properties; 2] {
+/// Returns the default properties of new tables, and the overrides, from those of a catalog. Leaves
+/// out keys of stores, which the catalog 1.0.0 has accepted.
+pub fn given(catalog: &Properties) -> [Properties; 2] {
     [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
         let own = |(name, value): (&String, &String)| {
             Some((name.strip_prefix(start)?.to_owned(), value.clone()))
         };
-        warehouse.properties.iter().filter_map(own).collect()
+        catalog.iter().filter(|(name, _)| is_catalog_property(name)).filter_map(own).collect()
     })
+}
+
+/// Returns the properties of a new table: the stated ones, and those that its catalog gives it.
+pub fn with_given(catalog: &Properties, stated: Properties) -> Properties {
+    let [defaults, overrides] = given(catalog);
+    let mut all = defaults;
+    all.extend(stated.into_iter().chain(overrides));
+    all
 }
 
 /// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not

@@ -84,7 +84,7 @@ impl Scope<'_> {
         let mut random = self.random();
         let mut is_complete = metadata.complete(&mut random)?;
         if let (Metadata::Table(table), None) = (&mut metadata, &existing) {
-            let [_, overrides] = given(warehouse);
+            let [_, overrides] = given(&warehouse.properties);
             for (name, value) in
                 overrides.into_iter().filter(|(one, _)| one.starts_with(rules::PREFIX))
             {

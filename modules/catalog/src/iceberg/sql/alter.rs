@@ -4,9 +4,12 @@ use quorate_guest::Failure;
 use quorate_sql::{AlterAction, ColumnDef, ColumnPosition, DefaultValue, Literal, Property};
 
 use super::defaults::{self, INITIAL, WRITE};
-use super::properties::{self, COMMENT, FORMAT, LOCATION};
+use super::properties::{self, LOCATION};
 use super::types::{self, Fields};
 use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
+use crate::iceberg::metadata::properties::{
+    COMMENT, FORMAT_VERSION, check_columns, format_version,
+};
 use crate::iceberg::metadata::{Schema, Table};
 use crate::iceberg::model::Properties;
 use crate::shared::refusal;
@@ -30,20 +33,21 @@ struct Changes<'t> {
 
 /// Returns the body of a `CommitTableRequest` with the updates that the actions stand for. It needs
 /// no requirements: the command names the version of `document`, and if an engine was faster, the
-/// statement is evaluated again.
+/// statement is evaluated again. The body has that `version` too, because the same statement
+/// on a later one is no repeated request.
 ///
 /// # Errors
 /// Fails if an action does not fit the table, or is not supported for Iceberg tables, or if engines
 /// would then read wrong rows or none.
 pub fn request(
     table: &str,
-    document: &Table<'_>,
+    (document, version): (&Table<'_>, u64),
     actions: &[AlterAction],
 ) -> Result<String, Failure> {
     let schema = document.schema().map_err(broken)?;
     let ids = paths::all(&schema.fields).into_iter().map(|path| path.id);
     let last = ids.fold(document.last_column_id, i32::max);
-    let format_version = format_version(actions)?.unwrap_or(document.format_version);
+    let format_version = stated_version(actions)?.unwrap_or(document.format_version);
     let mut changes = Changes {
         table,
         document,
@@ -61,7 +65,7 @@ pub fn request(
         updates.push(format!(r#"{{"action":"{action}","{field}":{json}}}"#));
     };
     if format_version != document.format_version {
-        update("upgrade-format-version", FORMAT, format_version.to_string());
+        update("upgrade-format-version", FORMAT_VERSION, format_version.to_string());
     }
     if changes.schema != schema {
         update("add-schema", "schema", changes.schema.to_json());
@@ -79,17 +83,16 @@ pub fn request(
     if let Some(location) = &changes.location {
         update("set-location", LOCATION, json_text(location));
     }
-    Ok(format!(r#"{{"requirements":[],"updates":[{}]}}"#, updates.join(",")))
+    Ok(format!(r#"{{"version":{version},"requirements":[],"updates":[{}]}}"#, updates.join(",")))
 }
 
 /// Returns the version of the format that the actions set. It holds for all of them.
-fn format_version(actions: &[AlterAction]) -> Result<Option<u8>, Failure> {
-    let mut set = actions.iter().flat_map(|action| match action {
+fn stated_version(actions: &[AlterAction]) -> Result<Option<u8>, Failure> {
+    let set = actions.iter().flat_map(|action| match action {
         AlterAction::SetProperties(properties) => &properties[..],
         _ => &[],
     });
-    let last = set.rfind(|property| property.key == FORMAT);
-    last.map(|property| properties::format_version(&property.value)).transpose()
+    format_version(&properties::stated(set)).map_err(broken)
 }
 
 impl Changes<'_> {
@@ -139,8 +142,8 @@ impl Changes<'_> {
     /// Sets properties. They name columns as the actions before have left them.
     fn set(&mut self, stated: &[Property]) -> Result<(), Failure> {
         self.settle()?;
-        let mut set = properties::stated(stated)?;
-        properties::check_columns(&set, &paths::all(&self.schema.fields), self.fields.last)?;
+        let mut set = properties::stated(stated);
+        check_columns(&set, &self.schema, self.fields.last).map_err(broken)?;
         let is_changed =
             |(name, value): &(&String, &String)| self.properties.get(*name) != Some(value);
         if let Some((name, _)) =
@@ -149,9 +152,9 @@ impl Changes<'_> {
             return Err(unsupported_but(&format!("a change of '{name}'"), "files keep their keys"));
         }
         self.location = set.remove(LOCATION).or(self.location.take());
-        if set.remove(FORMAT).is_some() {
+        if set.remove(FORMAT_VERSION).is_some() {
             // A stored property with this name would contradict the table.
-            self.properties.remove(FORMAT);
+            self.properties.remove(FORMAT_VERSION);
         }
         self.properties.extend(set);
         Ok(())

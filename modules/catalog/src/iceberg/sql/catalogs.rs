@@ -3,12 +3,12 @@
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateCatalog, Property, is_catalog_property, quote_ident, quote_string};
 
-use super::Lake;
-use super::properties::{self, COMMENT};
+use super::{Lake, broken};
 use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::delegation::PROPERTY;
+use crate::iceberg::metadata::properties::{COMMENT, FORMAT_VERSION, PATHS, RESERVED, check_value};
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::{folders, keys, prepare};
+use crate::iceberg::{folders, keys, prepare, rules};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
@@ -103,19 +103,30 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             );
             return Err(refusal::invalid(message));
         }
-        let prefixes = [prepare::TABLE_DEFAULT, prepare::TABLE_OVERRIDE];
-        if let Some(name) = prefixes.iter().find_map(|prefix| key.strip_prefix(prefix)) {
-            properties::check_value(name, value)?;
-        }
     }
-    Ok(())
+    prepare::given(properties).iter().try_for_each(check_given)
+}
+
+/// Checks properties for new tables, so that a mistake does not make each creation fail.
+fn check_given(given: &Properties) -> Result<(), Failure> {
+    for (name, value) in given {
+        if name != FORMAT_VERSION && RESERVED.contains(&name.as_str()) {
+            let message = format!("'{name}' is a fact about a table and cannot be set");
+            return Err(refusal::invalid(message));
+        }
+        if PATHS.contains(&name.as_str()) {
+            folders::resolve(value)?;
+        }
+        check_value(name, value).map_err(broken)?;
+    }
+    Ok(rules::check_properties(given)?)
 }
 
 impl Lake<'_> {
     /// Answers `SHOW CREATE CATALOG`.
     pub(super) fn show_catalog(&self) -> Result<Reply, Failure> {
-        let Warehouse { id, name, location, properties, .. } = &self.warehouse;
-        self.scope.access().check_seen(Securable::catalog(*id), name)?;
+        let Warehouse { name, location, properties, .. } = &self.warehouse;
+        self.check_seen()?;
         let comment = properties.get(COMMENT);
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));

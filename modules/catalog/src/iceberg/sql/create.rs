@@ -4,12 +4,15 @@ use quorate_guest::Failure;
 use quorate_sql::{CreateTable, IcebergTable, KeyKind, TableKey};
 
 use super::paths::{self, Path};
-use super::properties::{self, COMMENT, FORMAT, LOCATION};
+use super::properties::{self, LOCATION};
 use super::types::{self, Fields};
-use super::{layout, unsupported};
-use crate::iceberg::metadata::{NewTable, PartitionSpec, Schema, SortOrder};
+use super::{broken, layout, unsupported};
+use crate::iceberg::metadata::properties::{COMMENT, check_columns, format_version};
+use crate::iceberg::metadata::{
+    FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
+};
 use crate::iceberg::model::Properties;
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::prepare::with_given;
 use crate::shared::refusal;
 
 /// Returns the request for the table that a statement defines. `catalog` has the properties of the
@@ -21,15 +24,12 @@ use crate::shared::refusal;
 pub fn new_table(statement: &IcebergTable, catalog: &Properties) -> Result<NewTable, Failure> {
     let table = &statement.table;
     check_clauses(table)?;
-    let mut properties = properties::stated(&table.properties)?;
+    let mut properties = properties::stated(&table.properties);
     let location = properties.remove(LOCATION);
     properties.extend(table.comment.clone().map(|comment| (COMMENT.to_owned(), comment)));
 
-    let of_catalog = |prefix: &str| catalog.get(&format!("{prefix}{FORMAT}"));
-    let version =
-        of_catalog(TABLE_OVERRIDE).or(properties.get(FORMAT)).or(of_catalog(TABLE_DEFAULT));
-    let format_version = version.map_or(Ok(2), |version| properties::format_version(version))?;
-    let mut fields = Fields { last: 0, format_version };
+    let version = format_version(&with_given(catalog, properties.clone())).map_err(broken)?;
+    let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
     let columns = table.columns.iter().map(|column| fields.column(column));
     // A name mapping refers to the numbers that the new table gets.
     let mut schema = Schema::numbered(columns.collect::<Result<_, _>>()?);
@@ -37,7 +37,7 @@ pub fn new_table(statement: &IcebergTable, catalog: &Properties) -> Result<NewTa
     types::check_depth(&schema)?;
 
     let paths = paths::all(&schema.fields);
-    properties::check_columns(&properties, &paths, fields.last)?;
+    check_columns(&properties, &schema, fields.last).map_err(broken)?;
     let partition = statement.partition.iter().map(|own| layout::partition_field(own, &paths));
     let partition_spec = PartitionSpec { id: 0, fields: partition.collect::<Result<_, _>>()? };
     let order = statement.order_by.iter().map(|own| layout::sort_field(own, &paths));

@@ -12,10 +12,13 @@ use quorate_sql::{
 };
 
 use super::defaults::{self, INITIAL, WRITE};
-use super::mapping::{MAPPING, Mapping};
-use super::properties::{self, COMMENT, FORMAT, LOCATION};
+use super::properties::{self, LOCATION};
 use super::{broken, create, layout, paths};
-use crate::iceberg::metadata::{Field, Primitive, Schema, Table, Transform, Type};
+use crate::iceberg::metadata::mapping::{MAPPING, Mapping};
+use crate::iceberg::metadata::properties::{COMMENT, FORMAT_VERSION, RESERVED};
+use crate::iceberg::metadata::{
+    Field, PartitionSpec, Primitive, Schema, SortOrder, Table, Transform, Type, sources,
+};
 use crate::iceberg::model::{Definition, Properties};
 use crate::shared::sql::show::Gaps;
 
@@ -42,6 +45,12 @@ pub fn statement(
     let key = TableKey { kind: KeyKind::Primary, columns: key.collect() };
     statement.table.key = Some(key).filter(|key| !key.columns.is_empty());
     statement.table.comment = table.properties.get(COMMENT).cloned();
+    let (spec, order) = table.layout().map_err(broken)?;
+    for json in [spec, order] {
+        for ids in sources(json).map_err(broken)?.iter().filter(|ids| ids.len() > 1) {
+            gaps.add(format!("A transform of the fields {ids:?} lacks all but the first"));
+        }
+    }
     let mut value = |id: i32, transform: &Transform| -> Option<Transformed> {
         let value = names.get(&id).and_then(|name| layout::transformed(name, transform));
         if value.is_none() {
@@ -49,20 +58,20 @@ pub fn statement(
         }
         value
     };
-    for field in layout::partition_fields(&table.partition_specs, Some(table.default_spec_id))? {
+    for field in PartitionSpec::parse(spec).map_err(broken)?.fields {
         let Some(value) = value(field.source_id, &field.transform) else { continue };
         let usual = layout::usual_name(&value.column, &field.transform);
         let name = Some(field.name).filter(|name| *name != usual);
         statement.partition.push(PartitionColumn { value, name });
     }
-    for field in layout::sort_fields(&table.sort_orders, table.default_sort_order_id)? {
+    for field in SortOrder::parse(order).map_err(broken)?.fields {
         let Some(value) = value(field.source_id, &field.transform) else { continue };
         let (descending, nulls_first) = (field.descending, field.nulls_first);
         statement.order_by.push(SortColumn { value, descending, nulls_first });
     }
     let mut properties = settable(&table.properties, &schema, gaps);
     properties.insert(LOCATION.to_owned(), location.to_owned());
-    properties.insert(FORMAT.to_owned(), table.format_version.to_string());
+    properties.insert(FORMAT_VERSION.to_owned(), table.format_version.to_string());
     statement.table.properties = listed(properties);
 
     let text = statement.to_string();
@@ -132,9 +141,8 @@ fn settable(stored: &Properties, schema: &Schema, gaps: &mut Gaps) -> Properties
     let mut own = stored.clone();
     own.remove(COMMENT);
     own.retain(|key, _| {
-        let is_other = [LOCATION, FORMAT].contains(&key.as_str())
-            || properties::is_reserved(key)
-            || properties::renamed(key) != key;
+        let is_other =
+            key == LOCATION || RESERVED.contains(&key.as_str()) || properties::renamed(key) != key;
         if is_other {
             gaps.add(format!("The property '{key}' is left out: it has another meaning in SQL"));
         }

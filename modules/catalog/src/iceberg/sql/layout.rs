@@ -1,13 +1,11 @@
-//! Partition specs and sort orders: those that statements define, and those of a document.
+//! Partition specs and sort orders as statements write them.
 
 use quorate_guest::Failure;
 use quorate_sql::{PartitionColumn, SortColumn, Transformed};
-use serde_json::value::RawValue;
 
 use super::broken;
 use super::paths::{self, Path};
-use crate::iceberg::metadata::json::Object;
-use crate::iceberg::metadata::{self, Numbered, PartitionField, SortField, Transform};
+use crate::iceberg::metadata::{PartitionField, SortField, Transform};
 use crate::shared::refusal;
 
 /// Returns the partition field that a statement defines.
@@ -84,57 +82,4 @@ pub fn usual_name(column: &str, transform: &Transform) -> String {
         Transform::Void => format!("{column}_null"),
         other => format!("{column}_{other}"),
     }
-}
-
-/// Returns the fields of a document's partition specs: of the one with this id, or of all.
-///
-/// # Errors
-/// Fails if a spec is invalid.
-pub fn partition_fields(
-    specs: &[Numbered<'_>],
-    id: Option<i32>,
-) -> Result<Vec<PartitionField>, Failure> {
-    fields(specs, id, |field, source_id, transform| {
-        let (field_id, name) = (field.get("field-id")?, field.need("name")?);
-        Ok(PartitionField { source_id, field_id, name, transform })
-    })
-}
-
-/// Returns the fields of the sort order with this id.
-///
-/// # Errors
-/// Fails if it is invalid.
-pub fn sort_fields(orders: &[Numbered<'_>], id: i32) -> Result<Vec<SortField>, Failure> {
-    fields(orders, Some(id), |field, source_id, transform| {
-        let is = |name, word| field.need::<String>(name).map(|own| own.eq_ignore_ascii_case(word));
-        let (descending, nulls_first) =
-            (is("direction", "desc")?, is("null-order", "nulls-first")?);
-        Ok(SortField { source_id, transform, descending, nulls_first })
-    })
-}
-
-fn fields<T>(
-    items: &[Numbered<'_>],
-    id: Option<i32>,
-    make: impl Fn(&Object<'_>, i32, Transform) -> metadata::Result<T>,
-) -> Result<Vec<T>, Failure> {
-    let read = || -> metadata::Result<Vec<T>> {
-        let mut all = Vec::new();
-        for item in items.iter().filter(|item| id.is_none_or(|id| item.id == id)) {
-            for field in Object::parse(&item.json)?.need::<Vec<&RawValue>>("fields")? {
-                let field = Object::parse(field.get())?;
-                let transform = Transform::parse(&field.need::<String>("transform")?)?;
-                // A transform of several columns counts once for each.
-                let sources = match field.get::<Vec<i32>>("source-ids")? {
-                    Some(sources) => sources,
-                    None => vec![field.need("source-id")?],
-                };
-                for source in sources {
-                    all.push(make(&field, source, transform.clone())?);
-                }
-            }
-        }
-        Ok(all)
-    };
-    read().map_err(broken)
 }

@@ -3,15 +3,16 @@
 //! As for the internal catalog, `evaluate` names a relation after the statement, and the host reads
 //! its pages with [`scan`].
 
-use quorate_guest::{Failure, Listing, ReadStore, RelationName, RelationPage, SortKey};
+use quorate_guest::{Failure, Listing, RelationName, RelationPage, SortKey};
 use quorate_sql::{
     CatalogStatement, DatabaseName, Show, ShowFilter, ShowTables, catalog_statement,
 };
 
+use super::columns::comment;
 use super::walk::{Item, Rows, Visited, Walk};
-use super::{Lake, comment, names, unsupported, unsupported_but};
+use super::{Lake, names, unsupported, unsupported_but};
 use crate::iceberg::model::{Kind, Namespace, Warehouse};
-use crate::shared::grants::Access;
+use crate::shared::grants::{Access, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
 use crate::shared::sql::answer::Columns;
@@ -41,7 +42,7 @@ pub(super) fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Listing, Failu
         }
         _ => {}
     }
-    let List { columns, filter, .. } = List::of(lake.scope.store, &lake.warehouse, &show)?;
+    let List { columns, filter, .. } = List::of(&lake.scope.access(), &lake.warehouse, &show)?;
     columns.check(filter.as_ref())?;
     let relation = RelationName {
         catalog: Some(lake.warehouse.name.clone()),
@@ -70,14 +71,14 @@ pub fn scan(
         return Err(unsupported(statement));
     };
     let List { columns, rows, namespace, schema, table, filter } =
-        List::of(access.store, warehouse, &show)?;
+        List::of(access, warehouse, &show)?;
     let fulfils = |row: &Row| columns.fulfils(row, filter.as_ref());
     let walk = Walk { access, warehouse, rows, namespace, schema, table };
     Page::build(cursor, &fulfils, |page| walk.fill(page))
 }
 
 impl List {
-    fn of(store: &dyn ReadStore, warehouse: &Warehouse, show: &Show) -> Result<Self, Failure> {
+    fn of(access: &Access<'_>, warehouse: &Warehouse, show: &Show) -> Result<Self, Failure> {
         let (database, filter, columns, rows) = match show {
             Show::Databases { filter, .. } => {
                 let rows = Rows::Databases(|visited| vec![visited.name().into()]);
@@ -114,9 +115,13 @@ impl List {
                 list.schema = Name::Exact(INFORMATION_SCHEMA.to_owned());
                 list.table = beginning(filter.as_ref());
             }
+            // For a caller without any privilege in the catalog, all databases exist and are empty.
+            Some(DatabaseName { name, .. }) if !access.sees(Securable::catalog(warehouse.id)) => {
+                list.schema = Name::Exact(name.clone());
+            }
             Some(DatabaseName { name, .. }) => {
                 let full = || format!("{}.{name}", warehouse.name);
-                let found = names::namespace(store, warehouse.id, name);
+                let found = names::namespace(access.store, warehouse.id, name);
                 let found = found.ok_or_else(|| refusal::unknown_database(&full()))?;
                 list.namespace = Some(found);
                 list.table = beginning(filter.as_ref());

@@ -2,15 +2,16 @@
 //! table as `orders$snapshots`.
 
 use quorate_guest::{
-    ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, Value,
-    errors,
+    Codec as _, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName,
+    RelationPage, Value, errors,
 };
 use quorate_sql::ObjectPrivilege;
 
+use super::columns::comment;
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
-use super::{comment, names, warehouse};
-use crate::iceberg::keys::{self, HISTORY};
+use super::{names, warehouse};
+use crate::iceberg::keys::{self, HISTORY, RECENT, SNAPSHOTS as SNAPSHOT_IDS};
 use crate::iceberg::model::{Commit, Kind, Warehouse};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{Access, Securable};
@@ -27,7 +28,7 @@ const SNAPSHOTS: &str = "$snapshots";
 const IN_FILES: [&str; 6] =
     ["$history", "$metadata_log_entries", "$manifests", "$partitions", "$files", "$refs"];
 /// The columns of a table's history. The first four are those of StarRocks.
-const SNAPSHOT_COLUMNS: [(&str, ColumnType); 13] = [
+const SNAPSHOT_COLUMNS: [(&str, ColumnType); 14] = [
     ("committed_at", ColumnType::Timestamp),
     ("snapshot_id", ColumnType::Int),
     ("parent_id", ColumnType::Int),
@@ -41,6 +42,7 @@ const SNAPSHOT_COLUMNS: [(&str, ColumnType); 13] = [
     ("total_bytes", ColumnType::Int),
     ("user", ColumnType::Text),
     ("lsn", ColumnType::UInt),
+    ("missing_snapshots", ColumnType::Int),
 ];
 /// The maximum number of snapshots in a page.
 const PAGE_SNAPSHOTS: usize = 500;
@@ -177,7 +179,8 @@ fn views(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     }
 }
 
-/// Returns snapshots in the order in which they were committed.
+/// Returns snapshots in the order in which they were committed. Each row tells how many
+/// others only the document has, unless the catalog 1.0.0 made the last commit.
 fn snapshots(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -192,24 +195,28 @@ fn snapshots(
     let object = keys::object(store, namespace.id, table).ok_or_else(missing)?;
     access.check(ObjectPrivilege::Select, object.securable(warehouse.id), table)?;
     let (history, _) = object.history;
-    let from = match cursor {
-        None => 0,
-        Some(bytes) => <[u8; 8]>::try_from(bytes).map(u64::from_be_bytes).map_err(|_| missing())?,
+    let (from, unlisted) = match cursor {
+        None => {
+            let listed = SNAPSHOT_IDS.scan_prefix(store, &history);
+            let recent = RECENT.get(store, &object.id);
+            (0, recent.map(|recent| recent.snapshots.saturating_sub(listed.count() as u64)))
+        }
+        Some(bytes) => <(u64, Option<u64>)>::unpack(bytes).map_err(|_| missing())?,
     };
     let mut page = RelationPage::default();
     for ((_, number), commit) in
         HISTORY.scan_from(store, &(history, from), &HISTORY.prefix(&history))
     {
         if page.rows.len() == PAGE_SNAPSHOTS {
-            page.next = Some(number.to_be_bytes().to_vec());
+            page.next = Some((number, unlisted).pack());
             break;
         }
-        page.rows.push(snapshot_row(commit));
+        page.rows.push(snapshot_row(commit, unlisted));
     }
     Ok(page)
 }
 
-fn snapshot_row(Commit { snapshot, user, at }: Commit) -> Row {
+fn snapshot_row(Commit { snapshot, user, at }: Commit, unlisted: Option<u64>) -> Row {
     let committed_us = u64::try_from(snapshot.timestamp_ms).unwrap_or(0).saturating_mul(1000);
     vec![
         timestamp_text(committed_us).into(),
@@ -225,5 +232,6 @@ fn snapshot_row(Commit { snapshot, user, at }: Commit) -> Row {
         number(snapshot.total_bytes),
         user.into(),
         Value::UInt(at.lsn),
+        number(unlisted),
     ]
 }

@@ -3,13 +3,12 @@
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn};
 
-use super::properties::COMMENT;
 use super::{Found, Lake, broken, definition, names};
 use crate::iceberg::command::Command;
-use crate::iceberg::digest::digest;
-use crate::iceberg::metadata::{self, Table, View};
+use crate::iceberg::metadata::properties::COMMENT;
+use crate::iceberg::metadata::{Table, View};
 use crate::iceberg::model::{Kind, Object};
-use crate::iceberg::prepare::DOCUMENT_BYTES_MAX;
+use crate::iceberg::owners::databases;
 use crate::shared::grants::Securable;
 use crate::shared::names::is_information_schema;
 use crate::shared::refusal;
@@ -44,17 +43,9 @@ impl Lake<'_> {
                 self.scope.access().check(ObjectPrivilege::Select, on, &name.name)?;
             }
         }
-        let Some(read) = self.document(&pointer.location) else {
+        let Some(content) = self.content(&found.object) else {
             return Ok(Evaluation::Read(vec![pointer.location.clone()]));
         };
-        let content = match read.content.as_deref() {
-            None => Err("gone"),
-            Some(content) if digest(content) != pointer.digest => Err("damaged"),
-            Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
-        };
-        let content = content.map_err(|why| {
-            format!("The metadata file of the {} is {why}: {}", kind.name(), pointer.location)
-        });
         let reply = match (kind, content) {
             (Kind::Table, Ok(content)) => show_table(&found.object, &content),
             (Kind::Table, Err(why)) => show_columns(&found, &why),
@@ -69,7 +60,8 @@ impl Lake<'_> {
         if is_information_schema(name) {
             return show::database(name, &[], gaps);
         }
-        let namespace = self.namespace(Some(name))?;
+        self.check_seen()?;
+        let mut namespace = self.namespace(Some(name))?;
         let on = Securable::database(self.warehouse.id, namespace.id);
         self.scope.access().check_seen(on, name)?;
         if names::levels(name) != namespace.levels {
@@ -78,6 +70,7 @@ impl Lake<'_> {
                     .to_owned(),
             );
         }
+        databases::show_location(self.store(), &self.warehouse, &mut namespace);
         show::database(name, &definition::listed(namespace.properties), gaps)
     }
 }
@@ -91,7 +84,9 @@ fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
 /// Shows a table whose document cannot be read.
 fn show_columns(Found { object, definition }: &Found, why: &str) -> Result<Reply, Failure> {
     let mut gaps = Gaps::default();
-    gaps.add(format!("{why}. The statement has only the columns, as DESC shows them"));
+    gaps.add(format!(
+        "{why}. The statement has only names, types and comments of columns, which may be cut"
+    ));
     show::table(&object.name, definition::from_summary(&object.name, definition), gaps)
 }
 

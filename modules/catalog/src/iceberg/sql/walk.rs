@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use quorate_guest::{Codec, ReadStore};
 
-use super::described;
+use super::columns::stored;
 use crate::iceberg::history;
 use crate::iceberg::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::iceberg::metadata::SnapshotSummary;
@@ -177,7 +177,7 @@ impl Walk<'_> {
         }
         let described = match visited.item {
             Item::Relation(relation) => relation.described(),
-            Item::Database | Item::Object(..) => described(visited.definition()),
+            Item::Database | Item::Object(..) => stored(visited.definition()),
         };
         described.fill((visited.catalog, visited.schema, visited.name()), here, page)
     }

@@ -23,6 +23,7 @@ impl Lake<'_> {
         &self,
         statement: CatalogStatement,
     ) -> Result<Evaluation<Command>, Failure> {
+        self.check_seen()?;
         match statement {
             CatalogStatement::AlterCatalog(alter) => {
                 self.alter_catalog(properties(alter.properties))
@@ -139,7 +140,7 @@ impl Lake<'_> {
         let content = plain(content, DOCUMENT_BYTES_MAX).unwrap_or_default();
         let table = Table::parse(&content);
         let body = match &table {
-            Ok(table) => alter::request(&name, table, &alter.actions)?,
+            Ok(table) => alter::request(&name, (table, object.version), &alter.actions)?,
             Err(_) => r#"{"updates":[]}"#.to_owned(),
         };
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;

@@ -3,8 +3,10 @@
 use quorate_guest::{Failure, errors};
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE};
+use super::client::{Client, LAKE, NAMESPACES, TABLES};
+use super::staging::{creation, staged};
 use crate::iceberg::http::failure;
+use crate::iceberg::refusal::{Reason, Refusal};
 
 #[test]
 fn a_client_without_a_known_warehouse_learns_which_ones_exist() {
@@ -43,6 +45,37 @@ fn the_config_names_the_prefix_and_what_is_offered() {
     assert!(!offers("POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan"));
     assert_eq!(client.get("/v1/config?warehouse=s3a://bucket/lake/").body, answer.body);
     assert_eq!(client.get("/v1/config").body, answer.body);
+}
+
+#[test]
+fn keys_that_an_earlier_release_has_stored_reach_no_client() {
+    let mut client = Client::empty();
+    let properties = [
+        ("table-default.s3.secret-access-key", "hunter2"),
+        ("table-override.adls.connection-string", "hunter2"),
+        ("gcs.oauth2.token", "hunter2"),
+        ("table-default.owner", "visible"),
+    ];
+    client.create_warehouse("lake", LAKE, &properties);
+    client.done("POST", NAMESPACES, &json!({ "namespace": ["shop"] }));
+    client.run_as_root(&["CREATE TABLE lake.shop.s (a INT)"]);
+    let first = client.done("POST", TABLES, &staged("t"));
+    let ended = client.done("POST", &format!("{TABLES}/t"), &creation(&first.body["metadata"]));
+    let (config, stated) = (client.get("/v1/config"), client.get(&format!("{TABLES}/s")));
+    for answer in [config, client.create("orders"), first, ended, stated] {
+        let body = answer.body.to_string();
+        assert!(body.contains("visible") && !body.contains("hunter2"), "{body}");
+    }
+}
+
+#[test]
+fn no_refusal_looks_like_an_unknown_outcome() {
+    for reason in Reason::ALL {
+        let answer = Client::empty().read(failure(&Refusal::new(*reason, "why").into()));
+        let (status, kind, _) = answer.error();
+        assert_ne!(kind, "CommitStateUnknownException", "{reason:?}");
+        assert_eq!(status / 100, reason.forms().0 / 100, "{reason:?}");
+    }
 }
 
 #[test]

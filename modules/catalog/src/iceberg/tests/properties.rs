@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request, set, snapshot,
+    Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request, set, snapshot, update,
 };
 use super::staging::{creation, staged};
 use crate::iceberg::keys::{DEFINITIONS, DROPPED};
-use crate::iceberg::metadata::{Table, compressed};
+use crate::iceberg::metadata::{Extent, Table, compressed};
 use crate::iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
 
 const REGISTER: &str = "/v1/lake/namespaces/shop/register";
@@ -57,6 +57,10 @@ fn all_ways_in_refuse_the_same_properties() {
         ("write.data.path", "relative"),
         ("encryption.key-id", "k"),
         ("rule.none", "off"),
+        ("write.format.default", "csv"),
+        ("read.split.target-size", "128MB"),
+        ("gc.enabled", "yes"),
+        ("schema.name-mapping.default", "{"),
     ] {
         let properties = json!({ name: value });
         let (mut table, mut stage, mut old) = (new_table("t"), staged("t"), smallest("old"));
@@ -77,8 +81,18 @@ fn all_ways_in_refuse_the_same_properties() {
             assert_eq!(client.refused("POST", path, &body).0, 400, "{path} {name}");
         }
         let alter = format!("ALTER TABLE lake.shop.orders SET ('{name}' = '{value}')");
-        assert!(client.harness.text(&alter).is_err(), "{alter}");
+        let create = format!("CREATE TABLE lake.shop.u (a INT) PROPERTIES ('{name}' = '{value}')");
+        for statement in [alter, create] {
+            assert_eq!(client.harness.text(&statement).unwrap_err().code, 1064, "{statement}");
+        }
     }
+}
+
+#[test]
+fn a_table_of_another_format_needs_no_codec_for_parquet() {
+    let properties =
+        json!({ "write.format.default": "ORC", "write.parquet.compression-codec": "" });
+    Client::with_table().done("POST", ORDERS, &set(properties));
 }
 
 #[test]
@@ -221,6 +235,18 @@ fn paths_and_names_are_accepted_as_engines_spell_them() {
 }
 
 #[test]
+fn columns_that_the_first_release_has_stored_are_described_from_the_document() {
+    let mut client = Client::with_table();
+    client.run_as_root(&["CREATE TABLE lake.shop.t (a INT NOT NULL) PRIMARY KEY (a)"]);
+    let (id, mut definition) = DEFINITIONS.iter(&client.harness.store).last().unwrap();
+    (definition.extent, definition.columns[0].is_key) = (Extent::Unknown, false);
+    DEFINITIONS.put(&mut client.harness.store, &id, &definition);
+    let reply = client.harness.text("DESC lake.shop.t").unwrap();
+    let quorate_guest::Body::Rows(rows) = reply.body else { panic!("{reply:?}") };
+    assert_eq!(rows.rows[0][3], quorate_guest::Value::from("true"));
+}
+
+#[test]
 fn names_that_sql_needs_are_refused() {
     let mut client = Client::with_table();
     assert_eq!(
@@ -242,6 +268,26 @@ fn a_table_may_have_fifty_thousand_columns_with_long_names() {
     table["name"] = "wider".into();
     table["schema"]["fields"].as_array_mut().unwrap().push(column(50_001));
     assert_eq!(client.ask("POST", TABLES, &table).status, 413);
+}
+
+#[test]
+fn the_history_says_how_many_snapshots_it_lacks() {
+    let mut client = Client::with_table();
+    let one = |id: i64| json!({ "snapshot-id": id, "timestamp-ms": id, "manifests": [] });
+    let mut document = smallest("old");
+    document["snapshots"] = (1..=10_007).map(one).collect();
+    let register = foreign(&mut client, "old", document.to_string());
+    client.done("POST", REGISTER, &register);
+    let history = |client: &Client| {
+        let rows = client.harness.rows("lake.shop.old$snapshots", &[]).unwrap();
+        assert!(rows.iter().all(|row| row[13] == rows[0][13]));
+        (rows.len(), rows[0][13].clone())
+    };
+    assert_eq!(history(&client), (10_000, quorate_guest::Value::Int(7)));
+    let expiry = update(json!({ "action": "remove-snapshots", "snapshot-ids": [1, 2, 3, 8] }));
+    client.done("POST", &format!("{TABLES}/old"), &expiry);
+    assert_eq!(history(&client), (9_999, quorate_guest::Value::Int(4)));
+    client.check();
 }
 
 #[test]

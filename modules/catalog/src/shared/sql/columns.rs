@@ -26,8 +26,10 @@ pub struct Described {
     pub rollups: Vec<Rollup>,
     /// The indexes.
     pub indexes: Vec<IndexDef>,
-    /// True if comments of columns may be shortened or missing.
-    pub lacks_comments: bool,
+    /// The warning that says what the description lacks.
+    pub gap: Option<String>,
+    /// The document with which the catalog can close the gap, if the host has not read it yet.
+    pub unread: Option<String>,
 }
 
 /// The description of a column of a table, view or relation.
@@ -178,7 +180,7 @@ impl Described {
         if !describe.all {
             let mut answer = Answer::new(COLUMNS.split(", "));
             lines.for_each(|line| answer.push(row(line)));
-            return answer.reply(None);
+            return self.reply(answer, None);
         }
         let mut answer =
             Answer::new(["IndexName", "IndexKeysType"].into_iter().chain(COLUMNS.split(", ")));
@@ -193,7 +195,7 @@ impl Described {
             let lines = rollup.columns.iter().filter_map(|name| self.column(name));
             lines.for_each(|line| push(&rollup.name, line));
         }
-        answer.reply(None)
+        self.reply(answer, None)
     }
 
     /// Answers a `SHOW COLUMNS`.
@@ -209,12 +211,14 @@ impl Described {
             }
             answer.push(row);
         }
-        let reply = answer.reply(show.filter.as_ref())?;
-        let warning = "Comments may be shortened or missing. SHOW CREATE TABLE has them whole";
-        Ok(match show.full && self.lacks_comments {
-            true => reply.with_warning(errors::UNSUPPORTED.number, warning),
-            false => reply,
-        })
+        self.reply(answer, show.filter.as_ref())
+    }
+
+    fn reply(&self, answer: Answer, filter: Option<&ShowFilter>) -> Result<Reply, Failure> {
+        let warn = |reply: Reply, gap: &String| {
+            reply.with_warning(errors::UNSUPPORTED.number, gap.clone())
+        };
+        Ok(self.gap.iter().fold(answer.reply(filter)?, warn))
     }
 
     /// Answers a `SHOW INDEX`, with one row per column. Keys are not included, as in StarRocks.

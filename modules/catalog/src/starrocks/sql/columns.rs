@@ -15,7 +15,7 @@ pub(super) fn describe(store: &dyn ReadStore, database: &Database, object: &Obje
             model: Some(table.key),
             rollups: table.rollups.clone(),
             indexes: table.indexes.clone(),
-            lacks_comments: false,
+            ..Described::default()
         },
         Object::View(view) => {
             Described::of(projection::columns(store, database, view).into_iter().map(view_line))

@@ -20,7 +20,8 @@ fn nested_namespaces_are_databases_with_dots() {
     assert_eq!(client.column("SHOW TABLES FROM lake.`a.b`", 0), ["t"]);
     assert_eq!(client.column("SHOW TABLES FROM lake.`x.y`", 0), ["u"]);
     assert!(client.rows("SHOW TABLES FROM lake.a").is_empty());
-    let text = "CREATE DATABASE `a.b`\nPROPERTIES (\n\"owner\" = \"ann\"\n)";
+    let text = "CREATE DATABASE `a.b`\nPROPERTIES (\n\"location\" = \"s3://bucket/lake/a/b\",\n\
+                \"owner\" = \"ann\"\n)";
     assert_eq!(client.rows("SHOW CREATE DATABASE lake.`a.b`"), [["a.b", text]]);
     client.check();
 }

@@ -340,14 +340,14 @@ fn what_sql_cannot_say_is_left_out_with_a_warning() {
 }
 
 #[test]
-fn shortened_comments_are_marked_and_wide_tables_are_whole() {
+fn long_comments_are_whole_or_marked_and_wide_tables_are_whole() {
     let mut client = shop();
     let long = "x".repeat(300);
     client.run(&format!(
         "ALTER TABLE lake.shop.orders MODIFY COLUMN id COMMENT '{long}', COMMENT '{long}'"
     ));
     let (full, cut) = ("SHOW FULL COLUMNS FROM lake.shop.orders", format!("{}...", &long[..256]));
-    assert_eq!((client.run(full).warnings.len(), &client.rows(full)[0][8]), (1, &cut));
+    assert_eq!((client.run(full).warnings.len(), &client.rows(full)[0][8]), (0, &long));
     assert_eq!(client.rows("SHOW TABLE STATUS FROM lake.shop")[0].last(), Some(&cut));
     assert_eq!(client.create_table("lake.shop.orders").matches(&long).count(), 2);
 
@@ -355,8 +355,7 @@ fn shortened_comments_are_marked_and_wide_tables_are_whole() {
         (0..2500).map(|at| format!("c{at} INT COMMENT '{}'", &long[..140])).collect();
     client.run(&format!("CREATE TABLE lake.shop.wide ({})", columns.join(", ")));
     let full = "SHOW FULL COLUMNS FROM lake.shop.wide";
-    let is_whole = client.column(full, 8).iter().all(|comment| *comment == long[..140]);
-    assert_eq!(client.run(full).warnings.is_empty(), is_whole);
+    assert!(client.column(full, 8).iter().all(|comment| *comment == long[..140]));
     assert_eq!(client.create_table("lake.shop.wide").matches(&long[..140]).count(), 2500);
     let wide = [crate::client::equals(2, "wide")];
     let rows = crate::client::texts(

@@ -1,8 +1,8 @@
-//! The bytes of a summary. Version 2 adds the effects and compresses a long list of columns.
+//! The bytes of a summary. Version 2 adds effects and extent, and compresses many columns.
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
-use super::{Summary, columns};
+use super::{Extent, Summary, columns};
 
 impl Codec for Summary {
     fn encode(&self, out: &mut Writer) {
@@ -18,6 +18,7 @@ impl Codec for Summary {
                 effects.encode(out);
                 self.columns.is_some().encode(out);
                 self.columns.iter().for_each(|list| columns::encode(list, out));
+                self.extent.encode(out);
             }
         }
         self.dropped.encode(out);
@@ -45,6 +46,7 @@ impl Codec for Summary {
                 true => bool::decode(input)?.then(|| columns::decode(input)).transpose()?,
                 false => Codec::decode(input)?,
             },
+            extent: if has_effects { Codec::decode(input)? } else { Extent::Unknown },
             dropped: Codec::decode(input)?,
             renamed: Codec::decode(input)?,
             properties: Codec::decode(input)?,

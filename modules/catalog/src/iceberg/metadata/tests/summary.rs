@@ -3,7 +3,7 @@
 use quorate_guest::Codec;
 
 use super::*;
-use crate::iceberg::metadata::{Column, PropertyChange, SnapshotSummary, Summary};
+use crate::iceberg::metadata::{Column, Extent, PropertyChange, SnapshotSummary, Summary};
 
 fn summary(old: Option<&[u8]>, new: &[u8]) -> Summary {
     let old = old.map(|old| Table::parse(old).unwrap());
@@ -13,13 +13,15 @@ fn summary(old: Option<&[u8]>, new: &[u8]) -> Summary {
 }
 
 #[test]
-fn a_new_table_is_described_with_columns_partitions_and_properties() {
+fn a_new_table_is_described_with_columns_and_properties() {
     let found = summary(None, &orders());
     let column = |name: &str, sql_type: &str, required, comment: Option<&str>| Column {
         name: name.to_owned(),
         sql_type: sql_type.to_owned(),
         required,
         comment: comment.map(str::to_owned),
+        is_key: name == "id",
+        default: None,
     };
     let property = |name: &str, value: &str| PropertyChange {
         name: name.to_owned(),
@@ -37,8 +39,7 @@ fn a_new_table_is_described_with_columns_partitions_and_properties() {
             property("owner", "ann"),
             property("write.parquet.compression-codec", "zstd"),
         ],
-        partition: Some("day(time)".to_owned()),
-        sort: Some(String::new()),
+        extent: Extent::Whole,
         ..Summary::default()
     };
     assert_eq!(found, wanted);
@@ -82,7 +83,6 @@ fn dropped_and_renamed_columns_are_named() {
     assert_eq!(found.renamed, [("id".to_owned(), "number".to_owned())]);
     assert_eq!(found.columns.unwrap().len(), 2);
     assert_eq!(found.properties, [PropertyChange { name: "owner".to_owned(), value: None }]);
-    assert_eq!((found.partition, found.sort), (None, None), "as before");
 }
 
 #[test]
@@ -116,7 +116,9 @@ fn the_format_of_summaries_is_fixed() {
             sql_type: "int(11)".to_owned(),
             required: true,
             comment: Some("c".to_owned()),
+            ..Column::default()
         }]),
+        extent: Extent::Unknown,
         dropped: vec!["b".to_owned()],
         renamed: vec![("x".to_owned(), "y".to_owned())],
         properties: vec![PropertyChange { name: "p".to_owned(), value: None }],

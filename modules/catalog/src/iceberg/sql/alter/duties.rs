@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::Failure;
 
-use crate::iceberg::metadata::{Field, Schema, Table};
+use crate::iceberg::metadata::mapping::{MAPPING, Mapping};
+use crate::iceberg::metadata::properties::COLUMN_METRICS;
+use crate::iceberg::metadata::{self, Field, PartitionSpec, Schema, Table};
 use crate::iceberg::model::Properties;
-use crate::iceberg::sql::mapping::{MAPPING, Mapping};
 use crate::iceberg::sql::paths::{self, Path};
-use crate::iceberg::sql::properties::COLUMN_METRICS;
 use crate::iceberg::sql::{broken, layout, types};
 use crate::shared::refusal;
 
@@ -47,8 +47,8 @@ pub fn fulfil(
     let named = named.iter().filter(|path| path.id == path.column.id);
     let named: Vec<_> = named.map(|path| path.column).collect();
     if let Some(text) = properties.get_mut(MAPPING).filter(|_| !named.is_empty()) {
-        let mut mapping = Mapping::parse(text)?;
-        mapping.extend(&named, !table.snapshots.is_empty())?;
+        let mut mapping = Mapping::parse(text).map_err(broken)?;
+        mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
         *text = mapping.to_json();
     }
     follow(properties, &before, &columns);
@@ -68,20 +68,18 @@ fn check_dropped(
         }
         None => Ok(()),
     };
-    let sources = |spec| -> Result<Vec<i32>, Failure> {
-        let fields = layout::partition_fields(&table.partition_specs, spec)?;
-        Ok(fields.iter().map(|field| field.source_id).collect())
-    };
+    let sources = |json: &str| metadata::sources(json).map(|ids| ids.concat()).map_err(broken);
+    let (spec, order) = table.layout().map_err(broken)?;
     refuse(&schema.identifier_field_ids, "it belongs to the primary key")?;
-    refuse(&sources(Some(table.default_spec_id))?, "the partition spec uses it")?;
-    refuse(
-        &sources(None)?,
-        "an earlier partition spec uses it, without which engines cannot read the table. Let an \
-         engine rewrite the old files, and expire snapshots together with unused specs",
-    )?;
-    let order = layout::sort_fields(&table.sort_orders, table.default_sort_order_id)?;
-    let order: Vec<_> = order.iter().map(|field| field.source_id).collect();
-    refuse(&order, "the sort order uses it. Let an engine change the order first")?;
+    refuse(&sources(spec)?, "the partition spec uses it")?;
+    for spec in &table.partition_specs {
+        refuse(
+            &sources(&spec.json)?,
+            "an earlier partition spec uses it, without which engines cannot read the table. Let \
+             an engine rewrite the old files, and expire snapshots together with unused specs",
+        )?;
+    }
+    refuse(&sources(order)?, "the sort order uses it. Let an engine change the order first")?;
     match has_equality_deletes(table)? {
         true => refuse(
             &[*first],
@@ -111,9 +109,11 @@ fn has_equality_deletes(table: &Table<'_>) -> Result<bool, Failure> {
 /// Checks that no partition field, of any spec, has one of the new names.
 fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
     let named: BTreeMap<_, _> = named.iter().map(|path| (path.full.to_lowercase(), path)).collect();
-    for field in layout::partition_fields(&table.partition_specs, None)? {
-        let path = named.get(&field.name.to_lowercase());
-        path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
+    for spec in &table.partition_specs {
+        for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
+            let path = named.get(&field.name.to_lowercase());
+            path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
+        }
     }
     Ok(())
 }

@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_guest::Failure;
 use serde_json::value::RawValue;
 
-use crate::iceberg::metadata::json::{self, Object, Output};
-use crate::iceberg::metadata::{self, Field, Type};
-use crate::shared::refusal;
+use super::error::{Error, Result};
+use super::json::{self, Object, Output};
+use super::types::{Field, Type};
 
 /// The property with the mapping.
 pub const MAPPING: &str = "schema.name-mapping.default";
@@ -30,13 +29,13 @@ impl Mapping {
     ///
     /// # Errors
     /// Fails if it is no mapping.
-    pub fn parse(text: &str) -> Result<Self, Failure> {
+    pub fn parse(text: &str) -> Result<Self> {
         // This check of the depth limits all recursions in this file.
         json::request(text.as_bytes()).and_then(Self::read).map_err(|why| invalid(why.message()))
     }
 
-    fn read(text: &str) -> metadata::Result<Self> {
-        let mapped = |item: &RawValue| -> metadata::Result<Mapped> {
+    fn read(text: &str) -> Result<Self> {
+        let mapped = |item: &RawValue| -> Result<Mapped> {
             let item = Object::parse(item.get())?;
             let fields = item.raw("fields").map(Self::read).transpose()?.unwrap_or_default();
             let names = item.get("names")?.unwrap_or_default();
@@ -49,11 +48,11 @@ impl Mapping {
             .map(Self)
     }
 
-    /// Checks a mapping that a statement sets. `last_id` is the highest number of a field so far.
+    /// Checks a new mapping. `last_id` is the highest number of a field so far.
     ///
     /// # Errors
     /// Fails if a name or number occurs twice, or if a number would belong to a later column.
-    pub fn check(&self, last_id: i32, ids: &mut BTreeSet<i32>) -> Result<(), Failure> {
+    pub fn check(&self, last_id: i32, ids: &mut BTreeSet<i32>) -> Result<()> {
         let mut names = BTreeSet::new();
         for Mapped { id, names: own, fields } in &self.0 {
             if let Some(id) = id.filter(|id| *id > last_id || !ids.insert(*id)) {
@@ -72,7 +71,7 @@ impl Mapping {
     /// # Errors
     /// Fails if the table has files and a name stands for another column in them. A mapping has one
     /// meaning for each name, so either old or new files would be read into the wrong column.
-    pub fn extend(&mut self, columns: &[&Field], has_files: bool) -> Result<(), Failure> {
+    pub fn extend(&mut self, columns: &[&Field], has_files: bool) -> Result<()> {
         let owners: BTreeMap<_, _> =
             columns.iter().map(|c| (c.name.to_lowercase(), c.id)).collect();
         let mut missing: BTreeMap<_, _> = columns.iter().map(|c| (c.id, *c)).collect();
@@ -81,7 +80,7 @@ impl Mapping {
                 owners.get(&name.to_lowercase()).is_some_and(|owner| Some(*owner) != *id)
             };
             if let Some(name) = names.iter().find(|name| has_files && is_taken(name)) {
-                return Err(refusal::invalid(format!(
+                return Err(Error::Invalid(format!(
                     "Can not give a column the name '{name}': files without field ids, such as \
                      those from add_files, may have another column under this name. Choose another \
                      name, or let an engine rewrite these files and then SET '{MAPPING}' without it"
@@ -147,6 +146,6 @@ impl Mapped {
     }
 }
 
-fn invalid(why: &str) -> Failure {
-    refusal::invalid(format!("'{MAPPING}' is no valid name mapping: {why}. SET a valid one"))
+fn invalid(why: &str) -> Error {
+    Error::Invalid(format!("'{MAPPING}' is no valid name mapping: {why}. Set a valid one"))
 }
