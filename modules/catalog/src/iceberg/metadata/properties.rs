@@ -111,13 +111,13 @@ pub fn check_columns(properties: &Properties, schema: &Schema, last_id: i32) -> 
 impl Table<'_> {
     /// Checks properties that the table gets.
     pub(super) fn check_properties(&self, properties: &Properties) -> Result<()> {
-        // A registered document may have a stored version, which means nothing.
-        let mut own = properties.iter().filter(|(name, _)| *name != FORMAT_VERSION);
-        own.try_for_each(|(name, value)| check_value(name, value))?;
         if properties.keys().any(|name| name == MAPPING || name.starts_with(COLUMN_METRICS)) {
             // An engine may set a mapping before it adds the columns.
             check_columns(properties, &self.schema()?, i32::MAX)?;
         }
+        // A registered document may have a stored version, which means nothing.
+        let mut own = properties.iter().filter(|(name, _)| *name != FORMAT_VERSION);
+        own.try_for_each(|(name, value)| check_value(name, value))?;
         let found = ENCRYPTION.into_iter().filter(|name| properties.contains_key(*name));
         let (found, version) = (found.collect::<Vec<_>>(), self.format_version);
         ensure(version >= 3 || found.is_empty(), || {

@@ -87,7 +87,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             "'{PROPERTY}' = '{value}' is neither true nor false"
         )));
     }
-    for (key, value) in properties {
+    for key in properties.keys() {
         if ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key)) {
             let message = format!(
                 "'{key}' is not supported: Quorate is the catalog service itself and needs only \

@@ -83,7 +83,8 @@ fn all_ways_in_refuse_the_same_properties() {
         let alter = format!("ALTER TABLE lake.shop.orders SET ('{name}' = '{value}')");
         let create = format!("CREATE TABLE lake.shop.u (a INT) PROPERTIES ('{name}' = '{value}')");
         for statement in [alter, create] {
-            assert_eq!(client.harness.text(&statement).unwrap_err().code, 1064, "{statement}");
+            let code = client.harness.text(&statement).unwrap_err().code;
+            assert!([1064, 1235].contains(&code), "{statement}: {code}");
         }
     }
 }

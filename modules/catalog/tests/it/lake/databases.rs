@@ -148,7 +148,7 @@ fn a_table_that_was_dropped_with_the_parent_of_its_database_is_recovered() {
 }
 
 #[test]
-fn the_folders_of_new_tables_may_overlap_with_those_of_a_dropped_database() {
+fn the_tables_of_a_dropped_database_keep_their_folders_while_they_can_be_recovered() {
     let mut client = shop();
     for table in 0..100 {
         client.run(&format!("CREATE TABLE lake.shop.a{table} (a INT)"));
@@ -163,10 +163,16 @@ fn the_folders_of_new_tables_may_overlap_with_those_of_a_dropped_database() {
     client.run("CREATE DATABASE lake.other");
     assert_eq!(client.code(&create("other.x", "x/x")), 1064);
     client.run("DROP DATABASE lake.shop FORCE");
+    for _ in 0..2 {
+        assert_eq!(client.code(&create("other.x", "x/x")), 1064);
+        assert_eq!(client.code(&create("other.y", "y")), 1064);
+        client.check();
+        client.harness.run_jobs().unwrap();
+    }
+    client.harness.time_us += 25 * 3600 * 1_000_000;
+    client.harness.run_jobs().unwrap();
     client.run(&create("other.x", "x/x"));
     client.run(&create("other.y", "y"));
-    client.check();
-    client.harness.run_jobs().unwrap();
     client.check();
     assert_eq!(client.code(&create("other.z", "x")), 1064);
     client.harness.assert_replays();
