@@ -51,8 +51,8 @@ class Case(unittest.TestCase):
         trino(f"DELETE FROM {table} WHERE id = 3")
         self.assert_rows([(1, "de"), (2, "it"), (4, "fr"), (5, "de")])
         trino(
-            f"""MERGE INTO {table} t USING (VALUES (1, 'es'), (4, 'gone'), (6, 'de')) s (id, country)
-                ON t.id = s.id
+            f"""MERGE INTO {table} t
+                USING (VALUES (1, 'es'), (4, 'gone'), (6, 'de')) s (id, country) ON t.id = s.id
                 WHEN MATCHED AND s.country = 'gone' THEN DELETE
                 WHEN MATCHED THEN UPDATE SET country = s.country
                 WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.country)"""
@@ -96,7 +96,9 @@ class Alterations(Case):
     def test_columns_change_beside_partitions_delete_files_and_a_sort_order(self):
         layout = "WITH (partitioning = ARRAY['country'], sorted_by = ARRAY['id'])"
         self.trino(f"CREATE TABLE {self.table} (id int, country varchar, note varchar) {layout}")
-        self.trino(f"INSERT INTO {self.table} VALUES (1, 'de', 'a'), (2, 'de', 'b'), (3, 'fr', 'c')")
+        self.trino(
+            f"INSERT INTO {self.table} VALUES (1, 'de', 'a'), (2, 'de', 'b'), (3, 'fr', 'c')"
+        )
         self.trino(f"DELETE FROM {self.table} WHERE id = 2")
         self.alter("RENAME COLUMN country TO land")
         self.alter("MODIFY COLUMN id BIGINT")
