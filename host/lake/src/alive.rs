@@ -266,13 +266,15 @@ impl<'a> Alive<'a> {
     /// If a folder on a disk cannot be looked up.
     pub async fn learn(&mut self, survey: Survey, releases: bool) -> anyhow::Result<usize> {
         let mut holds = Holds::default();
-        let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
-        let unread = survey.unread.iter().map(|(at, (file, fault))| (at, file, fault.to_string()));
-        for (folder, file, reason) in unlisted.chain(unread) {
+        let unlisted = survey.unlisted.iter().map(|(at, why)| (at, at, why.clone(), false));
+        let unread = survey.unread.iter().map(|(at, (file, fault))| {
+            (at, file, fault.to_string(), matches!(fault, Fault::Failed(_)))
+        });
+        for (folder, file, reason, is_everywhere) in unlisted.chain(unread) {
             if !survey.is_foreign(folder) {
                 let folder = self.owners.table_folder(folder).unwrap_or(folder);
                 let (table, file) = (folder.to_string(), file.to_string());
-                holds.doubts.insert(Doubt { table, file, reason, is_everywhere: false });
+                holds.doubts.insert(Doubt { table, file, reason, is_everywhere });
                 holds.hold([folder.clone()], Kept::Doubt);
             }
         }

@@ -159,7 +159,10 @@ impl Survey {
                 Err(Fault::Missing | Fault::Outside) => continue,
                 Err(fault) => fault,
             };
-            self.unread.insert(folder, (place, fault));
+            // A document that the store has not delivered may hide more than a damaged one.
+            if !matches!(self.unread.get(&folder), Some((_, Fault::Failed(_)))) {
+                self.unread.insert(folder, (place, fault));
+            }
         }
     }
 

@@ -17,8 +17,9 @@ use super::stores::translated;
 use super::{Listed, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// Maximum number of times that the request for one page of a listing is repeated. Callers cannot
-/// repeat it without the pages before.
-const LIST_RETRIES: usize = 10;
+/// repeat it without the pages before. The first pauses of `object_store` are short: ten take two
+/// seconds together.
+const LIST_RETRIES: usize = 25;
 /// Number of entries of folders on a disk that one call reads.
 const DISK_ENTRIES: usize = 1000;
 

@@ -171,7 +171,7 @@ impl DocumentStore for Stores {
         let get = async move {
             let (client, path) = stores.client(&location, 0).await?;
             let found = match client.get(&path).await {
-                Err(Error::NotFound { .. }) => return Ok(None),
+                Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => return Ok(None),
                 found => found.map_err(translated)?,
             };
             if found.meta.size > DOCUMENT_BYTES_MAX as u64 {
@@ -281,6 +281,13 @@ impl DocumentStore for Stores {
         let location = location.clone();
         on_disk(move || disk::resolve(&location))
     }
+}
+
+/// Returns whether the store lacks the whole bucket, which says nothing about a file: the bucket
+/// may be in another store. The codes are those of S3 and Google Cloud, and that of Azure.
+fn lacks_bucket(error: &Error) -> bool {
+    let text = error.to_string();
+    ["<Code>NoSuchBucket<", "<Code>ContainerNotFound<"].iter().any(|code| text.contains(code))
 }
 
 /// Runs a call to a disk on a thread that may block, once the future is polled.

@@ -61,7 +61,8 @@ impl Files {
 
     async fn content(&self, file: &Location) -> anyhow::Result<Option<Bytes>> {
         let is_final = |error: &StoreError| {
-            !matches!(error.kind, StoreErrorKind::Unavailable | StoreErrorKind::Unknown)
+            use StoreErrorKind::{Throttled, Unavailable, Unknown};
+            !matches!(error.kind, Unavailable | Throttled | Unknown)
         };
         let (error, stores) = match (self.call(|| self.store.get(file)).await, &self.real) {
             (Err(error), Some(stores)) if is_final(&error) => (error, stores),

@@ -162,6 +162,15 @@ fn newer_versions_and_unknown_tables_are_kept() {
 }
 
 #[test]
+fn an_unknown_table_that_the_store_does_not_deliver_keeps_the_files_that_it_may_have_adopted() {
+    let lake = lake();
+    lake.write(("lost", "lost"), 2, &[("u/data/adopted", 1)]);
+    lake.fail("lost/metadata/00002-lost.metadata.json", u32::MAX);
+    let (deleted, summary) = cleaned(&lake, &usual());
+    assert_eq!((deleted, summary.doubts.len()), (Vec::<String>::new(), 1));
+}
+
+#[test]
 fn two_tables_in_one_folder_are_told_apart_by_their_uuids() {
     for (number, state) in [(1, Live), (3, Live), (9, Live), (1, Purged)] {
         let mut lake = lake();
