@@ -131,6 +131,28 @@ fn mysql_clients_and_engines_see_the_same_tables() {
     assert_eq!(python.run("-c", &[exists]), "False\n");
 }
 
+#[test]
+fn metadata_files_are_compressed_and_old_ones_deleted_if_the_table_says_so() {
+    let warehouse = crate::folder();
+    let cluster = Cluster::start(1);
+    lake::create(&cluster, warehouse.path());
+    let write = "from clients import *; lake = pyiceberg(0); lake.create_namespace('shop')\n\
+                 wanted = {'compression-codec': 'gzip', 'delete-after-commit.enabled': 'true', \
+                 'previous-versions-max': '2'}\n\
+                 wanted = {'write.metadata.' + name: value for name, value in wanted.items()}\n\
+                 table = lake.create_table('shop.orders', COLUMNS, properties=wanted)\n\
+                 for id in range(6): table.append(rows(id))\n\
+                 print(duck(0).sql('SELECT count(*) FROM lake.shop.orders').fetchone()[0], \
+                 table.location().removeprefix('file://'), end='')";
+    let printed = Python::of(&cluster).run("-c", &[write]);
+    let (rows, folder) = printed.split_once(' ').expect("two values");
+    assert_eq!(rows, "6");
+    let documents =
+        |end| quorate_tests::files::files(&Path::new(folder).join("metadata"), end).len();
+    eventually("three files are left", || (documents(".metadata.json") == 3).then_some(()));
+    assert_eq!(documents(".gz.metadata.json"), 3);
+}
+
 /// PyIceberg, which appends rows to a table through one frontend after the other. Killed when
 /// dropped.
 pub struct Appender {

@@ -50,7 +50,7 @@ pub(super) struct Inner {
     pub start_number: u64,
     pub claims: AtomicU64,
     pub folders: Folders,
-    cache: Cache<Location, Bytes, Bytewise>,
+    cache: Cache<(Location, Form), Bytes, Bytewise>,
     /// The documents that are being deleted. Each token is cancelled when the deletion has ended.
     pub discards: Mutex<BTreeMap<Location, CancellationToken>>,
     counters: Counters,
@@ -65,12 +65,19 @@ struct Counters {
     failed: Counter,
 }
 
+/// The form in which the cache has a document.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Form {
+    Stored,
+    Decompressed,
+}
+
 /// Weighs documents by their bytes.
 #[derive(Clone)]
 struct Bytewise;
 
-impl Weighter<Location, Bytes> for Bytewise {
-    fn weight(&self, location: &Location, content: &Bytes) -> u64 {
+impl Weighter<(Location, Form), Bytes> for Bytewise {
+    fn weight(&self, (location, _): &(Location, Form), content: &Bytes) -> u64 {
         (location.as_str().len() + content.len()) as u64
     }
 }
@@ -164,6 +171,21 @@ impl Documents {
         Ok(all)
     }
 
+    /// Returns a document without its compression. All callers share one copy, which the first of
+    /// them makes by `decompress`.
+    ///
+    /// # Errors
+    /// If the location is not valid, or if `decompress` fails.
+    pub async fn decompressed(
+        &self,
+        location: &str,
+        decompress: impl Future<Output = Result<Bytes, Failure>>,
+    ) -> Result<Bytes, Failure> {
+        let key = (Location::parse(location)?, Form::Decompressed);
+        let make = async { Ok(self.charged(decompress.await?)) };
+        self.inner.cache.get_or_insert_async(&key, make).await
+    }
+
     async fn read_one(
         &self,
         location: &Location,
@@ -174,7 +196,8 @@ impl Documents {
             return Ok(None);
         }
         // Only one of several concurrent readers asks the store.
-        let read = cache.get_or_insert_async(location, self.load(location, deadline));
+        let key = (location.clone(), Form::Stored);
+        let read = cache.get_or_insert_async(&key, self.load(location, deadline));
         let read = timeout_at(deadline, read)
             .await
             .unwrap_or_else(|_elapsed| Err(Unread::Failed(failed(location, &StoreError::late()))));
@@ -256,7 +279,7 @@ impl Documents {
         }
         self.inner.counters.written.add(documents.len());
         for (location, content) in documents {
-            self.inner.cache.insert(location, content);
+            self.inner.cache.insert((location, Form::Stored), content);
         }
         Ok(own)
     }
@@ -343,7 +366,9 @@ impl Documents {
                 }
                 discards.insert(location.clone(), ended.clone());
             }
-            self.inner.cache.remove(&location);
+            for form in [Form::Stored, Form::Decompressed] {
+                self.inner.cache.remove(&(location.clone(), form));
+            }
             let inner = Arc::clone(&self.inner);
             tokio::spawn(async move {
                 let delete = || inner.store.delete(&location);

@@ -72,6 +72,15 @@ async fn nothing_is_read_or_written_outside_of_a_claimed_folder() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn all_readers_of_a_compressed_document_share_one_plain_copy() {
+    let documents = cluster(1, Arc::new(MemoryDocuments::default()));
+    let location = format!("{LAKE}/t/1");
+    let plain = || documents.decompressed(&location, async { Ok(Bytes::from(vec![7; 100])) });
+    let (one, other) = tokio::join!(plain(), plain());
+    assert_eq!(one.unwrap().as_ptr(), other.unwrap().as_ptr());
+}
+
+#[tokio::test(start_paused = true)]
 async fn another_cluster_only_reads_until_it_takes_the_folder_over() {
     let store = Arc::new(MemoryDocuments::default());
     let (one, other) = (cluster(1, store.clone()), cluster(2, store.clone()));

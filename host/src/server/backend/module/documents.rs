@@ -201,7 +201,8 @@ impl Services {
                 BodyPart::Document(location) => {
                     match in_hand(location).or_else(|| read.next().flatten()) {
                         Some(content) if is_json && content.starts_with(&GZIP) => {
-                            blocking(&self.cluster, move || decompressed(&content)).await?
+                            let plain = blocking(&self.cluster, move || decompressed(&content));
+                            self.documents.decompressed(location, plain).await?
                         }
                         Some(content) => content,
                         None => return Ok(Err(location.clone())),
