@@ -76,7 +76,9 @@ pub fn release_of(view: &MachineView, digest: ModuleDigest) -> Option<&str> {
     view.shipped_with(digest).or_else(|| {
         let description = view.description(digest)?;
         let named = UNMARKED.contains(&(&description.name, &description.version));
-        (named && view.first_module() == Some(digest)).then_some(UNMARKED_RELEASE)
+        // The catalog of commit df14fc4 has the same name and version, but another schema.
+        (named && description.schema == 1 && view.first_module() == Some(digest))
+            .then_some(UNMARKED_RELEASE)
     })
 }
 

@@ -25,6 +25,7 @@ use crate::format2::modules::CATALOG_SCHEMAS;
 use crate::state_machine::{MachineView, key_name};
 use crate::storage::StateStore;
 use crate::types::{ModuleDigest, View};
+use crate::wasm::KEY_BYTES_MAX;
 
 /// The name of the module.
 pub const NAME: &str = "catalog";
@@ -169,7 +170,7 @@ fn object(
     let (head, comment, partitions) = match read(key, &row[1..])? {
         Object::View(head, _, comment, _) => (head, comment, 0),
         Object::Table(head, table) => {
-            let partitions = file_partitions(old, ids, &table, out)?;
+            let partitions = file_partitions(old, ids, (&head.name, &table), out)?;
             new.extend(partitions.pack());
             (head, table.comment, partitions)
         }
@@ -191,7 +192,7 @@ fn object(
 fn file_partitions(
     old: &dyn View,
     ids: &[u8],
-    table: &Table,
+    (table_name, table): (&str, &Table),
     out: &mut Portions<'_>,
 ) -> Result<u32, ConvertError> {
     let column = |name: &str| {
@@ -207,17 +208,25 @@ fn file_partitions(
         let partition: Partition = read(&key, &row)?;
         let place = key.get(STORE.len() + 1..=low.len()).ok_or_else(|| foreign(&key))?;
         let name = partition.name.to_ascii_lowercase();
+        let fitting = |value: Vec<u8>| match 1 + place.len() + value.len() <= KEY_BYTES_MAX {
+            true => Ok(value),
+            false => Err(ConvertError::new(format!(
+                "a value of partition '{name}' of table '{table_name}' is longer than this release \
+                 can store, about {KEY_BYTES_MAX} bytes; drop the partition with the old release"
+            ))),
+        };
         match partition.extent {
             Extent::All => {}
             Extent::Range(lower, upper) => {
                 let ends = bounds::bound(&lower, &types).zip(bounds::bound(&upper, &types));
                 let (lower, upper) = ends.ok_or_else(|| foreign(&key))?;
-                out.put([stored(7, place), lower].concat(), (1_u8, upper, name).pack())?;
+                let row = (1_u8, fitting(upper)?, name.clone()).pack();
+                out.put([stored(7, place), fitting(lower)?].concat(), row)?;
             }
             Extent::In(lists) => {
                 for values in lists {
                     let values = bounds::row(&values, &types).ok_or_else(|| foreign(&key))?;
-                    out.put([stored(8, place), values].concat(), name.pack())?;
+                    out.put([stored(8, place), fitting(values)?].concat(), name.pack())?;
                 }
             }
         }

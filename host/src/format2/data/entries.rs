@@ -3,23 +3,33 @@
 //!
 //! Fuel and limits differ from those of that release, and so do the digests, which therefore prove
 //! nothing. A command that is rejected here may have been acknowledged then, so a rejection ends
-//! the conversion.
+//! the conversion. So does a command that comes near its limit of fuel, and may have been rejected.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, DecodeError, Reader};
 
 use super::{ConvertError, Progress, Report};
 use crate::maintenance::MaintenanceError;
-use crate::state_machine::{Applier, Machine, MachineView};
+use crate::state_machine::{Applier, Machine, MachineView, Observer};
 use crate::types::{
     AckPolicy, Action, ActivationRequest, Address, Batch, BreakingApproval, Caller, Command, Entry,
     EntryPayload, HostCommand, MembershipChange, ModuleCommand, ModuleDigest, ModuleManifest,
     MoveSource, Outcome, Rejection, RequestId,
 };
+use crate::wasm::Tracer;
 
 /// The way out if an entry cannot be applied here: the old release applies it.
 pub const ADVICE: &str = "let the old release apply the log: start it on this directory, or on one \
                           that it restores from this backup, stop it, and convert that directory";
+
+/// Records the fuel of the calls of an entry.
+struct Fuel(Tracer);
+
+impl Observer for Fuel {
+    fn tracer(&self) -> Option<Tracer> {
+        Some(self.0.clone())
+    }
+}
 
 /// Applies the next entry.
 pub fn apply(
@@ -41,7 +51,12 @@ pub fn apply(
         let packed: Vec<Bytes> = commands.iter().map(|it: &Command| it.pack().into()).collect();
         *batch = Batch::pack(header, packed.iter());
     }
-    let replies = applier.apply(&[entry], &|_| Ok(())).map_err(MaintenanceError::Apply)?;
+    let mut fuel = Fuel(Tracer::of_calls());
+    let replies = applier.apply_observed(&[entry], &mut fuel).map_err(MaintenanceError::Apply)?;
+    // No import cost more than twice as much in the old release.
+    if fuel.0.take().iter().any(|call| call.used > call.granted / 2) {
+        return Err(failed("a command needs so much fuel that its outcome is in doubt".into()));
+    }
     let outcomes = replies.iter().flat_map(|reply| reply.outcomes.iter());
     // A repeated command has the LSN and the outcome of its first run.
     for ((_, outcome), command) in outcomes.zip(&commands).filter(|((at, _), _)| at.0 == lsn) {

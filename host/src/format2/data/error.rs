@@ -43,7 +43,14 @@ impl ConvertError {
 impl<E: Into<MaintenanceError>> From<E> for ConvertError {
     fn from(error: E) -> Self {
         let error = error.into();
-        Self { message: error.to_string(), trouble: error.trouble() }
+        let (mut message, trouble) = (error.to_string(), error.trouble());
+        if trouble == Some(StorageErrorKind::Damage) {
+            message.push_str(
+                ". For a conversion, keep this data as it is, and convert the directory of another \
+                 frontend, or a backup",
+            );
+        }
+        Self { message, trouble }
     }
 }
 

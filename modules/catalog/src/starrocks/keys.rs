@@ -122,8 +122,10 @@ pub fn partitions_from(
     from: &[u8],
 ) -> impl Iterator<Item = (Vec<u8>, Partition)> {
     let spans = SPANS.prefix(&place);
+    let has = |prefix: &[u8]| store::prefix(store, prefix).next().is_some();
     let ranged = match from {
-        [] => store::prefix(store, &spans).next().is_some(),
+        // A table from commit df14fc4 may have both ranges and lists. It is ordered by name.
+        [] => has(&spans) && !has(&ROWS.prefix(&place)),
         from => from.starts_with(&spans),
     };
     let prefix = if ranged { spans } else { PARTITIONS.prefix(&place) };
