@@ -7,6 +7,9 @@
 //! A file that is not alive is garbage only if it lies below a folder of a known table and can be
 //! that table's ([`owners`](crate::owners)), and if nothing holds that folder ([`Kept`]).
 //!
+//! If a client chose a folder that had files already, the table shares it with another program,
+//! which may still write there. Then only those files are the table's that its metadata has named.
+//!
 //! # Doubts
 //! A file that cannot be read may name any other. If that stopped all deletions, one writer could
 //! stop them for everybody. So a doubt about a table holds the places where it can have files:
@@ -23,11 +26,11 @@ use futures_util::future::join_all;
 
 use crate::metadata::{Metadata, is_document};
 use crate::owners::{Owners, is_own};
-use crate::paths::PathSet;
+use crate::paths::{Digests, PathSet};
 use crate::reader::{Fault, PARALLEL, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
-use crate::{Inventory, Place, Progress, Role, State, Store};
+use crate::{Inventory, Listed, Place, Progress, Role, State, Store};
 
 /// The reason why a file stays although no table is known to need it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +97,7 @@ pub struct Alive<'a> {
     /// The warehouse without symbolic links.
     real: Place,
     pub inventory: Inventory,
-    owners: Owners,
+    pub owners: Owners,
     pub heads: Heads,
     names: PathSet,
     references: References,
@@ -107,6 +110,10 @@ pub struct Alive<'a> {
     /// The folders of unknown tables, and whether their files can go.
     unknown: BTreeMap<Place, bool>,
     other_formats: BTreeSet<Place>,
+    /// The folders that had files before they were chosen.
+    mixed: BTreeSet<Place>,
+    /// The files that the tables in these folders name, or have named in earlier documents.
+    once_named: Digests,
 }
 
 impl<'a> Alive<'a> {
@@ -126,6 +133,8 @@ impl<'a> Alive<'a> {
             holds: Default::default(),
             unknown: BTreeMap::new(),
             other_formats: BTreeSet::new(),
+            mixed: BTreeSet::new(),
+            once_named: Digests::default(),
         })
     }
 
@@ -311,6 +320,35 @@ impl<'a> Alive<'a> {
         Ok(kept)
     }
 
+    /// Takes in the folders that had files before they were chosen, and reads the earlier documents
+    /// of their tables. What cannot be read only leaves more files in place.
+    pub async fn recall(&mut self, mixed: BTreeSet<Place>) {
+        let Self { reader, inventory, owners, once_named, .. } = self;
+        let mut references = References::new(false);
+        let report = &mut |found: Found<'_>| {
+            if let Found::File(path) | Found::Extra(path) = found
+                && let Ok(place) = Place::parse(path)
+            {
+                once_named.insert(place.as_str());
+            }
+        };
+        for table in &inventory.tables {
+            if !owners.of(table).iter().any(|own| mixed.contains(own)) {
+                continue;
+            }
+            let Ok(last) = reader.metadata(&table.document).await else { continue };
+            references.follow(reader, (&table.document, &last), report).await;
+            let earlier: Vec<_> =
+                last.earlier().filter_map(|path| Place::parse(path).ok()).collect();
+            for document in earlier {
+                if let Ok(metadata) = reader.metadata(&document).await {
+                    references.follow(reader, (&document, &metadata), report).await;
+                }
+            }
+        }
+        self.mixed = mixed;
+    }
+
     /// Returns whether a table is known to need a file.
     pub fn contains(&self, file: &Place) -> bool {
         self.names.contains(file.as_str())
@@ -318,7 +356,8 @@ impl<'a> Alive<'a> {
 
     /// Returns the reason to keep a file that is not [contained](Self::contains), or `None` if it
     /// is garbage. With `others`, files of other programs are garbage, too.
-    pub fn reason_to_keep(&self, file: &Place, others: bool) -> Option<Kept> {
+    pub fn reason_to_keep(&self, listed: &Listed, others: bool) -> Option<Kept> {
+        let file = &listed.place;
         let held = self.holds.iter().flat_map(|holds| {
             file.ancestors().filter_map(move |folder| holds.folders.get(folder).copied())
         });
@@ -334,7 +373,13 @@ impl<'a> Alive<'a> {
             None => (known, role),
         };
         let mut inside = file.ancestors().take_while(|place| place.len() >= folder.as_str().len());
-        if !is_own(file, folder, role) || inside.any(|place| self.other_formats.contains(place)) {
+        let is_mixed = self.mixed.contains(folder) || self.owners.chosen_after(listed).is_some();
+        let is_foreign =
+            is_mixed && !is_document(file.name()) && !self.once_named.contains(file.as_str());
+        if is_foreign
+            || !is_own(file, folder, role)
+            || inside.any(|place| self.other_formats.contains(place))
+        {
             return (!(others && is_sure)).then_some(Kept::Other);
         }
         (self.is_doubt_everywhere() && !is_document(file.name())).then_some(Kept::Doubt)

@@ -11,7 +11,7 @@ mod spool;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
 
@@ -96,11 +96,12 @@ pub async fn clean(
 ) -> anyhow::Result<Summary> {
     let mut alive = Alive::new(store, &wanted.warehouse).await?;
     alive.mark(catalog.look().await?, observer.progress).await?;
-    let (mut old, mut listed) = (Spool::new()?, 0);
+    let (mut old, mut listed, mut mixed) = (Spool::new()?, 0, BTreeSet::new());
     let see = &mut |file: &Listed| {
         listed += 1;
         (observer.progress)(Progress::Files(listed));
         if file.created_us < wanted.before_us && !alive.contains(&file.place) {
+            mixed.extend(alive.owners.chosen_after(file).cloned());
             old.push(file)?;
         }
         Ok(true)
@@ -109,6 +110,7 @@ pub async fn clean(
     let survey = Survey::take(&alive.reader, within, &alive.heads, see).await?;
     catch_up(&mut alive, catalog).await?;
     let unknown_tables = alive.learn(survey, wanted.unknown_tables).await?;
+    alive.recall(mixed).await;
 
     let summary = Summary { unknown_tables, ..Summary::default() };
     let mut sweep = Sweep { alive, wanted, observer, summary };
@@ -164,7 +166,7 @@ impl Sweep<'_, '_> {
         let (alive, wanted) = (&*alive, *wanted);
         let files: Vec<_> = files.into_iter().filter(|file| !alive.contains(&file.place)).collect();
         let removals = files.into_iter().map(|file: Listed| async move {
-            let kept = remove(alive, wanted, &file.place).await;
+            let kept = remove(alive, wanted, &file).await;
             (file, kept)
         });
         let mut removals = stream::iter(removals).buffered(PARALLEL);
@@ -185,15 +187,15 @@ impl Sweep<'_, '_> {
 }
 
 /// Deletes a file if this is wanted, or returns the reason to keep it.
-async fn remove(alive: &Alive<'_>, wanted: &Wanted, file: &Place) -> anyhow::Result<Option<Kept>> {
+async fn remove(alive: &Alive<'_>, wanted: &Wanted, file: &Listed) -> anyhow::Result<Option<Kept>> {
     if let Some(reason) = alive.reason_to_keep(file, wanted.other_files) {
         return Ok(Some(reason));
     }
-    if alive.is_linked(file).await? {
+    if alive.is_linked(&file.place).await? {
         return Ok(Some(Kept::Link));
     }
     if wanted.delete {
-        alive.reader.store.delete(file).await?;
+        alive.reader.store.delete(&file.place).await?;
     }
     Ok(None)
 }

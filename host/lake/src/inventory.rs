@@ -21,6 +21,9 @@ pub struct Inventory {
     pub tables: Vec<Table>,
     /// The index of folders. It may lack the folders that `tables` has.
     pub folders: Vec<Folder>,
+    /// The folders that clients have chosen for tables and views, with the times in microseconds
+    /// since 1970. Other programs may have had files there.
+    pub chosen: Vec<(Place, i64)>,
 }
 
 /// Tables that do not change.
@@ -78,8 +81,8 @@ pub enum Role {
     View,
     /// A further folder of a table: that of its data or metadata, or an earlier one.
     Further,
-    /// The location of a table.
-    Table,
     /// The folder of a database.
     Database,
+    /// The location of a table.
+    Table,
 }

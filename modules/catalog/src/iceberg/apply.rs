@@ -27,6 +27,7 @@ mod folders;
 mod names;
 mod objects;
 mod privileges;
+mod tenure;
 
 /// Runs a command at its position in the log.
 ///
@@ -105,7 +106,12 @@ impl Change<'_> {
             }
             Action::DropWarehouse { warehouse } => self.drop_warehouse(&warehouse, false)?,
             Action::ForceDropWarehouse { warehouse } => self.drop_warehouse(&warehouse, true)?,
-            Action::AlterWarehouse { warehouse, set } => self.alter_warehouse(&warehouse, set)?,
+            Action::AlterWarehouse { warehouse, set } => {
+                self.alter_warehouse(&warehouse, set, &[])?;
+            }
+            Action::AmendWarehouse { warehouse, set, remove } => {
+                self.alter_warehouse(&warehouse, set, &remove)?;
+            }
             Action::CreateNamespace { warehouse, levels, properties } => {
                 let namespace = self.create_namespace(warehouse, levels, properties)?;
                 return Ok(answer::namespace(&namespace).into());

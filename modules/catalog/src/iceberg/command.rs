@@ -128,6 +128,15 @@ pub enum Action {
         /// The properties to set.
         set: Properties,
     },
+    /// Sets and removes properties of a warehouse.
+    AmendWarehouse {
+        /// The warehouse.
+        warehouse: Ref,
+        /// The properties to set.
+        set: Properties,
+        /// The names of the properties to remove.
+        remove: Vec<String>,
+    },
     /// Drops a warehouse with everything in it. Its files stay.
     ForceDropWarehouse {
         /// The warehouse.
@@ -165,6 +174,7 @@ codec!(enum Action {
     14 = ForceDropNamespace { namespace },
     15 = Transaction { swaps, unchanged },
     16 = Stage { swap, metadata },
+    17 = AmendWarehouse { warehouse, set, remove },
 });
 
 /// A table or view with the name that it had when the request was evaluated.

@@ -9,6 +9,7 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
+use super::folders::is_in;
 use super::http::path;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Warehouse};
@@ -24,6 +25,12 @@ const HEADER: &str = "x-iceberg-access-delegation";
 const WAY: &str = "vended-credentials";
 /// The number of staged tables with one name and user whose folders the keys open.
 const STAGINGS_MAX: u32 = 3;
+/// The characters of a policy of temporary keys, at AWS and at MinIO.
+const POLICY_CHARS_MAX: usize = 2048;
+/// The characters that such a policy needs for actions, bucket and key of KMS.
+const POLICY_FRAME_CHARS: usize = 560;
+/// The characters that it needs for each folder, beside its URL.
+const POLICY_FOLDER_CHARS: usize = 20;
 
 /// The keys for one table.
 pub struct Keys {
@@ -45,6 +52,22 @@ pub fn gives_keys(warehouse: &Warehouse) -> bool {
         && !warehouse.location.starts_with("file:")
 }
 
+/// Returns whether a policy of temporary keys can name a folder.
+pub fn is_nameable(url: &str) -> bool {
+    !url.contains(['*', '$'])
+}
+
+/// Returns whether the shortest policy of temporary keys has room for the folders of a table. It
+/// names the location twice, and escapes all that is not ASCII.
+pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
+    let escaped =
+        |c: char| if c.is_ascii() { 1 + usize::from(c == '"') } else { 6 * c.len_utf16() };
+    let chars = |url: &str| POLICY_FOLDER_CHARS + url.chars().map(escaped).sum::<usize>();
+    let is_named = |url: &&str| is_nameable(url) && !folders.iter().any(|outer| is_in(url, outer));
+    let named: usize = folders.iter().copied().filter(is_named).map(chars).sum();
+    POLICY_FRAME_CHARS + chars(location) + named <= POLICY_CHARS_MAX
+}
+
 impl Keys {
     /// Returns the keys for a table if the request asks for them and the caller gets any.
     pub fn wanted(request: &HttpRequest, access: &Access<'_>, object: &Object) -> Option<Self> {
@@ -63,6 +86,10 @@ impl Keys {
         let keys = Self::on(access, on, &place, &object.name, folders);
         let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
         keys.folders.extend(owners::own_paths(access.store, object.id, &place.warehouse.location));
+        // A folder that no policy can name must not cost a table the keys for the one it moved to.
+        if is_nameable(&object.location) {
+            keys.folders.retain(|url| is_nameable(url));
+        }
         Some(keys)
     }
 

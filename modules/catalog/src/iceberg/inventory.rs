@@ -46,6 +46,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("State", ColumnType::Text),
             ("Role", ColumnType::Text),
             ("Location", ColumnType::Text),
+            ("ChosenMs", ColumnType::Int),
         ],
         folders,
     ),
@@ -115,7 +116,7 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         };
         let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
         let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
-        for Folder { url, role, .. } in &owner.folders {
+        for Folder { url, role, chosen_us, .. } in &owner.folders {
             let role = match role {
                 Role::Location => "LOCATION",
                 Role::Data => "DATA",
@@ -123,7 +124,9 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
                 Role::Earlier | Role::EarlierPath => "EARLIER",
             };
             let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
-            rows.push(cells.map(|text| text.to_owned().into()).to_vec());
+            let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
+            let cells = cells.into_iter().map(|text| text.to_owned().into());
+            rows.push(cells.chain([chosen]).collect());
         }
     }
     RelationPage { rows, next: page.next }

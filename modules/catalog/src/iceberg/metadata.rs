@@ -32,6 +32,7 @@ mod partition;
 pub mod properties;
 mod requirement;
 mod schema;
+mod shapes;
 mod snapshot;
 mod summary;
 mod table;

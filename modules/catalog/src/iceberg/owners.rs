@@ -78,8 +78,11 @@ pub struct Folder {
     /// True if the catalog has checked that the owner may have it. Only such a path is opened by
     /// the keys of a table.
     pub is_checked: bool,
+    /// The time at which a client chose the folder for a table or view. Older files are those of
+    /// other programs. `None` if the catalog made it up, or if it came with the table's files.
+    pub chosen_us: Option<u64>,
 }
-codec!(struct Folder { url, role, is_checked });
+codec!(struct Folder { url, role, is_checked, chosen_us });
 
 /// The use of a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -130,12 +133,13 @@ impl Owner {
     }
 
     /// Makes a folder the location. The present one becomes an earlier one.
-    pub fn move_to(&mut self, url: &str, is_checked: bool) {
+    pub fn move_to(&mut self, url: &str, is_checked: bool, chosen_us: Option<u64>) {
         self.folders.retain(|folder| folder.is_path() || folder.url != url);
         for folder in self.folders.iter_mut().filter(|folder| folder.role == Role::Location) {
             folder.role = Role::Earlier;
         }
-        self.folders.push(Folder { url: url.to_owned(), role: Role::Location, is_checked });
+        let (url, role) = (url.to_owned(), Role::Location);
+        self.folders.push(Folder { url, role, is_checked, chosen_us });
     }
 
     /// Returns the key of a folder in the index.
@@ -188,6 +192,14 @@ fn scan(store: &dyn ReadStore, prefix: Tail) -> impl Iterator<Item = u64> {
 /// Returns the owners of a folder and of the folders in it.
 pub fn within(store: &dyn ReadStore, part: Part, url: &str) -> Vec<u64> {
     scan(store, prefix(part, url)).collect()
+}
+
+/// Returns the record of a folder that one of its owners has.
+pub fn exactly(store: &dyn ReadStore, part: Part, url: &str) -> Option<Folder> {
+    let Tail(mut exact) = prefix(part, url);
+    exact.push(0);
+    let owner = scan(store, Tail(exact)).find_map(|id| find(store, id))?;
+    owner.folders.into_iter().find(|folder| folder.url == url)
 }
 
 /// Returns the folders around a folder with their owners, the innermost first. Leaves out `floor`

@@ -24,11 +24,12 @@ use crate::shared::sql;
 mod commit;
 mod create;
 mod documents;
+mod given;
 mod metadata;
 mod register;
 
-pub use create::{TABLE_DEFAULT, TABLE_OVERRIDE, given, with_given};
 pub use documents::obsolete_documents;
+pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 
 /// The maximum size of a metadata document, in bytes. It must fit several times into the memory of
 /// a call.

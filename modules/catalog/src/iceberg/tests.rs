@@ -6,6 +6,7 @@ mod config;
 mod delegation;
 mod folders;
 mod grants;
+mod guards;
 mod hostile;
 mod idempotency;
 mod migration;

@@ -17,9 +17,11 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
     '-' AS Detail FROM quorate.warehouses UNION ALL \
     SELECT 'TABLE', Name, Type, State, Location, MetadataLocation FROM quorate.warehouse_tables";
-/// The rows of the index of folders, which older catalogs lack.
+/// The rows of the index of folders, which older catalogs lack. The role of a chosen folder is
+/// followed by the time of the choice.
 const FOLDERS: &str = " UNION ALL \
-    SELECT 'FOLDER', Name, Type, State, Location, Role FROM quorate.warehouse_folders";
+    SELECT 'FOLDER', Name, Type, State, Location, CONCAT_WS(' ', Role, ChosenMs) \
+    FROM quorate.warehouse_folders";
 const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
 
 /// The values of [`COLUMNS`].
@@ -90,7 +92,8 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             "STAGED" => State::Staged,
             other => bail!("the catalog has the unknown state '{other}'; use a newer program"),
         };
-        let role = match (kind.as_str(), detail.as_str()) {
+        let (role, chosen_ms) = detail.split_once(' ').unwrap_or((detail.as_str(), ""));
+        let role = match (kind.as_str(), role) {
             ("DATABASE", _) => Role::Database,
             ("VIEW", _) => Role::View,
             (_, "LOCATION") => Role::Table,
@@ -104,6 +107,10 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             let (is_view, document) = (role == Role::View, Place::parse(&detail)?);
             inventory.tables.push(Table { name, state, is_view, folder: place?, document });
         } else if let Ok(place) = place {
+            if !chosen_ms.is_empty() {
+                let time_ms: i64 = chosen_ms.parse().context("the time of a folder")?;
+                inventory.chosen.push((place.clone(), time_ms.saturating_mul(1000)));
+            }
             // A property may have any text. No file is listed at what is no place.
             inventory.folders.push(Folder { owner: name, state, role, place });
         }
@@ -135,10 +142,11 @@ mod tests {
         let rows = vec![
             row("DATABASE", "LIVE", "LOCATION"),
             row("TABLE", "STAGED", "LOCATION"),
-            row("TABLE", "PURGED", "DATA"),
+            row("TABLE", "PURGED", "DATA 7"),
             row("VIEW", "DROPPED", "EARLIER"),
         ];
-        let folders = parse(rows).unwrap().0.folders;
+        let Inventory { folders, chosen, .. } = parse(rows).unwrap().0;
+        assert_eq!(chosen, [(folders[2].place.clone(), 7000)]);
         let roles: Vec<_> = folders.iter().map(|folder| folder.role).collect();
         assert_eq!(roles, [Role::Database, Role::Table, Role::Further, Role::View]);
         assert_eq!(folders[1].state, State::Staged);

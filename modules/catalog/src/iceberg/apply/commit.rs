@@ -48,7 +48,9 @@ impl Change<'_> {
 
         let effects = summary.effects.clone().unwrap_or_default();
         let Object { id, kind, ref name, .. } = object;
-        let who = Claimant { id, kind, place: &place, name, uuid: &uuid, effects: &effects };
+        let is_empty = summary.effects.is_some() && effects.snapshots == 0;
+        let who =
+            Claimant { id, kind, place: &place, name, uuid: &uuid, effects: &effects, is_empty };
         object.left = self.hold(&who, Holder::Live, &location)?;
         object.location = location;
         self.remember(id, &effects, is_replaced);
@@ -82,7 +84,15 @@ impl Change<'_> {
         self.judge(&place, &object, None, &defined(Definition::default(), summary), Some(summary))?;
         let Object { id, kind, namespace, name, .. } = object;
         let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
-        let who = Claimant { id, kind, place: &place, name: &name, uuid, effects: &effects };
+        let who = Claimant {
+            id,
+            kind,
+            place: &place,
+            name: &name,
+            uuid,
+            effects: &effects,
+            is_empty: true,
+        };
         let holder = Holder::Staged { namespace, name: name.clone(), uuid: uuid.clone(), user };
         self.hold(&who, holder, location)?;
         STAGED.put(self.store, &(namespace, name.clone(), user, id), &id);

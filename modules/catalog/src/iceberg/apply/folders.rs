@@ -7,8 +7,8 @@
 
 use quorate_sql::ObjectPrivilege;
 
-use super::{Change, Place};
-use crate::iceberg::delegation::gives_keys;
+use super::{Change, Place, tenure};
+use crate::iceberg::delegation::{gives_keys, is_nameable};
 use crate::iceberg::folders::{self, is_in};
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
@@ -36,6 +36,8 @@ pub(super) struct Claimant<'a> {
     pub name: &'a str,
     pub uuid: &'a str,
     pub effects: &'a Effects,
+    /// True if it is known to have no snapshots.
+    pub is_empty: bool,
 }
 
 impl Change<'_> {
@@ -51,16 +53,20 @@ impl Change<'_> {
         let mut owner = old.clone().unwrap_or(new);
         if owner.location() != location {
             let own = owner.folders.iter().find(|one| !one.is_path() && one.url == location);
+            let chosen_us = self.chosen_us(&owner, location, who.effects.origin == Origin::Chosen);
             let is_checked = match own.map(|own| own.is_checked) {
                 Some(is_checked) => is_checked,
                 None => self.take_location(who, &mut owner, location)?,
             };
-            owner.move_to(location, is_checked);
+            owner.move_to(location, is_checked, chosen_us);
         }
         self.take_paths(who, &mut owner)?;
         // The newest document is all that a view needs.
         if who.kind == Kind::View {
             owner.folders.retain(|one| !matches!(one.role, Role::Earlier | Role::EarlierPath));
+        }
+        if let Some(old) = old.as_ref().filter(|_| who.kind == Kind::Table) {
+            tenure::fit_keys(who, old, &mut owner)?;
         }
         if owner.folders.len() > FOLDERS_MAX {
             let message = format!(
@@ -119,15 +125,26 @@ impl Change<'_> {
         let is_for = |one: &Folder, path: &Path| one.url == path.url && one.role == role(path);
         let mut added: Vec<Folder> = Vec::new();
         for path in paths {
+            let is_unchecked =
+                |one: &Folder| one.is_path() && one.url == path.url && !one.is_checked;
+            if path.is_new
+                && owner.folders.iter().any(is_unchecked)
+                && self.may_open(who, &path.url)
+            {
+                let own = owner.folders.iter_mut().filter(|one| is_unchecked(one));
+                own.for_each(|one| one.is_checked = true);
+            }
             if owner.folders.iter().chain(&added).any(|one| is_for(one, path)) {
                 continue;
             }
             let own = owner.folders.iter().find(|one| one.is_path() && one.url == path.url);
+            let is_chosen = path.is_new && who.effects.origin != Origin::Registered;
+            let chosen_us = self.chosen_us(owner, &path.url, is_chosen);
             let is_checked = match own.map(|own| own.is_checked) {
                 Some(is_checked) => is_checked,
                 None => path.is_new && self.take_path(who, owner, &path.url)?,
             };
-            added.push(Folder { url: path.url.clone(), role: role(path), is_checked });
+            added.push(Folder { url: path.url.clone(), role: role(path), is_checked, chosen_us });
         }
         let (old, locations): (Vec<_>, Vec<_>) = owner.folders.drain(..).partition(Folder::is_path);
         owner.folders = locations;
@@ -194,6 +211,21 @@ impl Change<'_> {
         Ok(true)
     }
 
+    /// Returns whether the caller could choose a path that the table has already. If not, the table
+    /// keeps it without keys for it.
+    fn may_open(&mut self, who: &Claimant<'_>, url: &str) -> bool {
+        let Place { warehouse, namespace } = who.place;
+        if !is_in(url, &warehouse.location) || is_given(warehouse, url) {
+            return false;
+        }
+        migration::advance(self.store)
+            && self.check_choice(warehouse, namespace, url).is_ok()
+            && self.check_no_database(url).is_ok()
+            && owners::overlapping(self.store, Part::Locations, url, "")
+                .iter()
+                .all(|id| *id == who.id)
+    }
+
     /// Returns the folder of the database or warehouse around a folder. A path that contains this
     /// one is no table's own, so it is in nobody's way.
     fn floor<'u>(&self, warehouse: &'u Warehouse, url: &'u str) -> &'u str {
@@ -231,13 +263,19 @@ impl Change<'_> {
                     let key = (warehouse.id, Levels(levels), name, id);
                     let Some(dropped) = DROPPED.get(self.store, &key) else { continue };
                     let uses = |at: u64| self.uses_tables(warehouse.id, at);
-                    // Registering a dropped table brings it back, as RECOVER TABLE does.
-                    let is_back = who.effects.origin == Origin::Registered
+                    let is_registered = who.effects.origin == Origin::Registered;
+                    // Registering a dropped table brings it back, as RECOVER TABLE does, but under
+                    // other privileges. So the caller must be one of its readers.
+                    let (access, on) = (self.access(), dropped.object.securable(warehouse.id));
+                    let database = Securable::database(warehouse.id, namespace.id);
+                    let is_back = is_registered
                         && dropped.object.uuid.eq_ignore_ascii_case(who.uuid)
-                        && (is_near || uses(ALL));
+                        && (is_near || uses(ALL))
+                        && access.may(who.kind.creation(), database)
+                        && access.may(ObjectPrivilege::Select, on);
                     let is_purged = !DEFINITIONS.contains(self.store, &id);
-                    let is_trusted =
-                        uses(dropped.object.namespace) || is_namesake && !gives_keys(warehouse);
+                    let is_trusted = uses(dropped.object.namespace)
+                        || is_namesake && !is_registered && !gives_keys(warehouse);
                     if is_back {
                         owner.folders.extend(other.folders);
                     } else if is_namesake && !is_purged && is_trusted {
@@ -347,10 +385,12 @@ impl Change<'_> {
         if let Some(other) = databases::obstacle(self.store, warehouse, namespace, &url) {
             return Err(self.taken(&url, other));
         }
-        let parent = OWNERS.get(self.store, &namespace.parent);
-        let parent = parent.as_ref().map_or(&*warehouse.location, Owner::location);
-        if gives_keys(warehouse) && folders::parent(&url) != parent {
-            self.check_all_tables(warehouse, &url, &format!("it is not directly in {parent}"))?;
+        let had = |own: Owner| own.folders.iter().any(|one| one.url == url);
+        if gives_keys(warehouse)
+            && !OWNERS.get(self.store, &namespace.id).is_some_and(had)
+            && databases::choose(self.store, warehouse, namespace).as_ref() != Some(&url)
+        {
+            self.check_all_tables(warehouse, &url, "it is not the default one of the database")?;
         }
         databases::assign(self.store, namespace, &url, true);
         Ok(())
@@ -419,7 +459,7 @@ fn is_given(warehouse: &Warehouse, url: &str) -> bool {
 /// Fails if the policy of temporary keys could not name a folder.
 fn check_characters(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
     let own = url.strip_prefix(&warehouse.location).unwrap_or(url);
-    if !gives_keys(warehouse) || !own.contains(['*', '$']) {
+    if !gives_keys(warehouse) || is_nameable(own) {
         return Ok(());
     }
     let message = format!("Invalid location: keys cannot be limited to {url}, which has a * or $");

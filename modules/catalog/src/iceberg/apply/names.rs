@@ -46,8 +46,14 @@ impl Change<'_> {
         Ok(())
     }
 
-    pub(super) fn alter_warehouse(&mut self, wanted: &Ref, set: Properties) -> Result<(), Refusal> {
+    pub(super) fn alter_warehouse(
+        &mut self,
+        wanted: &Ref,
+        set: Properties,
+        remove: &[String],
+    ) -> Result<(), Refusal> {
         let mut warehouse = self.warehouse(wanted.id)?;
+        warehouse.properties.retain(|name, _| !remove.contains(name));
         warehouse.properties.extend(set);
         check(&warehouse.properties)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);

@@ -45,7 +45,9 @@ impl Change<'_> {
                 }
                 Ok(())
             }
-            Action::AlterWarehouse { warehouse, .. } => self.on_catalog(Alter, warehouse.id),
+            Action::AlterWarehouse { warehouse, .. } | Action::AmendWarehouse { warehouse, .. } => {
+                self.on_catalog(Alter, warehouse.id)
+            }
             Action::DropWarehouse { warehouse } => self.on_catalog(Drop, warehouse.id),
             Action::CreateNamespace { warehouse, .. } => {
                 self.on_catalog(CreateDatabase, *warehouse)

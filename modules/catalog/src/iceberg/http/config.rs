@@ -1,14 +1,13 @@
 //! `GET /v1/config`, the first request of each client.
 
 use quorate_guest::{HttpAnswer, percent_encode};
-use quorate_sql::is_catalog_property;
 
 use super::path::parameter;
 use super::{Call, Evaluated, reply, routes};
 use crate::iceberg::keys::{self, WAREHOUSES};
 use crate::iceberg::metadata::json::Output;
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{folders, outcome};
 use crate::shared::grants::Securable;
@@ -68,19 +67,17 @@ impl Call<'_> {
 }
 
 fn config(warehouse: &Warehouse) -> HttpAnswer {
-    let beginning = |prefix: &str| {
-        let found = warehouse.properties.iter().filter(|(name, _)| name.starts_with(prefix));
-        // The catalog 1.0.0 has accepted keys of stores.
-        let found = found.filter(|(name, _)| is_catalog_property(name));
-        found.map(|(name, value)| (name.clone(), value.clone())).collect::<Properties>()
+    let named = |start: &str, given: Properties| -> Properties {
+        given.into_iter().map(|(name, value)| (format!("{start}{name}"), value)).collect()
     };
-    let mut defaults = beginning(TABLE_DEFAULT);
+    let [defaults, overrides] = given(warehouse);
+    let mut defaults = named(TABLE_DEFAULT, defaults);
     for (own, name) in STORAGE {
         if let Some(value) = warehouse.properties.get(own) {
             defaults.insert(name.to_owned(), value.clone());
         }
     }
-    let mut overrides = beginning(TABLE_OVERRIDE);
+    let mut overrides = named(TABLE_OVERRIDE, overrides);
     overrides.insert("prefix".to_owned(), percent_encode(warehouse.name.as_bytes()));
 
     let mut out = Output::default();

@@ -54,6 +54,8 @@ pub(super) struct Change<'a> {
     is_new: bool,
     /// The snapshots whose statistics, and whose partition statistics, are removed.
     leaving_statistics: [BTreeSet<i64>; 2],
+    /// The snapshots that got statistics.
+    described: BTreeSet<i64>,
 }
 
 impl<'a> Change<'a> {
@@ -79,6 +81,7 @@ impl<'a> Change<'a> {
             new_properties: BTreeMap::new(),
             is_new: false,
             leaving_statistics: Default::default(),
+            described: BTreeSet::new(),
         }
     }
 
@@ -245,7 +248,8 @@ impl<'a> Change<'a> {
     fn finish_lists(&mut self) -> Result<()> {
         self.finish_history();
         self.check_removals()?;
-        self.finish_statistics();
+        self.check_ancestry()?;
+        self.finish_statistics()?;
         self.is_changed |= self.schemas.finish(&mut self.table.schemas);
         self.is_changed |= self.specs.finish(&mut self.table.partition_specs);
         Ok(())

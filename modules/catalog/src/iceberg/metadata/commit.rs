@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use super::change::Change;
 use super::error::{Result, conflict, ensure, invalid};
 use super::json::{Object, request};
+use super::properties::PATHS;
 use super::properties::{FORMAT_VERSION, format_version};
 use super::requirement::Requirement;
 use super::snapshot::SnapshotFacts;
@@ -101,6 +102,13 @@ impl<'a> Commit<'a> {
             Ok((table, Self::read(&change, digest)?))
         });
         changes.collect()
+    }
+
+    /// Returns the values that the commit gives to the properties that name folders.
+    pub fn paths(&self) -> Vec<String> {
+        let sets = self.updates.iter().filter(|update| update.action == "set-properties");
+        let all = sets.filter_map(|update| update.properties().ok()).flatten();
+        all.filter(|(name, _)| PATHS.contains(&name.as_str())).map(|(_, value)| value).collect()
     }
 
     fn read(object: &Object<'a>, digest: [u8; 16]) -> Result<Self> {

@@ -34,7 +34,7 @@ pub struct Path {
     pub url: String,
     /// True if it is for metadata files.
     pub is_metadata: bool,
-    /// False if the property had this value before the change.
+    /// False if the property had this value before the change, and the change does not set it.
     pub is_new: bool,
 }
 codec!(struct Path { url, is_metadata, is_new });

@@ -85,6 +85,20 @@ pub fn format_version(properties: &Properties) -> Result<Option<u8>> {
     properties.get(FORMAT_VERSION).map(read).transpose()
 }
 
+/// Checks a property without knowing the table that gets it.
+///
+/// # Errors
+/// Fails if no table could have it.
+pub fn check_alone(name: &str, value: &str) -> Result<()> {
+    ensure(name == FORMAT_VERSION || !RESERVED.contains(&name), || {
+        format!("'{name}' is a fact about a table and cannot be set")
+    })?;
+    if name == MAPPING {
+        Mapping::parse(value)?.check(i32::MAX, &mut BTreeSet::new())?;
+    }
+    check_value(name, value)
+}
+
 /// Checks properties that a view gets.
 pub(super) fn check_codec(properties: &Properties) -> Result<()> {
     properties.get(CODEC).map_or(Ok(()), |codec| check_value(CODEC, codec))

@@ -10,6 +10,8 @@ use super::json::{Json, Object, Output, find_number};
 pub(super) const MAIN: &str = "main";
 /// The highest sequence number or row id. It leaves room for any number of later commits.
 pub(super) const NUMBER_MAX: i64 = 1 << 62;
+/// The kinds of snapshots.
+const OPERATIONS: [&str; 4] = ["append", "overwrite", "delete", "replace"];
 
 /// A snapshot in a document. Only its id is read, because a table can have thousands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,7 +61,22 @@ pub struct SnapshotFacts {
 impl SnapshotFacts {
     /// Reads a snapshot.
     pub(super) fn parse(json: &str) -> Result<Self> {
-        let object = Object::parse(json)?;
+        Self::read(&Object::parse(json)?)
+    }
+
+    /// Reads a snapshot that comes into the catalog, and checks the fields that only clients use.
+    pub(super) fn checked(object: &Object<'_>) -> Result<Self> {
+        object.get::<String>("manifest-list")?;
+        object.get::<Vec<String>>("manifests")?;
+        object.get::<String>("key-id")?;
+        let facts = Self::read(object)?;
+        ensure(OPERATIONS.contains(&facts.operation()), || {
+            format!("Invalid operation of snapshot {}: use {}", facts.id, OPERATIONS.join(", "))
+        })?;
+        Ok(facts)
+    }
+
+    fn read(object: &Object<'_>) -> Result<Self> {
         Ok(Self {
             id: object.need("snapshot-id")?,
             parent_id: object.get("parent-snapshot-id")?,
@@ -80,7 +97,7 @@ impl SnapshotFacts {
         ensure(has_list || has_manifests && format_version == 1, || {
             "Cannot parse missing field: manifest-list".to_owned()
         })?;
-        let facts = Self::parse(json)?;
+        let facts = Self::checked(&object)?;
         ensure(facts.id >= 0, || format!("Invalid snapshot id: {}", facts.id))?;
         ensure((0..=NUMBER_MAX).contains(&facts.sequence_number), || {
             format!("Invalid sequence number: {}", facts.sequence_number)

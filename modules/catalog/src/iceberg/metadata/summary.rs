@@ -213,13 +213,17 @@ impl Summary {
     }
 
     /// Compares the names of the fields with those of a document of another history, which the new
-    /// one replaces. Their numbers mean nothing to each other.
+    /// one replaces. If the old ids are known, a field with another one counts as dropped: readers
+    /// would not find its values.
     ///
     /// # Errors
     /// Fails if a schema is invalid.
-    pub fn compare_names(&mut self, old: &Schema, new: &Schema) -> Result<()> {
+    pub fn compare_names(&mut self, old: &Schema, new: &Schema, has_ids: bool) -> Result<()> {
         let (old, new) = (Index::new(old)?, Index::new(new)?);
-        let dropped = old.names().filter(|(_, name)| new.find(name).is_none());
+        let dropped = old.names().filter(|(id, name)| match has_ids {
+            true => new.get(*id).is_none_or(|found| found.name != *name),
+            false => new.find(name).is_none(),
+        });
         self.dropped = dropped.take(NAMES_MAX).map(|(_, name)| cut(name)).collect();
         self.set_irregular_names(&old, &new);
         Ok(())

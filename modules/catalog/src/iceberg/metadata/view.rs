@@ -172,6 +172,7 @@ impl<'a> View<'a> {
     /// Fails if clients could not read the view.
     pub fn check(&self) -> Result<()> {
         check_codec(&self.properties)?;
+        self.versions.iter().try_for_each(|version| ViewVersion::parse(&version.json).map(drop))?;
         self.schema()?.check(FORMAT_VERSION_MAX)
     }
 

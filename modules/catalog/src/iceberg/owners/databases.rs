@@ -111,7 +111,7 @@ pub fn assign(store: &mut dyn WriteStore, namespace: &Namespace, url: &str, is_c
     let (warehouse, holder) = (namespace.warehouse, Holder::Database);
     let owner = OWNERS.get(store, &namespace.id);
     let mut owner = owner.unwrap_or(Owner { warehouse, holder, folders: Vec::new() });
-    owner.move_to(url, is_checked);
+    owner.move_to(url, is_checked, None);
     if owner.folders.len() > EARLIER_MAX + 1 && owner.folders[0].role == Role::Earlier {
         owner.folders.remove(0);
     }

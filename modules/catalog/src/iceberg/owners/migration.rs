@@ -9,7 +9,7 @@
 
 use quorate_guest::{Codec as _, ReadStore, WriteStore, codec};
 
-use super::{Folder, Holder, Owner, Role, databases, save};
+use super::{Folder, Holder, Owner, Part, Role, databases, exactly, save};
 use crate::iceberg::folders;
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, FOLDERS, MIGRATION, NAMESPACES, OBJECTS, OWNERS,
@@ -131,13 +131,21 @@ fn adopt_database(store: &mut dyn WriteStore, namespace: &Namespace, is_first: b
     let default = folders::of_namespace(&warehouse.location, &namespace.levels);
     let is_free = |url: &String| databases::obstacle(store, &warehouse, namespace, url).is_none();
     let url = match databases::stored(&warehouse, namespace) {
-        _ if is_first => Some(default),
+        _ if is_first => Some(default.clone()),
         Some(stored) if is_free(&stored) => Some(stored),
         _ if is_free(&default) => None,
         _ => databases::choose(store, &warehouse, namespace),
     };
     if let Some(url) = url {
         databases::assign(store, namespace, &url, false);
+    }
+    // A table that lies exactly on the default folder keeps it for itself.
+    if !is_first
+        && exactly(store, Part::Locations, &default).is_some()
+        && let Some(mut owner) = OWNERS.get(store, &namespace.id)
+    {
+        owner.folders.retain(|one| one.role == Role::Location || one.url != default);
+        save(store, namespace.id, Some(&owner));
     }
 }
 
@@ -146,7 +154,7 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
     if OWNERS.contains(store, &object.id) {
         return 1;
     }
-    let folder = |url: String, role| Folder { url, role, is_checked: false };
+    let folder = |url: String, role| Folder { url, role, is_checked: false, chosen_us: None };
     let mut all: Vec<_> =
         object.left.iter().map(|url| folder(url.clone(), Role::Earlier)).collect();
     all.push(folder(object.location.clone(), Role::Location));

@@ -4,8 +4,8 @@ use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 use quorate_guest::{Evaluation, Reply};
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::create::given;
-use super::metadata::{Metadata, effects};
+use super::given::given;
+use super::metadata::{Before, Metadata, effects};
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
 use crate::iceberg::command::{Action, Command, Swap, Target};
 use crate::iceberg::delegation::Keys;
@@ -16,7 +16,7 @@ use crate::iceberg::model::{Kind, Object, Warehouse};
 use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{answer, keys, owners};
+use crate::iceberg::{answer, folders, keys, owners};
 use crate::shared::grants::Securable;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
@@ -199,7 +199,13 @@ impl Scope<'_> {
         }
         let (id, version) = (object.id, object.version);
         let target = Target::Existing { id, version };
-        let (mut swap, document) = new.swap(&warehouse, target, version + 1, Some(&old), random)?;
+        let (mut swap, document) =
+            new.swap(&warehouse, target, version + 1, Before::Document(&old), random)?;
+        // Setting a path again has it checked, if the catalog 1.0.0 has accepted it.
+        for url in commit.paths().iter().filter_map(|value| folders::resolve(value).ok()) {
+            let paths = effects(&mut swap).paths.iter_mut();
+            paths.for_each(|path| path.is_new |= path.url == url);
+        }
         effects(&mut swap).needs = needs;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))
@@ -313,13 +319,13 @@ impl Scope<'_> {
         }
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
-        let given = given(&place.warehouse.properties);
+        let given = given(&place.warehouse);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let (kind, namespace) = (Kind::Table, place.namespace.id);
         let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
         let (mut swap, document) =
-            Metadata::Table(table).swap(&place.warehouse, target, 0, None, random)?;
+            Metadata::Table(table).swap(&place.warehouse, target, 0, Before::Nothing, random)?;
         effects(&mut swap).origin = origin;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))

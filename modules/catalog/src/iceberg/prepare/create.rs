@@ -1,23 +1,16 @@
 //! New tables and views.
 
-use quorate_sql::is_catalog_property;
-
-use super::metadata::{Metadata, effects};
+use super::given::with_given;
+use super::metadata::{Before, Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::folders;
 use crate::iceberg::metadata::{NewTable, NewView, Origin, Table};
-use crate::iceberg::model::{Kind, Properties};
+use crate::iceberg::model::Kind;
 use crate::iceberg::names::check_name;
 use crate::iceberg::owners::databases;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::Refusal;
-
-/// The beginning of warehouse properties that new tables get unless the request has other values.
-/// Clients get them too, and apply them as well.
-pub const TABLE_DEFAULT: &str = "table-default.";
-/// The beginning of warehouse properties that replace those of the request.
-pub const TABLE_OVERRIDE: &str = "table-override.";
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.
@@ -94,7 +87,7 @@ impl Scope<'_> {
         self.check_creation(Kind::Table, place)?;
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
-        request.properties = with_given(&place.warehouse.properties, request.properties);
+        request.properties = with_given(&place.warehouse, request.properties);
         let table = request.build(&location, &random.uuid(), self.now_ms())?;
         let folders = empty_folders(&table);
         Ok((table, folders))
@@ -134,28 +127,10 @@ fn created(
     mut random: Random,
 ) -> Result<(Box<Swap>, Vec<u8>), Refusal> {
     let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
-    let (mut swap, document) = metadata.swap(&place.warehouse, target, 0, None, &mut random)?;
+    let (mut swap, document) =
+        metadata.swap(&place.warehouse, target, 0, Before::Nothing, &mut random)?;
     effects(&mut swap).origin = origin;
     Ok((Box::new(swap), document))
-}
-
-/// Returns the default properties of new tables, and the overrides, from those of a catalog. Leaves
-/// out keys of stores, which the catalog 1.0.0 has accepted.
-pub fn given(catalog: &Properties) -> [Properties; 2] {
-    [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
-        let own = |(name, value): (&String, &String)| {
-            Some((name.strip_prefix(start)?.to_owned(), value.clone()))
-        };
-        catalog.iter().filter(|(name, _)| is_catalog_property(name)).filter_map(own).collect()
-    })
-}
-
-/// Returns the properties of a new table: the stated ones, and those that its catalog gives it.
-pub fn with_given(catalog: &Properties, stated: Properties) -> Properties {
-    let [defaults, overrides] = given(catalog);
-    let mut all = defaults;
-    all.extend(stated.into_iter().chain(overrides));
-    all
 }
 
 /// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not

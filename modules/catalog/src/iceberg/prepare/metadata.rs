@@ -19,6 +19,17 @@ pub enum Metadata<'a> {
     View(View<'a>),
 }
 
+/// What a new document follows.
+#[derive(Clone, Copy)]
+pub enum Before<'b, 'a> {
+    /// Nothing: the table or view is new.
+    Nothing,
+    /// The document that a commit changes.
+    Document(&'b Metadata<'a>),
+    /// Another history, of which the new document keeps these properties.
+    Replaced(&'b Properties),
+}
+
 impl<'a> Metadata<'a> {
     /// Reads a document.
     ///
@@ -47,6 +58,14 @@ impl<'a> Metadata<'a> {
         }
     }
 
+    /// Returns the properties for a change.
+    pub fn properties_mut(&mut self) -> &mut Properties {
+        match self {
+            Self::Table(table) => &mut table.properties,
+            Self::View(view) => &mut view.properties,
+        }
+    }
+
     /// Returns the current schema.
     ///
     /// # Errors
@@ -60,13 +79,13 @@ impl<'a> Metadata<'a> {
 
     /// Returns the folders that the properties name. A value that has not changed is not checked,
     /// so that older tables keep working.
-    fn paths(&self, warehouse: &Warehouse, old: Option<&Self>) -> Result<Vec<Path>, Refusal> {
+    fn paths(&self, warehouse: &Warehouse, old: Option<&Properties>) -> Result<Vec<Path>, Refusal> {
         let mut paths = Vec::new();
         for name in PATHS {
             let is_metadata = name == METADATA_PATH;
             let is_used = is_metadata || matches!(self, Self::Table(_));
             let Some(value) = self.properties().get(name).filter(|_| is_used) else { continue };
-            let is_new = old.and_then(|old| old.properties().get(name)) != Some(value);
+            let is_new = old.and_then(|old| old.get(name)) != Some(value);
             let url = match is_metadata && is_new {
                 true => in_warehouse(warehouse, value),
                 false => folders::resolve(value),
@@ -131,7 +150,7 @@ impl<'a> Metadata<'a> {
         warehouse: &Warehouse,
         target: Target,
         number: u64,
-        old: Option<&Self>,
+        before: Before<'_, 'a>,
         random: &mut Random,
     ) -> Result<(Swap, Vec<u8>), Refusal> {
         let folder = in_warehouse(warehouse, self.location())?;
@@ -139,7 +158,7 @@ impl<'a> Metadata<'a> {
         let location = documents::location(warehouse, &folder, self.properties(), &name);
         // The comparison comes first, so that its memory is free again for the document.
         let metadata = Pointer { location, digest: [0; 16] };
-        let mut swap = self.swap_to(warehouse, target, metadata, folder, old)?;
+        let mut swap = self.swap_to(warehouse, target, metadata, folder, before)?;
         let mut document = match self {
             Self::Table(table) => table.to_json()?,
             Self::View(view) => view.to_json(),
@@ -163,9 +182,14 @@ impl<'a> Metadata<'a> {
         target: Target,
         metadata: Pointer,
         folder: String,
-        old: Option<&Self>,
+        before: Before<'_, 'a>,
     ) -> Result<Swap, Refusal> {
-        let paths = self.paths(warehouse, old)?;
+        let (old, properties) = match before {
+            Before::Nothing => (None, None),
+            Before::Document(old) => (Some(old), Some(old.properties())),
+            Before::Replaced(kept) => (None, Some(kept)),
+        };
+        let paths = self.paths(warehouse, properties)?;
         let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
         let mut swap = Swap { target, metadata, uuid, location: folder, summary };
         effects(&mut swap).paths = paths;

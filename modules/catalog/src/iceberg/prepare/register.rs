@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use quorate_guest::Document;
 
-use super::create::given;
-use super::metadata::{Metadata, effects};
+use super::given::given;
+use super::metadata::{Before, Metadata, effects};
 use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::digest::digest;
@@ -13,7 +13,7 @@ use crate::iceberg::folders::is_in;
 use crate::iceberg::keys::{self, DEFINITIONS};
 use crate::iceberg::metadata::json::limited;
 use crate::iceberg::metadata::{Column, Field, Need, Origin, Primitive, Schema, Type, plain};
-use crate::iceberg::model::{Kind, Object, Pointer};
+use crate::iceberg::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::names::{check_name, document_number};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::rules::{self, Switches};
@@ -82,9 +82,15 @@ impl Scope<'_> {
         limited(&json, VALUES_MAX)?;
         let mut metadata = Metadata::parse(kind, &json)?;
         let mut random = self.random();
+        // As in a commit, the values that stay are not checked.
+        let kept = existing.as_ref().map(|object| self.kept(object, &location, &metadata));
+        let kept = kept.unwrap_or_default();
+        metadata.properties_mut().retain(|name, _| !kept.contains_key(name));
         let mut is_complete = metadata.complete(&mut random)?;
+        metadata.properties_mut().extend(kept.clone());
+        let before = Before::Replaced(&kept);
         if let (Metadata::Table(table), None) = (&mut metadata, &existing) {
-            let [_, overrides] = given(&warehouse.properties);
+            let [_, overrides] = given(warehouse);
             for (name, value) in
                 overrides.into_iter().filter(|(one, _)| one.starts_with(rules::PREFIX))
             {
@@ -95,9 +101,9 @@ impl Scope<'_> {
         let is_plain = matches!(json, Cow::Borrowed(_));
         let (documents, mut swap) = if is_complete && is_plain && is_in(&location, &folder) {
             let pointer = Pointer { location, digest: digest(document) };
-            (Vec::new(), metadata.swap_to(warehouse, target, pointer, folder, None)?)
+            (Vec::new(), metadata.swap_to(warehouse, target, pointer, folder, before)?)
         } else {
-            let (swap, copy) = metadata.swap(warehouse, target, number + 1, None, &mut random)?;
+            let (swap, copy) = metadata.swap(warehouse, target, number + 1, before, &mut random)?;
             (vec![(swap.metadata.location.clone(), copy)], swap)
         };
         effects(&mut swap).origin = Origin::Registered;
@@ -105,6 +111,16 @@ impl Scope<'_> {
             self.compare(object, &metadata, &mut swap)?;
         }
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
+    }
+
+    /// Returns the properties of the document at `location` that a table or view has already.
+    fn kept(&self, object: &Object, location: &str, new: &Metadata<'_>) -> Properties {
+        let stored = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().properties;
+        let mut kept = new.properties().clone();
+        if location != object.metadata.location {
+            kept.retain(|name, value| stored.get(name) == Some(value));
+        }
+        kept
     }
 
     /// Returns whether a commit rule keeps the columns of a table or view.
@@ -124,12 +140,13 @@ impl Scope<'_> {
             }
             _ => None,
         };
+        let has_ids = schema.is_some();
         let old = schema.unwrap_or_else(|| {
             let columns = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().columns;
             let kind = Type::Primitive(Primitive::Unknown);
             let field = |column: &Column| Field::new(0, &column.name, false, kind.clone());
             Schema::numbered(columns.iter().map(field).collect())
         });
-        Ok(swap.summary.compare_names(&old, &new.schema()?)?)
+        Ok(swap.summary.compare_names(&old, &new.schema()?, has_ids)?)
     }
 }

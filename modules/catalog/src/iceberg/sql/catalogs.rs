@@ -3,12 +3,12 @@
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateCatalog, Property, is_catalog_property, quote_ident, quote_string};
 
-use super::{Lake, broken};
+use super::Lake;
 use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::delegation::PROPERTY;
-use crate::iceberg::metadata::properties::{COMMENT, FORMAT_VERSION, PATHS, RESERVED, check_value};
+use crate::iceberg::metadata::properties::COMMENT;
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::{folders, keys, prepare, rules};
+use crate::iceberg::{folders, keys, prepare};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
@@ -62,6 +62,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
     })?;
     let location = folders::normal(&location)?;
+    check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
     log(scope, Action::CreateWarehouse { name, location, properties })
 }
@@ -104,22 +105,13 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             return Err(refusal::invalid(message));
         }
     }
-    prepare::given(properties).iter().try_for_each(check_given)
+    Ok(())
 }
 
 /// Checks properties for new tables, so that a mistake does not make each creation fail.
-fn check_given(given: &Properties) -> Result<(), Failure> {
-    for (name, value) in given {
-        if name != FORMAT_VERSION && RESERVED.contains(&name.as_str()) {
-            let message = format!("'{name}' is a fact about a table and cannot be set");
-            return Err(refusal::invalid(message));
-        }
-        if PATHS.contains(&name.as_str()) {
-            folders::resolve(value)?;
-        }
-        check_value(name, value).map_err(broken)?;
-    }
-    Ok(rules::check_properties(given)?)
+fn check_given(warehouse: &str, properties: &Properties) -> Result<(), Failure> {
+    let check = |(key, value): (&String, &String)| prepare::check_given(warehouse, key, value);
+    properties.iter().try_for_each(check).map_err(|why| refusal::invalid(why.message))
 }
 
 impl Lake<'_> {
@@ -143,14 +135,24 @@ impl Lake<'_> {
         show::catalog(name, text, gaps)
     }
 
-    /// Evaluates `ALTER CATALOG`. Fails if a property cannot be changed.
+    /// Evaluates `ALTER CATALOG`. An empty value removes a property. Fails if one cannot be changed.
     pub(super) fn alter_catalog(&self, set: Properties) -> Result<Evaluation<Command>, Failure> {
-        check_properties(&set)?;
         if let Some(fixed) = [TYPE, WAREHOUSE].into_iter().find(|key| set.contains_key(*key)) {
             let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
             return Err(refusal::invalid(message));
         }
-        log(self.scope, Action::AlterWarehouse { warehouse: self.reference(), set })
+        let is_known =
+            |key: &str| is_catalog_property(key) || self.warehouse.properties.contains_key(key);
+        let (remove, set): (Properties, Properties) =
+            set.into_iter().partition(|(key, value)| value.is_empty() && is_known(key));
+        check_properties(&set)?;
+        check_given(&self.warehouse.location, &set)?;
+        let (warehouse, remove) = (self.reference(), remove.into_keys().collect::<Vec<_>>());
+        let action = match remove.is_empty() {
+            true => Action::AlterWarehouse { warehouse, set },
+            false => Action::AmendWarehouse { warehouse, set, remove },
+        };
+        log(self.scope, action)
     }
 
     /// Evaluates `DROP CATALOG`. Without `FORCE`, the catalog must have no databases. Its files

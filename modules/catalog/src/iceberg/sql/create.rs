@@ -11,17 +11,16 @@ use crate::iceberg::metadata::properties::{COMMENT, check_columns, format_versio
 use crate::iceberg::metadata::{
     FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
 };
-use crate::iceberg::model::Properties;
+use crate::iceberg::model::Warehouse;
 use crate::iceberg::prepare::with_given;
 use crate::shared::refusal;
 
-/// Returns the request for the table that a statement defines. `catalog` has the properties of the
-/// catalog.
+/// Returns the request for the table that a statement defines.
 ///
 /// # Errors
 /// Fails if the statement has a clause that Iceberg tables do not have, names an unknown column, or
 /// would make a table that engines cannot read.
-pub fn new_table(statement: &IcebergTable, catalog: &Properties) -> Result<NewTable, Failure> {
+pub fn new_table(statement: &IcebergTable, catalog: &Warehouse) -> Result<NewTable, Failure> {
     let table = &statement.table;
     check_clauses(table)?;
     let mut properties = properties::stated(&table.properties);

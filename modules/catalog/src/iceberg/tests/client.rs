@@ -201,7 +201,7 @@ impl Client {
             other => panic!("{other:?}"),
         };
         let rows = self.harness.rows("quorate.warehouse_folders", &[]).unwrap();
-        rows.iter().map(|row| row[1..].iter().map(text).collect::<Vec<_>>().join(" ")).collect()
+        rows.iter().map(|row| row[1..6].iter().map(text).collect::<Vec<_>>().join(" ")).collect()
     }
 
     /// Checks that the state has no contradictions, and that its log gives the same state again.

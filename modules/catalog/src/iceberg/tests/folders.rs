@@ -11,11 +11,11 @@ use super::views::view;
 use crate::iceberg::removal::{RECOVERABLE_US, STAGED_US};
 
 const KEYS: (&str, &str) = ("x-iceberg-access-delegation", "vended-credentials");
-const REGISTER: &str = "/v1/lake/namespaces/shop/register";
+pub(super) const REGISTER: &str = "/v1/lake/namespaces/shop/register";
 
 /// Returns a client whose catalog gives keys. `jack` may do everything with the tables of `shop`,
 /// and nothing in `shop.hr` and `fin`.
-fn client() -> Client {
+pub(super) fn client() -> Client {
     let mut client = Client::with_table();
     client.run_as_root(&[
         "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')",
@@ -27,12 +27,12 @@ fn client() -> Client {
     client
 }
 
-fn moved(to: &str) -> Value {
+pub(super) fn moved(to: &str) -> Value {
     update(json!({ "action": "set-location", "location": to }))
 }
 
 /// Returns the folders that the keys of a table open.
-fn opened(client: &mut Client, table: &str) -> Vec<String> {
+pub(super) fn opened(client: &mut Client, table: &str) -> Vec<String> {
     let answer = client.get(&format!("{table}/credentials"));
     answer.text("/storage-credentials/0/config/key").split(' ').skip(1).map(Into::into).collect()
 }

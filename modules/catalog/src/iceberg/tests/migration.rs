@@ -7,6 +7,7 @@ use quorate_guest::{
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, NAMESPACES as CREATE, ORDERS, TABLES, placed, set, snapshot};
+use super::folders::opened;
 use crate::Catalog;
 use crate::iceberg::keys::{DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS};
 use crate::shared::keys::{Tail, tag};
@@ -158,4 +159,35 @@ fn the_check_finds_what_the_index_lacks() {
         let found = client.harness.check().unwrap();
         assert!(found[0].note.starts_with("the index of folders lacks"), "{found:?}");
     }
+}
+
+#[test]
+fn an_old_data_path_gets_keys_when_a_user_who_may_choose_it_sets_it_again() {
+    let mut client = super::folders::client();
+    let data = format!("{LAKE}/rows");
+    let path = set(json!({ "write.data.path": data }));
+    client.done("POST", ORDERS, &path);
+    to_schema_1(&mut client);
+    step(&mut client);
+    client.append("orders", None, snapshot(1));
+    client.log_in(super::client::JACK);
+    client.done("POST", ORDERS, &path);
+    assert_eq!(opened(&mut client, ORDERS).len(), 1);
+    client.run_as_root(&[]);
+    client.done("POST", ORDERS, &path);
+    assert_eq!(opened(&mut client, ORDERS)[1..], [data]);
+}
+
+#[test]
+fn an_old_table_on_the_default_folder_of_a_database_has_it_for_itself() {
+    let mut client = Client::with_table();
+    let store = &mut client.harness.store;
+    let (id, mut object) = OBJECTS.iter(store).next().unwrap();
+    object.location = format!("{LAKE}/shop");
+    OBJECTS.put(store, &id, &object);
+    to_schema_1(&mut client);
+    step(&mut client);
+    let mut folders = client.folders();
+    folders.retain(|row| row.ends_with(&object.location));
+    assert_eq!(folders, [format!("lake.shop.orders TABLE LIVE LOCATION {LAKE}/shop")]);
 }

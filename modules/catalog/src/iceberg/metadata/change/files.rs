@@ -1,25 +1,17 @@
 //! Updates of statistics files and encryption keys.
 
-use serde_json::value::RawValue;
-
 use super::{Change, Json, Result, ensure};
-use crate::iceberg::metadata::json::Object;
+use crate::iceberg::metadata::shapes;
 
 /// The first format version that has encryption keys.
 const ENCRYPTION_VERSION: u8 = 3;
 
 impl<'a> Change<'a> {
     /// Sets the statistics of a snapshot. `kind` is 0 for statistics and 1 for partition
-    /// statistics. Clients cannot read a document in which one of the fields is missing.
+    /// statistics.
     pub(super) fn set_statistics(&mut self, kind: usize, json: &'a str) -> Result<()> {
-        let file = Object::parse(json)?;
-        file.need::<String>("statistics-path")?;
-        file.need::<i64>("file-size-in-bytes")?;
-        if kind == 0 {
-            file.need::<i64>("file-footer-size-in-bytes")?;
-            file.need::<Vec<&RawValue>>("blob-metadata")?;
-        }
-        let snapshot: i64 = file.need("snapshot-id")?;
+        let snapshot = shapes::statistics(json, kind == 0)?;
+        self.described.insert(snapshot);
         self.leaving_statistics[kind].remove(&snapshot);
         let files = self.statistics(kind);
         files.retain(|(id, _)| *id != snapshot);
@@ -34,8 +26,13 @@ impl<'a> Change<'a> {
         Ok(())
     }
 
-    /// Removes all statistics that updates have marked.
-    pub(super) fn finish_statistics(&mut self) {
+    /// Removes all statistics that updates have marked. Fails if new ones have no snapshot.
+    pub(super) fn finish_statistics(&mut self) -> Result<()> {
+        for id in self.described.difference(&self.removed) {
+            ensure(self.table.snapshots.iter().any(|snapshot| snapshot.id == *id), || {
+                format!("Cannot set statistics of unknown snapshot: {id}")
+            })?;
+        }
         for kind in 0..self.leaving_statistics.len() {
             let leaving = std::mem::take(&mut self.leaving_statistics[kind]);
             let files = self.statistics(kind);
@@ -44,6 +41,7 @@ impl<'a> Change<'a> {
             let is_changed = files.len() < before;
             self.is_changed |= is_changed;
         }
+        Ok(())
     }
 
     fn statistics(&mut self, kind: usize) -> &mut Vec<(i64, Json<'a>)> {
@@ -59,9 +57,7 @@ impl<'a> Change<'a> {
         ensure(version >= ENCRYPTION_VERSION, || {
             format!("Cannot add an encryption key to a table of format v{version}: it needs v3")
         })?;
-        let key = Object::parse(json)?;
-        key.need::<String>("encrypted-key-metadata")?;
-        let id: String = key.need("key-id")?;
+        let id = shapes::key(json)?;
         if !self.table.encryption_keys.iter().any(|(known, _)| *known == id) {
             self.table.encryption_keys.push((id, Json::Borrowed(json)));
             self.is_changed = true;

@@ -3,7 +3,7 @@
 use super::{Change, Result, ensure};
 use crate::iceberg::metadata::commit::outdated;
 use crate::iceberg::metadata::error::Error;
-use crate::iceberg::metadata::json::Object;
+use crate::iceberg::metadata::json::{Object, find_number};
 use crate::iceberg::metadata::snapshot::{MAIN, NUMBER_MAX, Snapshot, SnapshotFacts, SnapshotRef};
 
 /// The time by which clocks may differ. Clients refuse a document whose snapshot log runs backwards
@@ -41,6 +41,24 @@ impl<'a> Change<'a> {
         self.new_snapshots.insert(id, facts.timestamp_ms);
         self.table.snapshots.push(Snapshot { id, json: json.into() });
         self.is_changed = true;
+        Ok(())
+    }
+
+    /// Fails if a new snapshot is the parent of itself or of an earlier one. Clients follow the
+    /// parents to their end, and there might be none.
+    pub(super) fn check_ancestry(&self) -> Result<()> {
+        let mut later = self.new_snapshots.clone();
+        for Snapshot { id, json } in &self.table.snapshots {
+            if later.is_empty() {
+                break;
+            }
+            if let Ok(parent) = find_number(json, "parent-snapshot-id") {
+                ensure(!later.contains_key(&parent), || {
+                    format!("Cannot add snapshot {parent}: snapshot {id} has it as its parent")
+                })?;
+            }
+            later.remove(id);
+        }
         Ok(())
     }
 

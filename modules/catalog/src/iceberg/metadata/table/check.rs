@@ -1,6 +1,6 @@
 //! The rules that a metadata document must keep. Clients refuse to read one that breaks them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Numbered, Result, Table};
 use crate::iceberg::metadata::error::{Error, ensure};
@@ -8,7 +8,8 @@ use crate::iceberg::metadata::json::Object;
 use crate::iceberg::metadata::order::SortOrder;
 use crate::iceberg::metadata::partition::PartitionSpec;
 use crate::iceberg::metadata::schema::Index;
-use crate::iceberg::metadata::snapshot::{MAIN, NUMBER_MAX, SnapshotRef};
+use crate::iceberg::metadata::shapes;
+use crate::iceberg::metadata::snapshot::{MAIN, NUMBER_MAX, SnapshotFacts, SnapshotRef};
 
 /// Returns the object with this number. `what` names its kind in the error.
 pub(in super::super) fn find<'t>(
@@ -42,6 +43,10 @@ impl Table<'_> {
             entry.need::<i64>("timestamp-ms")?;
             entry.need::<String>("metadata-file")?;
         }
+        for (files, has_blobs) in [(&self.statistics, true), (&self.partition_statistics, false)] {
+            files.iter().try_for_each(|(_, json)| shapes::statistics(json, has_blobs).map(drop))?;
+        }
+        self.encryption_keys.iter().try_for_each(|(_, json)| shapes::key(json).map(drop))?;
         self.check_snapshots()
     }
 
@@ -68,9 +73,10 @@ impl Table<'_> {
     }
 
     fn check_snapshots(&self) -> Result<()> {
-        let mut ids = BTreeSet::new();
+        let (mut ids, mut parents) = (BTreeSet::new(), BTreeMap::new());
         for snapshot in &self.snapshots {
-            let facts = snapshot.facts()?;
+            let facts = SnapshotFacts::checked(&Object::parse(&snapshot.json)?)?;
+            parents.extend(facts.parent_id.map(|parent| (facts.id, parent)));
             ensure(ids.insert(facts.id), || format!("Snapshot exists twice: {}", facts.id))?;
             ensure(
                 self.format_version == 1 || facts.sequence_number <= self.last_sequence_number,
@@ -82,6 +88,7 @@ impl Table<'_> {
                 },
             )?;
         }
+        check_ancestry(parents)?;
         for (name, reference) in &self.refs {
             ensure(ids.contains(&reference.snapshot_id), || {
                 format!(
@@ -104,4 +111,17 @@ impl Table<'_> {
             _ => Ok(()),
         }
     }
+}
+
+/// Fails if the parents of snapshots lead in a circle. Follows each of them once.
+fn check_ancestry(mut parents: BTreeMap<i64, i64>) -> Result<()> {
+    while let Some((first, mut at)) = parents.pop_first() {
+        let mut line = BTreeSet::from([first]);
+        while let Some(parent) = parents.remove(&at) {
+            line.insert(at);
+            at = parent;
+        }
+        ensure(!line.contains(&at), || format!("Invalid snapshot {at}: it is its own ancestor"))?;
+    }
+    Ok(())
 }

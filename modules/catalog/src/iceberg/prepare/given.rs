@@ -1,0 +1,53 @@
+//! The properties that a catalog gives to its new tables.
+
+use quorate_sql::is_catalog_property;
+
+use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, check_alone};
+use crate::iceberg::model::{Properties, Warehouse};
+use crate::iceberg::refusal::Refusal;
+use crate::iceberg::{folders, rules};
+
+/// The beginning of warehouse properties that new tables get unless the request has other values.
+/// Clients get them too, and apply them as well.
+pub const TABLE_DEFAULT: &str = "table-default.";
+/// The beginning of warehouse properties that replace those of the request.
+pub const TABLE_OVERRIDE: &str = "table-override.";
+
+/// Checks a property of the catalog in the folder `warehouse`, if it is one for new tables.
+///
+/// # Errors
+/// Fails if no table could have it.
+pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusal> {
+    let name = key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE));
+    let Some(name) = name else { return Ok(()) };
+    if PATHS.contains(&name) {
+        let url = folders::resolve(value)?;
+        if name == METADATA_PATH && !folders::is_in(&url, warehouse) {
+            return Err(folders::outside(&url, warehouse));
+        }
+    }
+    check_alone(name, value)?;
+    rules::check_properties([(&name.to_owned(), &value.to_owned())])
+}
+
+/// Returns the default properties of new tables, and the overrides. Leaves out keys of stores and
+/// invalid values, which the catalog 1.0.0 has accepted.
+pub fn given(catalog: &Warehouse) -> [Properties; 2] {
+    [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
+        let own = |(key, value): (&String, &String)| {
+            let name = key.strip_prefix(start)?;
+            let is_valid =
+                is_catalog_property(key) && check_given(&catalog.location, key, value).is_ok();
+            is_valid.then(|| (name.to_owned(), value.clone()))
+        };
+        catalog.properties.iter().filter_map(own).collect()
+    })
+}
+
+/// Returns the properties of a new table: the stated ones, and those that its catalog gives it.
+pub fn with_given(catalog: &Warehouse, stated: Properties) -> Properties {
+    let [defaults, overrides] = given(catalog);
+    let mut all = defaults;
+    all.extend(stated.into_iter().chain(overrides));
+    all
+}
