@@ -11,7 +11,8 @@ impl Change<'_> {
     /// Returns [`Folder::chosen_us`] for a folder that an owner is about to get. A folder keeps its
     /// time when it passes from a staged, dropped or sharing table to another one.
     pub(super) fn chosen_us(&self, owner: &Owner, url: &str, is_chosen: bool) -> Option<u64> {
-        let around = owner.folders.iter().filter(|one| one.url == url || is_in(url, &one.url));
+        let has = |one: &&Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
+        let around = owner.folders.iter().filter(has);
         let own = around.max_by_key(|one| one.url.len()).cloned();
         let other = |part| owners::exactly(self.store, part, url);
         match own.or_else(|| other(Part::Locations)).or_else(|| other(Part::Paths)) {
