@@ -1,6 +1,6 @@
 //! New tables and views.
 
-use super::given::with_given;
+use super::given::{given, with_given};
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::command::{Action, Swap, Target};
@@ -87,7 +87,7 @@ impl Scope<'_> {
         self.check_creation(Kind::Table, place)?;
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
-        request.properties = with_given(&place.warehouse, request.properties);
+        request.properties = with_given(given(&place.warehouse), request.properties);
         let table = request.build(&location, &random.uuid(), self.now_ms())?;
         let folders = empty_folders(&table);
         Ok((table, folders))

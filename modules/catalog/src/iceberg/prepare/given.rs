@@ -45,8 +45,7 @@ pub fn given(catalog: &Warehouse) -> [Properties; 2] {
 }
 
 /// Returns the properties of a new table: the stated ones, and those that its catalog gives it.
-pub fn with_given(catalog: &Warehouse, stated: Properties) -> Properties {
-    let [defaults, overrides] = given(catalog);
+pub fn with_given([defaults, overrides]: [Properties; 2], stated: Properties) -> Properties {
     let mut all = defaults;
     all.extend(stated.into_iter().chain(overrides));
     all

@@ -11,23 +11,24 @@ use crate::iceberg::metadata::properties::{COMMENT, check_columns, format_versio
 use crate::iceberg::metadata::{
     FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
 };
-use crate::iceberg::model::Warehouse;
+use crate::iceberg::model::Properties;
 use crate::iceberg::prepare::with_given;
 use crate::shared::refusal;
 
-/// Returns the request for the table that a statement defines.
+/// Returns the request for the table that a statement defines. `given` has the defaults and the
+/// overrides of the catalog.
 ///
 /// # Errors
 /// Fails if the statement has a clause that Iceberg tables do not have, names an unknown column, or
 /// would make a table that engines cannot read.
-pub fn new_table(statement: &IcebergTable, catalog: &Warehouse) -> Result<NewTable, Failure> {
+pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<NewTable, Failure> {
     let table = &statement.table;
     check_clauses(table)?;
     let mut properties = properties::stated(&table.properties);
     let location = properties.remove(LOCATION);
     properties.extend(table.comment.clone().map(|comment| (COMMENT.to_owned(), comment)));
 
-    let version = format_version(&with_given(catalog, properties.clone())).map_err(broken)?;
+    let version = format_version(&with_given(given, properties.clone())).map_err(broken)?;
     let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
     let columns = table.columns.iter().map(|column| fields.column(column));
     // A name mapping refers to the numbers that the new table gets.

@@ -109,7 +109,8 @@ pub fn listed(properties: Properties) -> Vec<Property> {
 fn rehearse(text: &str, location: &str) -> Result<(), String> {
     let parsed = catalog_statement_in("external", text).map_err(|error| error.reason)?;
     let CatalogStatement::CreateIcebergTable(statement) = parsed else { return Ok(()) };
-    let request = create::new_table(&statement, &Properties::new()).map_err(|why| why.message)?;
+    let request = create::new_table(&statement, [Properties::new(), Properties::new()])
+        .map_err(|why| why.message)?;
     request.build(location, "", 0).map(|_| ()).map_err(|why| why.to_string())
 }
 

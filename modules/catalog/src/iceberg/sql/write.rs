@@ -109,7 +109,8 @@ impl Lake<'_> {
             let failure = refusal::table_exists(&table.name.name);
             return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
         }
-        let request = create::new_table(statement, &self.warehouse)?;
+        let request =
+            create::new_table(statement, crate::iceberg::prepare::given(&self.warehouse))?;
         let prepare = prepare::Scope::of(self.scope);
         let prepared = prepare.create_table(&place, request)?;
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
