@@ -36,6 +36,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     };
     let is_left = |one: &Folder| matches!(one.role, Role::Earlier | Role::EarlierPath);
     while who.is_empty
+        && gives_keys(warehouse)
         && let Some(oldest) = new.folders.iter().position(is_left)
         && !fits(new)
     {

@@ -126,6 +126,11 @@ impl Parents {
         self.0.insert(snapshot.id, snapshot.parent_id.filter(|parent| *parent >= 0));
     }
 
+    /// Returns whether a new snapshot has a parent.
+    pub(super) fn has_parent(&self, snapshot: i64) -> bool {
+        matches!(self.0.get(&snapshot), Some(Some(_)))
+    }
+
     /// Follows the parents from a snapshot up to `head`, or else to the first one that is not new.
     pub(super) fn base(&self, snapshot: i64, head: Option<i64>) -> Option<i64> {
         let mut at = snapshot;

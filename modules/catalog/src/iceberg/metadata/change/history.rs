@@ -44,10 +44,11 @@ impl<'a> Change<'a> {
         Ok(())
     }
 
-    /// Fails if a new snapshot is the parent of itself or of an earlier one. Clients follow the
-    /// parents to their end, and there might be none.
+    /// Fails if a new snapshot with a parent is that of itself or an earlier one. Clients follow
+    /// the parents to their end, and there might be none.
     pub(super) fn check_ancestry(&self) -> Result<()> {
         let mut later = self.new_snapshots.clone();
+        later.retain(|id, _| self.parents.has_parent(*id));
         for Snapshot { id, json } in &self.table.snapshots {
             if later.is_empty() {
                 break;
