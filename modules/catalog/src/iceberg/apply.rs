@@ -64,6 +64,11 @@ pub fn run(
     let wants_keys = matches!(client, Client::Engine { .. });
     let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
+    let effects = match &action {
+        Action::Commit(swap) => swap.summary.effects.as_ref(),
+        _ => None,
+    };
+    let warnings = effects.map(|effects| effects.warnings.clone()).unwrap_or_default();
     let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
     if let Some(key) = key {
         let (time_us, caller) = (context.time_us, context.caller.id);
@@ -71,7 +76,9 @@ pub fn run(
         outcome::record(store, key, &outcome);
     }
     Ok(match client {
-        Client::Sql => Reply::done(),
+        Client::Sql => warnings.into_iter().fold(Reply::done(), |reply, text| {
+            reply.with_warning(errors::UNSUPPORTED.number, text)
+        }),
         Client::Http { .. } => Reply::http(answer),
         Client::Engine { .. } => Reply::http(with_keys.unwrap_or(answer)),
     })

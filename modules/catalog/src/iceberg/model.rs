@@ -169,12 +169,12 @@ impl Codec for Definition {
 pub struct Recent {
     /// The [fingerprints](super::metadata::Commit::fingerprint) of the commits, the oldest first.
     pub requests: Vec<u64>,
-    /// The last snapshot that added rows while a partition spec was the default, by the spec.
-    pub written: BTreeMap<i64, i64>,
+    /// The time of the last change of the partitioning, in microseconds since 1970; 0 for none.
+    pub partitioned_us: u64,
     /// The number of snapshots in the document. The history may have fewer.
     pub snapshots: u64,
 }
-versioned!(struct Recent { 1 = { requests, written, snapshots } });
+versioned!(struct Recent { 1 = { requests, partitioned_us, snapshots } });
 
 /// A snapshot with the commit that added it.
 #[derive(Debug, Clone, PartialEq, Eq)]

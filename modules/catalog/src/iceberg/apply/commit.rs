@@ -19,8 +19,6 @@ use crate::iceberg::{history, names};
 const REMOVED_MAX: usize = 256;
 /// The number of commits to a table or view whose repetition is recognised by its digest.
 const REQUESTS_MAX: usize = 64;
-/// The number of partition specs whose last snapshot is known.
-const SPECS_MAX: usize = 64;
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
 
@@ -129,16 +127,15 @@ impl Change<'_> {
         if is_replaced {
             RECENT.delete(self.store, &id);
         }
-        if effects.request.is_none() && effects.snapshots == 0 {
+        if effects.request.is_none() && effects.snapshots == 0 && !is_replaced {
             return;
         }
         let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
         recent.snapshots = effects.snapshots;
         recent.requests.extend(effects.request);
         recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
-        recent.written.extend(effects.written);
-        if recent.written.len() > SPECS_MAX {
-            recent.written.pop_first();
+        if effects.is_repartitioned || is_replaced {
+            recent.partitioned_us = self.stamp.time_us;
         }
         RECENT.put(self.store, &id, &recent);
     }

@@ -7,6 +7,7 @@ use super::commit::Update;
 use super::error::{Error, Result, ensure};
 use super::json::{Json, Output};
 use super::properties::{FORMAT_VERSION, PREVIOUS_MAX, RESERVED, format_version};
+use super::requirement::Requirement;
 use super::snapshot::{Parents, SnapshotRef};
 use super::table::{FORMAT_VERSION_MAX, Numbered, Table, UNPARTITIONED, UNSORTED, without_slash};
 use crate::iceberg::random::parse_uuid;
@@ -15,6 +16,9 @@ mod files;
 mod history;
 mod layout;
 mod races;
+mod reuse;
+
+use reuse::Base;
 
 /// The format version of new tables whose request names none.
 pub const FORMAT_VERSION_DEFAULT: u8 = 2;
@@ -24,6 +28,9 @@ const PREVIOUS_DEFAULT: usize = 100;
 /// A table that is being changed.
 pub(super) struct Change<'a> {
     table: Table<'a>,
+    base: Base,
+    /// The time of the last change of the partitioning, in milliseconds since 1970.
+    partitioned_ms: i64,
     is_changed: bool,
     schemas: Additions,
     specs: Additions,
@@ -59,10 +66,21 @@ pub(super) struct Change<'a> {
 }
 
 impl<'a> Change<'a> {
-    /// Begins to change an existing table.
-    pub(super) fn of(mut table: Table<'a>, asserted: BTreeSet<String>, now_ms: i64) -> Self {
+    /// Begins to change an existing table that meets the requirements.
+    pub(super) fn of(
+        mut table: Table<'a>,
+        requirements: &[Requirement],
+        now_ms: i64,
+        partitioned_ms: i64,
+    ) -> Self {
         table.last_updated_ms = table.last_updated_ms.max(now_ms);
+        let asserted = requirements.iter().filter_map(|requirement| match requirement {
+            Requirement::RefSnapshot(name, _) => Some(name.clone()),
+            _ => None,
+        });
         Self {
+            base: Base::of(&table, requirements),
+            partitioned_ms,
             table,
             is_changed: false,
             schemas: Additions::default(),
@@ -75,7 +93,7 @@ impl<'a> Change<'a> {
             leaving: BTreeSet::new(),
             removed: BTreeSet::new(),
             parents: Parents::default(),
-            asserted,
+            asserted: asserted.collect(),
             removed_refs: Vec::new(),
             removed_keys: BTreeSet::new(),
             new_properties: BTreeMap::new(),
@@ -89,7 +107,7 @@ impl<'a> Change<'a> {
     pub(super) fn new_table(format_version: Option<i32>, now_ms: i64) -> Result<Self> {
         let version = format_version.unwrap_or(FORMAT_VERSION_DEFAULT.into());
         let table = Table::empty(supported(version)?, now_ms);
-        Ok(Self { is_new: true, ..Self::of(table, BTreeSet::new(), now_ms) })
+        Ok(Self { is_new: true, ..Self::of(table, &[], now_ms, i64::MIN) })
     }
 
     /// Applies the updates in their order.
@@ -206,11 +224,13 @@ impl<'a> Change<'a> {
     /// Ends the change of a table. `previous_ms` and `previous` are time and location of the
     /// document that the new one replaces. Returns `None` if nothing was changed.
     pub(super) fn finish(mut self, previous_ms: i64, previous: &str) -> Result<Option<Table<'a>>> {
+        self.check_reuse()?;
         self.finish_lists()?;
         if !self.is_changed {
             return Ok(None);
         }
         let limit = self.table.properties.get(PREVIOUS_MAX).and_then(|limit| limit.parse().ok());
+        let limit = limit.map(|limit: i32| usize::try_from(limit).unwrap_or(0));
         let mut entry = Output::default();
         entry.open('{');
         entry.field("timestamp-ms").number(previous_ms);
@@ -251,7 +271,9 @@ impl<'a> Change<'a> {
         self.check_ancestry()?;
         self.finish_statistics()?;
         self.is_changed |= self.schemas.finish(&mut self.table.schemas);
-        self.is_changed |= self.specs.finish(&mut self.table.partition_specs);
+        if !self.specs.leaving().is_empty() && self.may_remove_specs()? {
+            self.is_changed |= self.specs.finish(&mut self.table.partition_specs);
+        }
         Ok(())
     }
 

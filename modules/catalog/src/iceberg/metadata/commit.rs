@@ -7,8 +7,7 @@ use serde_json::value::RawValue;
 use super::change::Change;
 use super::error::{Result, conflict, ensure, invalid};
 use super::json::{Object, request};
-use super::properties::PATHS;
-use super::properties::{FORMAT_VERSION, format_version};
+use super::properties::{FORMAT_VERSION, PATHS, format_version};
 use super::requirement::Requirement;
 use super::snapshot::SnapshotFacts;
 use super::table::Table;
@@ -205,14 +204,64 @@ impl<'a> Commit<'a> {
         location: &str,
         now_ms: i64,
     ) -> Result<Option<Table<'a>>> {
+        self.change_since(base, location, now_ms, i64::MIN)
+    }
+
+    /// Works as [`change`](Self::change) for a table whose partitioning last changed at
+    /// `partitioned_ms`. Partition specs that may be in use since then stay.
+    ///
+    /// # Errors
+    /// As [`change`](Self::change).
+    pub fn change_since(
+        &self,
+        base: &Table<'a>,
+        location: &str,
+        now_ms: i64,
+        partitioned_ms: i64,
+    ) -> Result<Option<Table<'a>>> {
         self.check_requirements(base)?;
-        let asserted = self.requirements.iter().filter_map(|requirement| match requirement {
-            Requirement::RefSnapshot(name, _) => Some(name.clone()),
-            _ => None,
-        });
-        let mut change = Change::of(base.clone(), asserted.collect(), now_ms);
+        let mut change = Change::of(base.clone(), &self.requirements, now_ms, partitioned_ms);
         change.apply(&self.updates)?;
         change.finish(base.last_updated_ms, location)
+    }
+
+    /// Returns whether the request adds a snapshot.
+    pub fn adds_snapshots(&self) -> bool {
+        self.all("add-snapshot").next().is_some()
+    }
+
+    /// Returns whether a table is as the updates would leave it.
+    pub fn is_in_effect(&self, table: &Table<'a>) -> bool {
+        let content = |mut table: Table<'a>| {
+            table.statistics.sort();
+            table.partition_statistics.sort();
+            Table { last_updated_ms: 0, metadata_log: Vec::new(), ..table }
+        };
+        let mut change = Change::of(table.clone(), &self.requirements, 0, i64::MAX);
+        let new = change.apply(&self.updates).and_then(|()| change.finish(0, ""));
+        new.is_ok_and(|new| new.is_none_or(|new| content(new) == content(table.clone())))
+    }
+
+    /// Returns whether the request moves a branch, as a rollback does, that neither is at the
+    /// wanted snapshot nor has grown from there.
+    pub fn misses_branch(&self, table: &Table<'_>) -> bool {
+        let targets = self.targets();
+        self.requirements.iter().any(|requirement| {
+            let Requirement::RefSnapshot(name, Some(from)) = requirement else { return false };
+            let is_branch = table.refs.get(name).is_some_and(|found| found.is_branch);
+            targets.get(name).filter(|_| is_branch).is_some_and(|to| {
+                table.ancestry(name).find(|id| id == to || id == from) != Some(*to)
+            })
+        })
+    }
+
+    /// Returns the snapshots to which the request sets branches and tags. Of several updates of one
+    /// branch, only the last one is visible.
+    fn targets(&self) -> BTreeMap<String, i64> {
+        let target = |fields: &Object<'a>| {
+            Some((fields.need("ref-name").ok()?, fields.need("snapshot-id").ok()?))
+        };
+        self.all("set-snapshot-ref").filter_map(target).collect()
     }
 
     /// Checks the requirements for an existing table.
@@ -230,16 +279,9 @@ impl<'a> Commit<'a> {
         let mut added =
             self.all("add-snapshot").filter_map(|fields| fields.raw("snapshot")).peekable();
         let is_known = |json: &str| table.snapshots.iter().rev().any(|known| known.json == json);
-        // Of several updates of one branch, only the last one is visible.
-        let refs: BTreeMap<String, i64> = self
-            .all("set-snapshot-ref")
-            .filter_map(|fields| {
-                Some((fields.need("ref-name").ok()?, fields.need("snapshot-id").ok()?))
-            })
-            .collect();
         added.peek().is_some()
             && added.all(is_known)
-            && refs.iter().all(|(name, id)| table.has_referred(name, *id))
+            && self.targets().iter().all(|(name, id)| table.has_referred(name, *id))
     }
 
     /// Returns whether the request creates the table with this UUID.

@@ -18,13 +18,15 @@ pub struct Effects {
     pub irregular_names: Vec<String>,
     /// The digest of a commit and its user, by which a repetition is recognised.
     pub request: Option<u64>,
-    /// The default partition spec and the last snapshot, if that adds rows.
-    pub written: Option<(i64, i64)>,
+    /// True if the table gets a new partition spec, or another default one.
+    pub is_repartitioned: bool,
     /// The number of snapshots after the change.
     pub snapshots: u64,
+    /// The warnings in the answer to a statement.
+    pub warnings: Vec<String>,
 }
 versioned!(struct Effects { 1 = {
-    needs, paths, origin, irregular_names, request, written, snapshots,
+    needs, paths, origin, irregular_names, request, is_repartitioned, snapshots, warnings,
 } });
 
 /// A folder that a property such as `write.data.path` names.

@@ -117,6 +117,11 @@ impl<'a> Object<'a> {
         found.map(|(_, text)| *text).filter(|text| *text != "null")
     }
 
+    /// Returns the names of the fields that are null.
+    pub(in crate::iceberg) fn nulls(&self) -> impl Iterator<Item = &str> {
+        self.fields.iter().filter(|(_, text)| *text == "null").map(|(name, _)| &**name)
+    }
+
     /// Returns the text of a field that must be there.
     pub(in crate::iceberg) fn need_raw(&self, name: &str) -> Result<&'a str> {
         self.raw(name).ok_or_else(|| missing(name))

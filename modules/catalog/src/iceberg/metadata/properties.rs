@@ -118,20 +118,32 @@ pub fn check_columns(properties: &Properties, schema: &Schema, last_id: i32) -> 
              {COLUMN_METRICS}{column}"
         ));
     }
+    check_mapping(properties, last_id)
+}
+
+fn check_mapping(properties: &Properties, last_id: i32) -> Result<()> {
     let mapping = properties.get(MAPPING).map(|text| Mapping::parse(text)).transpose()?;
     mapping.unwrap_or_default().check(last_id, &mut BTreeSet::new())
 }
 
 impl Table<'_> {
+    /// Checks the properties of a table from another catalog: those without which nobody can read
+    /// it, and those that the catalog must follow. Real tables have odd values in the others.
+    pub(super) fn check_foreign_properties(&self) -> Result<()> {
+        let properties = &self.properties;
+        check_codec(properties)?;
+        let no_number = properties.get(PREVIOUS_MAX).filter(|max| max.parse::<i32>().is_err());
+        no_number.map_or(Ok(()), |max| check_value(PREVIOUS_MAX, max))?;
+        check_mapping(properties, i32::MAX)
+    }
+
     /// Checks properties that the table gets.
     pub(super) fn check_properties(&self, properties: &Properties) -> Result<()> {
         if properties.keys().any(|name| name == MAPPING || name.starts_with(COLUMN_METRICS)) {
             // An engine may set a mapping before it adds the columns.
             check_columns(properties, &self.schema()?, i32::MAX)?;
         }
-        // A registered document may have a stored version, which means nothing.
-        let mut own = properties.iter().filter(|(name, _)| *name != FORMAT_VERSION);
-        own.try_for_each(|(name, value)| check_value(name, value))?;
+        properties.iter().try_for_each(|(name, value)| check_value(name, value))?;
         let found = ENCRYPTION.into_iter().filter(|name| properties.contains_key(*name));
         let (found, version) = (found.collect::<Vec<_>>(), self.format_version);
         ensure(version >= 3 || found.is_empty(), || {

@@ -119,8 +119,6 @@ impl Summary {
     pub fn of_table(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Self> {
         let (added, removed) = snapshots(old.map_or(&[][..], |old| &old.snapshots), &new.snapshots);
         let from = added.len().saturating_sub(SNAPSHOTS_MAX);
-        let has_same_spec = old.is_some_and(|old| old.default_spec_id == new.default_spec_id);
-        let written = written(new, added.last().filter(|_| has_same_spec).copied())?;
         let snapshots = new.snapshots.len() as u64;
         let mut summary = Self {
             format_version: new.format_version.into(),
@@ -128,7 +126,7 @@ impl Summary {
             added: added[from..].iter().map(|found| describe(found)).collect::<Result<_>>()?,
             removed,
             properties: properties(old.map(|old| &old.properties), &new.properties),
-            effects: Some(Effects { written, snapshots, ..Effects::default() }),
+            effects: Some(Effects { snapshots, ..Effects::default() }),
             ..Self::default()
         };
         if old.map(schema_json).transpose()? != Some(schema_json(new)?) {
@@ -228,13 +226,6 @@ impl Summary {
         self.set_irregular_names(&old, &new);
         Ok(())
     }
-}
-
-/// Returns the default partition spec and the id of a new snapshot, if that adds rows.
-fn written(table: &Table<'_>, snapshot: Option<&Snapshot<'_>>) -> Result<Option<(i64, i64)>> {
-    let facts = snapshot.map(Snapshot::facts).transpose()?;
-    let facts = facts.filter(|facts| facts.count("added-records").is_some_and(|rows| rows > 0));
-    Ok(facts.map(|facts| (table.default_spec_id.into(), facts.id)))
 }
 
 fn schema_json<'t>(table: &'t Table<'_>) -> Result<&'t str> {

@@ -10,6 +10,7 @@ use super::snapshot::{MAIN, Snapshot, SnapshotRef};
 
 mod check;
 mod read;
+mod sparse;
 mod write;
 
 pub(super) use check::find;
@@ -131,11 +132,17 @@ impl Table<'_> {
         if name == MAIN && self.snapshot_log.iter().any(|(_, id)| *id == snapshot) {
             return true;
         }
-        let Some(found) = self.refs.get(name) else { return false };
+        self.ancestry(name).any(|id| id == snapshot)
+    }
+
+    /// Returns the snapshot of a tag, or those of a branch from its head backwards.
+    pub(super) fn ancestry(&self, name: &str) -> impl Iterator<Item = i64> {
+        let found = self.refs.get(name);
         let all: BTreeMap<_, _> = self.snapshots.iter().map(|one| (one.id, &*one.json)).collect();
-        let parent = |id: &i64| find_number(all.get(id)?, "parent-snapshot-id").ok();
-        let steps = if found.is_branch { all.len() } else { 1 };
-        std::iter::successors(Some(found.snapshot_id), parent).take(steps).any(|id| id == snapshot)
+        // The last step is to a parent that has expired.
+        let steps = if found.is_some_and(|found| found.is_branch) { all.len() + 1 } else { 1 };
+        let parent = move |id: &i64| find_number(all.get(id)?, "parent-snapshot-id").ok();
+        std::iter::successors(found.map(|found| found.snapshot_id), parent).take(steps)
     }
 
     /// Returns the locations of the earlier documents that the table remembers, the oldest first.

@@ -4,6 +4,7 @@ use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 use quorate_guest::{Evaluation, Reply};
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
+use super::create::{LOGGED_BYTES_MAX, staged_document};
 use super::given::given;
 use super::metadata::{Before, Metadata, effects};
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
@@ -174,6 +175,10 @@ impl Scope<'_> {
         if commit.is_empty() || !self.may_write(on) {
             access.check(if commit.is_empty() { Select } else { Alter }, on, name)?;
         }
+        // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
+        if commit.adds_snapshots() && self.is_recent(&object, commit) {
+            return Ok(Step::Repeated(Box::new(object)));
+        }
         let document = match self.metadata(&object.metadata)? {
             Found::Content(document) => document,
             Found::Missing => return Ok(Step::Read(object.metadata.location)),
@@ -181,16 +186,16 @@ impl Scope<'_> {
         let old = Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
         let (new, needs) = match self.change(&object, on, &old, commit) {
             Ok(Some(changed)) => changed,
-            _ if self.is_recent(&object, commit) => return Ok(Step::Repeated(Box::new(object))),
-            Ok(None) => return Ok(Step::Unchanged(Box::new(object))),
-            Err(why) => match &old {
-                Metadata::Table(table) if commit.was_applied(table) => {
-                    return Ok(Step::Repeated(Box::new(object)));
-                }
-                _ => return Err(why),
-            },
+            Ok(None) if !self.is_recent(&object, commit) => {
+                return Ok(Step::Unchanged(Box::new(object)));
+            }
+            Err(why) if !self.is_repetition(&object, &old, commit, &why) => return Err(why),
+            _ => return Ok(Step::Repeated(Box::new(object))),
         };
+        let mut is_repartitioned = false;
         if let (Metadata::Table(old), Metadata::Table(new)) = (&old, &new) {
+            let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
+            is_repartitioned = old.default_spec_id != new.default_spec_id || last(old) < last(new);
             let obsolete = self.obsolete(&warehouse, &object, old, new);
             obsolete
                 .iter()
@@ -207,6 +212,7 @@ impl Scope<'_> {
             paths.for_each(|path| path.is_new |= path.url == url);
         }
         effects(&mut swap).needs = needs;
+        effects(&mut swap).is_repartitioned = is_repartitioned;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))
     }
@@ -247,10 +253,12 @@ impl Scope<'_> {
         commit.check_requirements(table)?;
         let mut needs = commit.needs(table)?;
         Need::check(&needs, &self.access(), on, &object.name)?;
-        let Some(new) = commit.change(table, &object.metadata.location, self.now_ms())? else {
+        let recent = RECENT.get(self.store, &object.id).unwrap_or_default();
+        let since_ms = recent.partitioned_us.max(object.created.time_us) / 1000;
+        let (location, since_ms) = (&object.metadata.location, since_ms.cast_signed());
+        let Some(new) = commit.change_since(table, location, self.now_ms(), since_ms)? else {
             return Ok(None);
         };
-        self.check_specs(object, table, &new)?;
         // Even a document that differs only in its time is a change.
         if needs.is_empty() {
             needs.insert(Need::Alter);
@@ -258,33 +266,23 @@ impl Scope<'_> {
         Ok(Some((Metadata::Table(new), needs.into_iter().collect())))
     }
 
-    /// Fails if a commit removes a partition spec with which a remaining snapshot was written. Only
-    /// manifests tell that, so the state remembers it.
-    fn check_specs(
+    /// Returns whether a commit is refused only because it was applied before. One without
+    /// snapshots may also be a new wish with the same text, whose refusal the client must learn.
+    fn is_repetition<'m>(
         &self,
         object: &Object,
-        old: &Table<'_>,
-        new: &Table<'_>,
-    ) -> Result<(), Refusal> {
-        let has = |table: &Table<'_>, id: i64| {
-            table.partition_specs.iter().any(|one| i64::from(one.id) == id)
+        old: &Metadata<'m>,
+        commit: &Commit<'m>,
+        why: &Refusal,
+    ) -> bool {
+        let is_conflict = matches!(why.reason, Reason::Conflict);
+        let Metadata::Table(table) = old else {
+            return is_conflict && self.is_recent(object, commit);
         };
-        if new.partition_specs.starts_with(&old.partition_specs) {
-            return Ok(());
+        match self.is_recent(object, commit) {
+            true => is_conflict && !commit.misses_branch(table) || commit.is_in_effect(table),
+            false => commit.was_applied(table),
         }
-        for (spec, snapshot) in RECENT.get(self.store, &object.id).unwrap_or_default().written {
-            if has(old, spec)
-                && !has(new, spec)
-                && new.snapshots.iter().any(|one| one.id == snapshot)
-            {
-                let message = format!(
-                    "Validation failed, please retry: Cannot remove partition spec {spec}: snapshot \
-                     {snapshot} has it"
-                );
-                return Err(Refusal::new(Reason::Conflict, message));
-            }
-        }
-        Ok(())
     }
 
     /// Returns whether one of the last commits to a table or view was the same request of the same
@@ -322,10 +320,14 @@ impl Scope<'_> {
         let given = given(&place.warehouse);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
+        let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
         let (kind, namespace) = (Kind::Table, place.namespace.id);
         let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
         let (mut swap, document) =
             Metadata::Table(table).swap(&place.warehouse, target, 0, Before::Nothing, random)?;
+        if is_long {
+            delete_after_command(self.store, &staged_document(&swap));
+        }
         effects(&mut swap).origin = origin;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))

@@ -14,7 +14,7 @@ use crate::iceberg::refusal::Refusal;
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.
-const LOGGED_BYTES_MAX: usize = 256 << 10;
+pub(super) const LOGGED_BYTES_MAX: usize = 256 << 10;
 
 /// Documents to write: locations and contents.
 type Documents = Vec<(String, Vec<u8>)>;
@@ -41,7 +41,7 @@ impl Scope<'_> {
         if json.len() <= LOGGED_BYTES_MAX {
             metadata = String::from_utf8(json).ok();
         } else {
-            swap.metadata.location = format!("{}.staged-{}.json", swap.location, swap.uuid);
+            swap.metadata.location = staged_document(&swap);
             documents.push((swap.metadata.location.clone(), json));
         }
         Ok(Prepared::Write(documents, Action::Stage { swap, metadata }))
@@ -111,6 +111,11 @@ impl Scope<'_> {
         let path = location.split_once("://").map_or(&*location, |(_, path)| path);
         Ok(if path.trim_end_matches('/').contains("//") { normal } else { location })
     }
+}
+
+/// Returns the location of the metadata of a staged table that is too long for its command.
+pub(super) fn staged_document(swap: &Swap) -> String {
+    format!("{}.staged-{}.json", swap.location, swap.uuid)
 }
 
 fn origin(wanted: Option<&String>) -> Origin {

@@ -10,6 +10,10 @@ use crate::iceberg::model::{Kind, Pointer, Properties, Warehouse};
 use crate::iceberg::random::{Random, parse_uuid};
 use crate::iceberg::refusal::{Reason, Refusal};
 
+/// The advice for a document that is too large.
+pub const SHRINK: &str =
+    "expire old snapshots first, and let the engine remove unused schemas with them";
+
 /// The content of a metadata document.
 #[expect(clippy::large_enum_variant, reason = "a request has few of them at a time")]
 pub enum Metadata<'a> {
@@ -102,15 +106,18 @@ impl<'a> Metadata<'a> {
     }
 
     /// Checks a document of another catalog. Gives a table a UUID if it has none, which only old
-    /// tables of format version 1 do. Returns whether the document was complete.
+    /// tables of format version 1 do. Returns whether `document`, from which it was read, was
+    /// complete.
     ///
     /// # Errors
     /// Fails if the document contradicts itself or has an invalid UUID.
-    pub fn complete(&mut self, random: &mut Random) -> Result<bool, Refusal> {
+    pub fn complete(&mut self, document: &[u8], random: &mut Random) -> Result<bool, Refusal> {
+        let mut is_complete = true;
         match self {
             Self::View(view) => view.check()?,
             Self::Table(table) => {
                 table.check()?;
+                is_complete = table.complete(document)?;
                 if table.uuid.is_none() {
                     table.uuid = Some(random.uuid());
                     return Ok(false);
@@ -119,7 +126,7 @@ impl<'a> Metadata<'a> {
         }
         // Records and events contain the UUID. A long one would make them too large for a drop.
         match parse_uuid(self.uuid()) {
-            Some(_) => Ok(true),
+            Some(_) => Ok(is_complete),
             None => Err(Refusal::new(Reason::Invalid, "The metadata has an invalid UUID")),
         }
     }
@@ -207,8 +214,7 @@ fn check_size(document: &[u8]) -> Result<(), Refusal> {
         return Ok(());
     }
     let message = format!(
-        "The metadata has {} bytes, at most {DOCUMENT_BYTES_MAX} are possible; expire old snapshots \
-         first",
+        "The metadata has {} bytes, at most {DOCUMENT_BYTES_MAX} are possible; {SHRINK}",
         document.len()
     );
     Err(Refusal::new(Reason::TooLarge, message))

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use quorate_guest::Document;
 
 use super::given::given;
-use super::metadata::{Before, Metadata, effects};
+use super::metadata::{Before, Metadata, SHRINK, effects};
 use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::digest::digest;
@@ -25,8 +25,8 @@ impl Scope<'_> {
     /// Prepares the registration of a document under a name. With `overwrite`, an object of the
     /// same kind that has this name gets the document.
     ///
-    /// A document that is compressed, that has no UUID, or that is not in the folder of its table
-    /// is copied there. So the files of another table can be deleted without harm to this one.
+    /// A document that is compressed, that lacks something, or that is not in the folder of its
+    /// table is copied there. So deleting the files of another table does no harm to this one.
     ///
     /// # Errors
     /// Fails if the document does not exist or is invalid, or if it or its table are not in the
@@ -66,9 +66,7 @@ impl Scope<'_> {
             return Err(no_file(&location));
         };
         if document.len() > DOCUMENT_BYTES_MAX {
-            let message = format!(
-                "{location} has more than {DOCUMENT_BYTES_MAX} bytes; expire old snapshots first"
-            );
+            let message = format!("{location} has more than {DOCUMENT_BYTES_MAX} bytes; {SHRINK}");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let number = document_number(&location).unwrap_or(0);
@@ -86,7 +84,7 @@ impl Scope<'_> {
         let kept = existing.as_ref().map(|object| self.kept(object, &location, &metadata));
         let kept = kept.unwrap_or_default();
         metadata.properties_mut().retain(|name, _| !kept.contains_key(name));
-        let mut is_complete = metadata.complete(&mut random)?;
+        let mut is_complete = metadata.complete(&json, &mut random)?;
         metadata.properties_mut().extend(kept.clone());
         let before = Before::Replaced(&kept);
         if let (Metadata::Table(table), None) = (&mut metadata, &existing) {

@@ -15,6 +15,7 @@ use crate::iceberg::model::Properties;
 use crate::shared::refusal;
 
 mod duties;
+mod warnings;
 
 /// The changes of a table by one statement.
 struct Changes<'t> {
@@ -34,7 +35,7 @@ struct Changes<'t> {
 /// Returns the body of a `CommitTableRequest` with the updates that the actions stand for. It needs
 /// no requirements: the command names the version of `document`, and if an engine was faster, the
 /// statement is evaluated again. The body has that `version` too, because the same statement
-/// on a later one is no repeated request.
+/// on a later one is no repeated request. The warnings for the user come with it.
 ///
 /// # Errors
 /// Fails if an action does not fit the table, or is not supported for Iceberg tables, or if engines
@@ -43,7 +44,7 @@ pub fn request(
     table: &str,
     (document, version): (&Table<'_>, u64),
     actions: &[AlterAction],
-) -> Result<String, Failure> {
+) -> Result<(String, Vec<String>), Failure> {
     let schema = document.schema().map_err(broken)?;
     let ids = paths::all(&schema.fields).into_iter().map(|path| path.id);
     let last = ids.fold(document.last_column_id, i32::max);
@@ -59,6 +60,7 @@ pub fn request(
     };
     actions.iter().try_for_each(|action| changes.apply(action))?;
     changes.settle()?;
+    let warnings = warnings::of(document, &schema, &changes.schema, format_version);
 
     let mut updates = Vec::new();
     let mut update = |action: &str, field: &str, json: String| {
@@ -83,7 +85,8 @@ pub fn request(
     if let Some(location) = &changes.location {
         update("set-location", LOCATION, json_text(location));
     }
-    Ok(format!(r#"{{"version":{version},"requirements":[],"updates":[{}]}}"#, updates.join(",")))
+    let updates = updates.join(",");
+    Ok((format!(r#"{{"version":{version},"requirements":[],"updates":[{updates}]}}"#), warnings))
 }
 
 /// Returns the version of the format that the actions set. It holds for all of them.

@@ -12,7 +12,7 @@ use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
 use crate::iceberg::metadata::{Commit, Table, plain};
 use crate::iceberg::model::{Kind, Properties};
-use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place};
+use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
 use crate::shared::names::is_system;
 use crate::shared::refusal::{self, noted_if};
 
@@ -140,13 +140,16 @@ impl Lake<'_> {
         let content = read.content.as_deref().unwrap_or_default();
         let content = plain(content, DOCUMENT_BYTES_MAX).unwrap_or_default();
         let table = Table::parse(&content);
-        let body = match &table {
+        let (body, warnings) = match &table {
             Ok(table) => alter::request(&name, (table, object.version), &alter.actions)?,
-            Err(_) => r#"{"updates":[]}"#.to_owned(),
+            Err(_) => (r#"{"updates":[]}"#.to_owned(), Vec::new()),
         };
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());
-        let prepared = prepare.commit(Kind::Table, target, &commit)?;
+        let mut prepared = prepare.commit(Kind::Table, target, &commit)?;
+        if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
+            swap.summary.effects.get_or_insert_default().warnings = warnings;
+        }
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
     }
 

@@ -90,7 +90,8 @@ fn stored_objects_have_the_types_of_the_specification() {
     ] {
         let mut file = good.clone();
         file[name] = value;
-        assert_eq!(client.refused("POST", ORDERS, &commit(&file)).0, 400, "{file}");
+        let status = if name == "snapshot-id" { 409 } else { 400 };
+        assert_eq!(client.refused("POST", ORDERS, &commit(&file)).0, status, "{file}");
         if name != "snapshot-id" {
             let body = edited(&mut client, |table| table["statistics"] = json!([file]));
             assert_eq!(client.refused("POST", REGISTER, &body).0, 400, "{file}");

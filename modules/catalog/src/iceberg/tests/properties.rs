@@ -45,7 +45,7 @@ fn the_property_format_version_upgrades_a_table() {
 }
 
 #[test]
-fn all_ways_in_refuse_the_same_properties() {
+fn all_ways_in_refuse_the_same_properties_but_registration_takes_odd_ones() {
     let mut client = Client::with_table();
     let first = client.done("POST", TABLES, &staged("t")).body["metadata"].clone();
     for (name, value) in [
@@ -59,7 +59,6 @@ fn all_ways_in_refuse_the_same_properties() {
         ("rule.none", "off"),
         ("write.format.default", "csv"),
         ("read.split.target-size", "128MB"),
-        ("gc.enabled", "yes"),
         ("schema.name-mapping.default", "{"),
     ] {
         let properties = json!({ name: value });
@@ -71,14 +70,17 @@ fn all_ways_in_refuse_the_same_properties() {
         create["updates"].as_array_mut().unwrap().push(change["updates"][0].clone());
         let register = foreign(&mut client, "old", old.to_string());
         let end = format!("{TABLES}/t");
-        for (path, body) in [
-            (TABLES, table),
-            (TABLES, stage),
-            (&*end, create),
-            (ORDERS, change),
-            (REGISTER, register),
-        ] {
+        for (path, body) in [(TABLES, table), (TABLES, stage), (&*end, create), (ORDERS, change)] {
             assert_eq!(client.refused("POST", path, &body).0, 400, "{path} {name}");
+        }
+        let odd = ["commit.", "write.metadata.metrics.", "encryption.", "write.format.", "read."];
+        if odd.iter().any(|start| name.starts_with(start)) {
+            let mut other = Client::with_table();
+            let register = foreign(&mut other, "old", old.to_string());
+            other.done("POST", REGISTER, &register);
+            other.done("POST", &format!("{TABLES}/old"), &set(json!({ "a": "b" })));
+        } else {
+            assert_eq!(client.refused("POST", REGISTER, &register).0, 400, "{name}");
         }
         let alter = format!("ALTER TABLE lake.shop.orders SET ('{name}' = '{value}')");
         let create = format!("CREATE TABLE lake.shop.u (a INT) PROPERTIES ('{name}' = '{value}')");
@@ -115,7 +117,7 @@ fn metadata_files_follow_path_and_codec() {
 
 #[test]
 fn each_value_but_true_switches_the_deletion_of_files_off() {
-    for (value, purges) in [("False", false), ("no", false), ("TRUE", true)] {
+    for (value, purges) in [("False", false), ("no", false), ("yes", false), ("TRUE", true)] {
         let mut client = Client::with_table();
         let mut properties: Value = (0..2000).map(|number| (format!("a{number}"), "x")).collect();
         properties["gc.enabled"] = value.into();
@@ -213,6 +215,38 @@ fn a_document_may_leave_out_whatever_is_optional() {
 }
 
 #[test]
+fn a_sparse_document_is_served_complete_and_a_complete_one_stays_in_place() {
+    let mut client = Client::with_table();
+    let snapshots = json!([{ "snapshot-id": 1, "timestamp-ms": 1, "manifest-list": "s3://l" }]);
+    let mut sparse = smallest("t");
+    (sparse["snapshots"], sparse["current-snapshot-id"]) = (snapshots.clone(), 1.into());
+    let register = foreign(&mut client, "t", sparse.to_string());
+    let complete = client.done("POST", REGISTER, &register).body["metadata"].take();
+    assert_eq!(complete["snapshots"][0]["summary"], json!({ "operation": "overwrite" }));
+    for (field, value) in [
+        ("format-version", Some(json!(1))),
+        ("partition-spec", Some(sparse["partition-spec"].clone())),
+        ("current-schema-id", None),
+        ("default-spec-id", None),
+        ("default-sort-order-id", None),
+        ("refs", None),
+        ("sort-orders", Some(json!([]))),
+        ("statistics", Some(Value::Null)),
+        ("snapshots", Some(snapshots)),
+    ] {
+        let (mut client, mut document) = (Client::with_table(), complete.clone());
+        let fields = document.as_object_mut().unwrap();
+        fields.remove(field);
+        fields.extend(value.map(|value| (field.to_owned(), value)));
+        let register = foreign(&mut client, "t", document.to_string());
+        let answer = client.done("POST", REGISTER, &register);
+        assert_eq!(answer.body["metadata"], complete, "{field}");
+        let is_in_place = answer.body["metadata-location"] == register["metadata-location"];
+        assert_eq!(is_in_place, document == complete, "{field}");
+    }
+}
+
+#[test]
 fn paths_and_names_are_accepted_as_engines_spell_them() {
     let mut client = Client::empty();
     client.create_warehouse("lake", "file:///lake", &[]);
@@ -264,7 +298,11 @@ fn a_table_may_have_fifty_thousand_columns_with_long_names() {
     let mut table = staged("wide");
     table["schema"]["fields"] = (1..=50_000).map(column).collect();
     let first = client.done("POST", TABLES, &table).body["metadata"].take();
+    let file = ["location", "table-uuid"].map(|name| first[name].as_str().unwrap());
+    let file = file.join(".staged-") + ".json";
+    assert!(client.harness.documents.get(&file).is_some());
     client.done("POST", &format!("{TABLES}/wide"), &creation(&first));
+    assert!(client.harness.documents.get(&file).is_none());
     assert_eq!(DEFINITIONS.iter(&client.harness.store).last().unwrap().1.columns.len(), 50_000);
     table["name"] = "wider".into();
     table["schema"]["fields"].as_array_mut().unwrap().push(column(50_001));

@@ -274,7 +274,10 @@ fn an_update_that_would_destroy_the_work_of_another_client_is_a_conflict() {
         vec![expire(2)],
         vec![unset("young"), expire(1)],
         vec![json!({ "action": "remove-schemas", "schema-ids": [0] })],
-        vec![json!({ "action": "remove-partition-specs", "spec-ids": [1] })],
+        vec![json!({ "action": "remove-schemas", "schema-ids": [1] })],
+        vec![json!({ "action": "remove-partition-specs", "spec-ids": [0] })],
+        vec![reference("tag", "late", 99)],
+        vec![snapshot(6, None, operation("append")), reference("branch", "main", 6)],
         vec![snapshot(6, Some(4), operation("append")), reference("branch", "main", 6)],
     ] {
         let body = json!({ "updates": updates });
@@ -285,6 +288,78 @@ fn an_update_that_would_destroy_the_work_of_another_client_is_a_conflict() {
     let metadata =
         client.done("POST", ORDERS, &json!({ "updates": rows })).body["metadata"].clone();
     assert_eq!(metadata["refs"]["dev"]["min-snapshots-to-keep"], 2);
+    client.check();
+}
+
+#[test]
+fn a_repeated_append_does_not_bring_a_dropped_branch_back() {
+    let mut client = client();
+    let updates = [snapshot(5, None, operation("append")), reference("branch", "new", 5)];
+    let body = json!({ "requirements": [at("new", None)], "updates": updates });
+    client.done("POST", ORDERS, &body);
+    let last = client.done("POST", ORDERS, &json!({ "updates": [unset("new"), expire(5)] }));
+    assert_eq!(client.done("POST", ORDERS, &body).body, last.body);
+}
+
+#[test]
+fn a_known_request_whose_effect_is_gone_gets_its_refusal() {
+    let mut client = client();
+    let back = json!({ "requirements": [at("main", Some(4))], "updates": [reference("branch", "main", 3)] });
+    client.done("POST", ORDERS, &back);
+    client.append("orders", Some(3), 5);
+    client.done("POST", ORDERS, &back);
+    client.done("POST", ORDERS, &update(reference("branch", "main", 4)));
+    client.append("orders", Some(4), 6);
+    assert_eq!(client.refused("POST", ORDERS, &back).0, 409);
+
+    let metrics = set(json!({ "write.metadata.metrics.column.name": "full" }));
+    client.done("POST", ORDERS, &metrics);
+    client.run_as_root(&["ALTER TABLE lake.shop.orders DROP COLUMN name"]);
+    assert_eq!(client.refused("POST", ORDERS, &metrics).0, 400);
+}
+
+#[test]
+fn a_new_field_does_not_get_the_number_of_one_that_came_and_went() {
+    let mut client = client();
+    client.run_as_root(&[
+        "ALTER TABLE lake.shop.orders ADD COLUMN secret INT",
+        "ALTER TABLE lake.shop.orders DROP COLUMN secret",
+    ]);
+    client.done("POST", ORDERS, &update(spec()));
+    let (mut add, mut bucket) = (schema()[0].clone(), spec());
+    bucket["spec"]["fields"][0] =
+        json!({ "name": "b", "source-id": 1, "transform": "bucket[2]", "field-id": 1000 });
+    for stale in [&add, &bucket] {
+        assert_eq!(client.refused("POST", ORDERS, &update(stale.clone())).0, 409, "{stale}");
+    }
+    add["schema"]["fields"][2]["name"] = "secret".into();
+    add["schema"]["fields"][2]["doc"] = "is back".into();
+    client.done("POST", ORDERS, &update(add));
+    let knows = json!({ "type": "assert-last-assigned-field-id", "last-assigned-field-id": 3 });
+    client.done("POST", ORDERS, &json!({ "requirements": [knows], "updates": schema() }));
+}
+
+#[test]
+fn a_partition_spec_stays_while_a_writer_or_snapshot_from_its_time_may_be_left() {
+    const DAY_US: u64 = 86_400_000_000;
+    let mut client = Client::with_table();
+    let specs_after = |client: &mut Client, mut updates: Vec<Value>| {
+        updates.push(json!({ "action": "remove-partition-specs", "spec-ids": [0] }));
+        let answer = client.done("POST", ORDERS, &json!({ "updates": updates }));
+        answer.body["metadata"]["partition-specs"].as_array().unwrap().len()
+    };
+    client.harness.time_us += 9 * DAY_US;
+    let default = json!({ "action": "set-default-spec", "spec-id": -1 });
+    assert_eq!(specs_after(&mut client, vec![spec(), default]), 2);
+    client.harness.time_us += 2 * DAY_US;
+    assert_eq!(specs_after(&mut client, vec![]), 2);
+    client.append("orders", None, 1);
+    client.harness.time_us += 2 * DAY_US;
+    let mut young = append(Some(1), 2);
+    young["updates"][0]["snapshot"]["timestamp-ms"] = (client.harness.time_us / 1000).into();
+    client.done("POST", ORDERS, &young);
+    assert_eq!(specs_after(&mut client, vec![]), 2);
+    assert_eq!(specs_after(&mut client, vec![expire(1)]), 1);
     client.check();
 }
 

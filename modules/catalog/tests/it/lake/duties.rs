@@ -75,6 +75,38 @@ fn a_name_that_files_may_have_for_another_column_is_refused() {
 }
 
 #[test]
+fn a_table_with_rows_does_not_hand_a_name_from_one_column_to_another() {
+    let mut client = orders("(id INT, n INT)");
+    append(&mut client, 1);
+    let swap = "RENAME COLUMN n TO x, RENAME COLUMN id TO n, RENAME COLUMN x TO id";
+    refused(&mut client, swap, "Choose another name");
+    alter(&mut client, "RENAME COLUMN n TO old");
+    refused(&mut client, "ADD COLUMN N INT", "column[old]");
+    alter(&mut client, "RENAME COLUMN old TO n");
+    alter(&mut client, "DROP COLUMN n, ADD COLUMN n INT");
+}
+
+#[test]
+fn a_change_that_one_engine_cannot_follow_gives_a_warning() {
+    let mut client =
+        orders("(f FLOAT, d DECIMAL(5,2), e FLOAT) PROPERTIES ('format-version' = '1')");
+    assert!(client.run("ALTER TABLE orders MODIFY COLUMN e DOUBLE").warnings.is_empty());
+    let snapshot = json!({"snapshot-id": 1, "timestamp-ms": 1, "manifests": []});
+    commit(&mut client, &json!([{"action": "add-snapshot", "snapshot": snapshot}]));
+    for (actions, engine) in [
+        ("MODIFY COLUMN f DOUBLE", Some("Trino")),
+        ("MODIFY COLUMN d DECIMAL(18,2)", None),
+        ("MODIFY COLUMN d DECIMAL(19,2)", Some("Trino")),
+        ("SET ('format-version' = '2')", Some("DuckDB")),
+        ("SET ('format-version' = '3')", None),
+    ] {
+        let warnings = client.run(&format!("ALTER TABLE orders {actions}")).warnings;
+        let named = warnings.first().and_then(|warning| warning.message.split(' ').next());
+        assert_eq!(named, engine, "{actions}");
+    }
+}
+
+#[test]
 fn properties_of_columns_follow_them() {
     let mut client = orders(
         "(a INT, b INT, c INT, s ARRAY<STRUCT<x INT>>) PROPERTIES (
@@ -117,6 +149,7 @@ fn a_column_that_the_layout_needs_cannot_be_dropped() {
     commit(&mut client, &updates);
     refused(&mut client, "DROP COLUMN p", "an earlier partition spec");
     alter(&mut client, "DROP COLUMN o");
+    client.harness.time_us += 4 * 86_400_000_000;
     commit(&mut client, &json!([{"action": "remove-partition-specs", "spec-ids": [0]}]));
     alter(&mut client, "DROP COLUMN p");
 }
@@ -174,7 +207,6 @@ fn values_that_engines_cannot_parse_are_refused() {
         ("write.parquet.compression-codec", "zip"),
         ("read.split.target-size", "128MB"),
         ("commit.retry.num-retries", "-1"),
-        ("gc.enabled", "yes"),
         ("write.delete.mode", "mor"),
         ("write.metadata.metrics.default", "truncate(0)"),
         ("write.metadata.metrics.column.nothing", "full"),

@@ -1,6 +1,7 @@
 //! Updates of statistics files and encryption keys.
 
 use super::{Change, Json, Result, ensure};
+use crate::iceberg::metadata::commit::outdated;
 use crate::iceberg::metadata::shapes;
 
 /// The first format version that has encryption keys.
@@ -29,9 +30,9 @@ impl<'a> Change<'a> {
     /// Removes all statistics that updates have marked. Fails if new ones have no snapshot.
     pub(super) fn finish_statistics(&mut self) -> Result<()> {
         for id in self.described.difference(&self.removed) {
-            ensure(self.table.snapshots.iter().any(|snapshot| snapshot.id == *id), || {
-                format!("Cannot set statistics of unknown snapshot: {id}")
-            })?;
+            if self.table.snapshots.iter().all(|snapshot| snapshot.id != *id) {
+                return outdated(format!("Cannot set statistics of unknown snapshot: {id}"));
+            }
         }
         for kind in 0..self.leaving_statistics.len() {
             let leaving = std::mem::take(&mut self.leaving_statistics[kind]);

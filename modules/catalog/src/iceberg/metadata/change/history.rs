@@ -93,7 +93,12 @@ impl<'a> Change<'a> {
             return Ok(());
         }
         let id = reference.snapshot_id;
-        ensure(self.has_snapshot(id), || format!("Cannot set {name} to unknown snapshot: {id}"))?;
+        if !self.has_snapshot(id) {
+            let message = format!("Cannot set {name} to unknown snapshot: {id}");
+            // Unless this commit removes it, it may have just expired.
+            ensure(!self.is_new && !self.leaving.contains(&id), || message.clone())?;
+            return outdated(message);
+        }
         self.check_parent(&name, id)?;
         if name == MAIN {
             ensure(reference.is_branch, || {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Additions, Change, Json, Numbered, Result, ensure};
+use crate::iceberg::metadata::commit::outdated;
 use crate::iceberg::metadata::error::invalid;
 use crate::iceberg::metadata::json::Object;
 use crate::iceberg::metadata::order::SortOrder;
@@ -20,6 +21,9 @@ fn select(
     let Some(id) = added.resolve(id) else {
         return invalid(format!("Cannot set last added {kind}: no {kind} has been added"));
     };
+    if id >= 0 && items.iter().all(|item| item.id != id) && items.iter().any(|item| item.id > id) {
+        return outdated(format!("Cannot set {place} to removed {kind}: {id}"));
+    }
     ensure(added.has(items, id), || format!("Cannot set {place} to unknown {kind}: {id}"))?;
     Ok(id)
 }
@@ -49,9 +53,9 @@ impl<'a> Change<'a> {
     }
 
     pub(super) fn remove_schemas(&mut self, ids: &BTreeSet<i32>) -> Result<()> {
-        ensure(!ids.contains(&self.table.current_schema_id), || {
-            "Cannot remove the current schema".to_owned()
-        })?;
+        if ids.contains(&self.table.current_schema_id) {
+            return outdated("Cannot remove the current schema");
+        }
         self.schemas.remove(ids);
         Ok(())
     }
@@ -84,14 +88,17 @@ impl<'a> Change<'a> {
         let names = ["default partition spec", "spec"];
         let id = select(&self.table.partition_specs, &self.specs, id, names)?;
         let old = std::mem::replace(&mut self.table.default_spec_id, id);
+        if id != old {
+            self.partitioned_ms = self.table.last_updated_ms;
+        }
         self.note_layout(id != old);
         Ok(())
     }
 
     pub(super) fn remove_specs(&mut self, ids: &BTreeSet<i32>) -> Result<()> {
-        ensure(!ids.contains(&self.table.default_spec_id), || {
-            "Cannot remove the default partition spec".to_owned()
-        })?;
+        if ids.contains(&self.table.default_spec_id) {
+            return outdated("Cannot remove the default partition spec");
+        }
         self.specs.remove(ids);
         Ok(())
     }

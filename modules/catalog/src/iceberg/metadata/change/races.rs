@@ -11,10 +11,12 @@ use crate::iceberg::metadata::snapshot::{MAIN, SnapshotFacts};
 
 /// The property with the age at which expiry removes branches and tags without one of their own.
 const REF_AGE: &str = "history.expire.max-ref-age-ms";
+/// The time for which an engine may write with the partition spec that it has loaded: 3 days.
+const WRITING_MS: i64 = 3 * 86_400_000;
 
 impl Change<'_> {
-    /// Fails if a branch gets new snapshots that continue an earlier one than its head, unless the
-    /// client has named the head in a requirement.
+    /// Fails if a branch gets new snapshots that do not continue its head, unless the client
+    /// has named the head in a requirement.
     pub(super) fn check_parent(&self, name: &str, id: i64) -> Result<()> {
         let branch = self.table.refs.get(name).filter(|found| found.is_branch);
         let Some(head) = branch.map(|branch| branch.snapshot_id) else { return Ok(()) };
@@ -25,8 +27,24 @@ impl Change<'_> {
             Some(base) if base != head => {
                 outdated(format!("snapshot {id} continues {base}, but branch {name} is at {head}"))
             }
-            _ => Ok(()),
+            Some(_) => Ok(()),
+            None => {
+                outdated(format!("snapshot {id} has no parent, but branch {name} is at {head}"))
+            }
         }
+    }
+
+    /// Returns whether partition specs can go. Only manifests name them, and a writer asserts none.
+    /// So no writer and no snapshot may be left from before the last change of the partitioning.
+    /// The commit passes in any case: Java's library removes specs along with expired snapshots,
+    /// and would repeat a refused commit in vain.
+    pub(super) fn may_remove_specs(&self) -> Result<bool> {
+        for snapshot in &self.table.snapshots {
+            if find_number(&snapshot.json, "timestamp-ms")? <= self.partitioned_ms {
+                return Ok(false);
+            }
+        }
+        Ok(self.table.last_updated_ms.saturating_sub(self.partitioned_ms) >= WRITING_MS)
     }
 
     /// Fails if the schema of a new snapshot was removed.
@@ -87,7 +105,10 @@ impl Change<'_> {
             let age =
                 table.last_updated_ms.saturating_sub(find_number(&head.json, "timestamp-ms")?);
             if age < age_max {
-                return outdated(format!("{} {name} is too young to expire", removed.kind()));
+                return outdated(format!(
+                    "{} {name} is too young to expire. To drop it, use a commit of its own",
+                    removed.kind()
+                ));
             }
         }
         Ok(())

@@ -50,7 +50,7 @@ const STANDARD: [(&str, Values); 17] = [
     ),
     ("write.delete.granularity", Values::Words("file partition")),
     (
-        "gc.enabled commit.manifest-merge.enabled read.parquet.vectorization.enabled \
+        "commit.manifest-merge.enabled read.parquet.vectorization.enabled \
          read.orc.vectorization.enabled write.object-storage.enabled write.wap.enabled \
          write.object-storage.partitioned-paths write.upsert.enabled write.spark.fanout.enabled \
          write.metadata.delete-after-commit.enabled compatibility.snapshot-id-inheritance.enabled \
@@ -133,12 +133,12 @@ pub fn check_value(name: &str, value: &str) -> Result<()> {
 mod tests {
     use super::*;
     use crate::iceberg::metadata::mapping::MAPPING;
-    use crate::iceberg::metadata::properties::{ENCRYPTION, PATHS};
+    use crate::iceberg::metadata::properties::{ENCRYPTION, GC, PATHS};
 
     #[test]
     fn a_catalog_can_give_each_standard_property_to_its_tables() {
         let checked = STANDARD.iter().flat_map(|(names, _)| names.split(' '));
-        for name in checked.chain(PATHS).chain(ENCRYPTION).chain([MAPPING, "rule.columns"]) {
+        for name in checked.chain(PATHS).chain(ENCRYPTION).chain([GC, MAPPING, "rule.columns"]) {
             let column = if name.ends_with('.') { "api_key" } else { "" };
             let name = format!("table-default.{name}{column}");
             assert!(quorate_sql::is_catalog_property(&name), "{name}");

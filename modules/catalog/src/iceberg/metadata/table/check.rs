@@ -33,7 +33,7 @@ impl Table<'_> {
         })?;
         self.schema()?.check(self.format_version)?;
         self.check_layout(&[], &[])?;
-        self.check_properties(&self.properties)?;
+        self.check_foreign_properties()?;
         self.refs.values().try_for_each(SnapshotRef::check)?;
         ensure(self.last_sequence_number.max(self.next_row_id) <= NUMBER_MAX, || {
             "Invalid table metadata: it has used up its sequence numbers or row ids".to_owned()

@@ -18,7 +18,7 @@ pub(in super::super) const UNPARTITIONED: &str = r#"{"spec-id":0,"fields":[]}"#;
 pub(in super::super) const UNSORTED: &str = r#"{"order-id":0,"fields":[]}"#;
 
 /// The fields that [`Table`] has. All others are kept as they are.
-const KNOWN: [&str; 25] = [
+pub(super) const KNOWN: [&str; 25] = [
     "format-version",
     "table-uuid",
     "location",

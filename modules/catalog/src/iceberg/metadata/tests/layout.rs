@@ -40,10 +40,6 @@ fn schemas_that_clients_could_not_use_are_refused() {
         (USE_SCHEMA.replace("-1", "5"), "Cannot set current schema to unknown schema: 5"),
         (schema_with(3, "note", "int"), "multiple fields for id 3"),
         (schema_with(4, "note", "timestamp_ns"), "timestamp_ns is not supported until v3"),
-        (
-            r#"{"action": "remove-schemas", "schema-ids": [0]}"#.to_owned(),
-            "Cannot remove the current schema",
-        ),
         // A partition field of another column has this name.
         (
             format!("{}, {USE_SCHEMA}", schema_with(4, "time_day", "int")),
@@ -110,10 +106,6 @@ fn partition_specs_that_clients_could_not_use_are_refused() {
         (spec("hour", 3, "d", None), "Invalid source type decimal(10, 2) for transform: hour"),
         (spec("day", 2, "", None), "Cannot use empty partition name"),
         (spec("day", 2, "price", None), "sourced from different field in schema: price"),
-        (
-            r#"{"action": "remove-partition-specs", "spec-ids": [0]}"#.to_owned(),
-            "Cannot remove the default partition spec",
-        ),
     ];
     for (updates, reason) in refusals {
         let message = refusal(&orders(), &updates);

@@ -177,7 +177,7 @@ fn references_have_rules_for_expiry() {
     for (name, rest, reason) in refusals {
         assert_eq!(refusal(&document, &set(name, rest)), reason);
     }
-    assert_eq!(refusal(&document, &branch("b", 1)), "Cannot set b to unknown snapshot: 1");
+    assert!(conflict(&document, &branch("b", 1)).ends_with("Cannot set b to unknown snapshot: 1"));
     assert_eq!(try_change(&document, &branch("main", 5)), Ok(None));
     let gone = change(&document, r#"{"action": "remove-snapshot-ref", "ref-name": "main"}"#);
     assert_eq!(json(&gone)["current-snapshot-id"], -1);

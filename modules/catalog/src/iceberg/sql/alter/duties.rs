@@ -51,6 +51,7 @@ pub fn fulfil(
         mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
         *text = mapping.to_json();
     }
+    check_former(table, &named, &columns)?;
     follow(properties, &before, &columns);
     Ok(())
 }
@@ -76,7 +77,8 @@ fn check_dropped(
         refuse(
             &sources(&spec.json)?,
             "an earlier partition spec uses it, without which engines cannot read the table. Let \
-             an engine rewrite the old files, and expire snapshots together with unused specs",
+             an engine rewrite the old files. From 3 days after the last change of the \
+             partitioning on, it can expire all older snapshots together with unused specs",
         )?;
     }
     refuse(&sources(order)?, "the sort order uses it. Let an engine change the order first")?;
@@ -113,6 +115,33 @@ fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
         for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
             let path = named.get(&field.name.to_lowercase());
             path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks that none of the `columns` had one of the new names before. Trino takes the statistics of
+/// old files by name, and would skip rows.
+fn check_former(
+    table: &Table<'_>,
+    named: &[&Field],
+    columns: &BTreeMap<i32, &Field>,
+) -> Result<(), Failure> {
+    if named.is_empty() || table.snapshots.is_empty() {
+        return Ok(());
+    }
+    let named: BTreeMap<_, _> = named.iter().map(|new| (new.name.to_lowercase(), new)).collect();
+    for schema in &table.schemas {
+        for old in Schema::parse(&schema.json).map_err(broken)?.fields {
+            let new = named.get(&old.name.to_lowercase()).filter(|new| new.id != old.id);
+            if let Some((new, other)) = new.zip(columns.get(&old.id)) {
+                return Err(refusal::invalid(format!(
+                    "Can not use the name '{}': older files may have it for column[{}], and Trino \
+                     would lose rows in filters. Choose another name, or copy the rows to a new \
+                     table",
+                    new.name, other.name
+                )));
+            }
         }
     }
     Ok(())
