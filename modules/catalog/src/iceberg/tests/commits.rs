@@ -127,6 +127,8 @@ fn a_snapshot_that_is_added_again_stays_although_its_removal_was_pending() {
     let ids: Vec<_> = (1..=EXPIRED).map(snapshot).collect();
     let updates = json!([{ "action": "remove-snapshots", "snapshot-ids": ids }]);
     client.done("POST", ORDERS, &json!({ "requirements": [], "updates": updates }));
+    // The last one is the parent of the snapshot that stays, and cannot come after it.
+    let ids = &ids[..ids.len() - 1];
     let again = ids.iter().zip(EXPIRED + 2..).map(|(id, sequence_number)| {
         let mut update = append(None, *id)["updates"][0].clone();
         update["snapshot"]["sequence-number"] = sequence_number.into();
@@ -136,7 +138,7 @@ fn a_snapshot_that_is_added_again_stays_although_its_removal_was_pending() {
     client.done("POST", ORDERS, &json!({ "requirements": [], "updates": updates }));
     client.harness.run_jobs().unwrap();
     let history = HISTORY.iter(&client.harness.store).map(|(_, commit)| commit.snapshot.id);
-    assert_eq!(history.collect::<Vec<_>>(), [&[snapshot(EXPIRED + 1)], &ids[..]].concat());
+    assert_eq!(history.collect::<Vec<_>>(), [&[snapshot(EXPIRED + 1)], ids].concat());
     client.check();
 }
 

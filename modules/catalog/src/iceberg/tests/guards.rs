@@ -3,10 +3,12 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, ORDERS, TABLES, append, new_table, placed, set, snapshot, update,
+    Client, JACK, LAKE, ORDERS, TABLES, append, logged, new_table, placed, set, snapshot, update,
 };
 use super::folders::{REGISTER, client, moved, opened};
+use crate::iceberg::command::Action;
 use crate::iceberg::keys::{DEFINITIONS, WAREHOUSES};
+use crate::shared::model::Ref;
 
 /// Stores an edited document of `orders`, and returns the request that replaces the table by it.
 fn edited(client: &mut Client, edit: impl FnOnce(&mut Value)) -> Value {
@@ -191,11 +193,10 @@ fn invalid_properties_of_a_catalog_reach_no_table_and_can_be_removed() {
     for (name, value) in old {
         assert!(client.harness.text(&alter(name, value)).is_err(), "{name}");
     }
-    let store = &mut client.harness.store;
-    let (id, before) = WAREHOUSES.iter(store).next().unwrap();
-    let mut warehouse = before.clone();
-    warehouse.properties.extend(old.map(|(name, value)| (name.into(), value.into())));
-    WAREHOUSES.put(store, &id, &warehouse);
+    let (id, before) = WAREHOUSES.iter(&client.harness.store).next().unwrap();
+    let warehouse = Ref { id, name: before.name.clone() };
+    let set = old.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    client.harness.apply(&logged(Action::AlterWarehouse { warehouse, set })).unwrap();
     client.done("POST", TABLES, &new_table("t"));
     assert_eq!(client.get("/v1/config").body["defaults"], json!({}));
     for (name, _) in old {

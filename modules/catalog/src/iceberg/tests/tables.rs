@@ -209,6 +209,7 @@ fn a_table_that_moves_keeps_its_old_files_to_itself() {
     let old = client.get(ORDERS).text("/metadata/location").to_owned();
     let update = |update: Value| json!({ "updates": [update] });
     let moved = |to: &str| update(json!({ "action": "set-location", "location": to }));
+    client.append("orders", None, snapshot(1));
     client.done("POST", ORDERS, &moved(&format!("{LAKE}/new")));
     let mut other = new_table("other");
     other["location"] = old.clone().into();
