@@ -76,13 +76,17 @@ impl Release {
         frontend.register_as("127.0.0.1");
         frontend.configure("edit_log_port", EDIT_LOG_PORT);
         frontend.log_in("root", &password("root"));
-        unpack("warehouse.tar.xz");
+        unpack("49c0d13/warehouse.tar.xz");
         Self { frontend, catalog: OWN_CATALOG.to_owned(), _lock: lock }
     }
 
     fn with_data_directory() -> Self {
+        Self::with_archive("49c0d13/data.tar.xz")
+    }
+
+    fn with_archive(archive: &str) -> Self {
         let release = Self::new();
-        unpack("data.tar.xz");
+        unpack(archive);
         fs::rename(Path::new(HOME).join("data"), release.frontend.meta_dir())
             .expect("the archive has the folder");
         release
@@ -168,7 +172,7 @@ impl Release {
 
 fn unpack(archive: &str) {
     let mut tar = Command::new("tar");
-    tar.args(["--no-same-owner", "-C", HOME, "-xJf"]).arg(fixtures().join(archive));
+    tar.args(["--no-same-owner", "-C", HOME, "-xJf"]).arg(fixtures().join("..").join(archive));
     Ended::of(&mut tar).expect(0, &[]);
 }
 
@@ -287,4 +291,24 @@ fn a_module_of_the_new_level_is_checked_with_entries_from_before_the_level_rose(
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
     let found = client.ok(&format!("CHECK MODULE 'catalog@{VERSION}' LIMIT 100"));
     assert!(!found.column("Severity").contains(&"ERROR"), "{}", found.text);
+}
+
+#[test]
+fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answers() {
+    let mut release = Release::with_archive("0.2.0/upgraded.tar.xz");
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    let folders = "SELECT Type, Role, Location FROM quorate.warehouse_folders \
+                   WHERE Catalog = 'second' ORDER BY Location";
+    let expected =
+        [("DATABASE", "LOCATION", ""), ("TABLE", "LOCATION", "/items"), ("TABLE", "DATA", "/rows")]
+            .map(|(kind, role, end)| {
+                format!("{kind}\t{role}\tfile://{HOME}/warehouse-2/chosen{end}")
+            });
+    assert_eq!(release.sql("root", folders), expected);
+    release.sql("root", "ALTER TABLE second.shop.items ADD COLUMN later INT");
+    let columns = release.frontend.mariadb().ok("DESC second.shop.items");
+    assert_eq!(columns.column("Field"), ["id", "name", "price", "later"]);
+    release.catalog = "catalog@0.2.0".to_owned();
+    release.assert_answers(&["read", "data", "write"]);
 }
