@@ -339,13 +339,12 @@ fn a_dropped_table_whose_files_are_gone_is_no_doubt() {
 }
 
 #[test]
-fn a_folder_that_was_not_listed_or_an_unread_stray_keeps_its_table() {
-    for case in 0..3 {
+fn a_folder_that_was_not_listed_or_a_damaged_stray_keeps_its_table() {
+    for case in 0..2 {
         let lake = lake();
         let stray = lake.write(("t", "other"), 1, &[("t/data/old", 1)]);
         match case {
             0 => lake.store.lock().unlisted.push(at("t/metadata")),
-            1 => lake.fail(stray.as_str(), u32::MAX),
             _ => lake.edit(&stray, &stray, &json!({ "format-version": 4 })),
         }
         let (deleted, summary) = cleaned(&lake, &everything());

@@ -23,7 +23,7 @@ pub enum Metadata<'a> {
     View(View<'a>),
 }
 
-/// What a new document follows.
+/// The predecessor of a new document.
 #[derive(Clone, Copy)]
 pub enum Before<'b, 'a> {
     /// Nothing: the table or view is new.

@@ -135,7 +135,7 @@ impl Lake<'_> {
         show::catalog(name, text, gaps)
     }
 
-    /// Evaluates `ALTER CATALOG`. An empty value removes a property. Fails if one cannot be changed.
+    /// Evaluates `ALTER CATALOG`. An empty value removes a property. Fails for a fixed one.
     pub(super) fn alter_catalog(&self, set: Properties) -> Result<Evaluation<Command>, Failure> {
         if let Some(fixed) = [TYPE, WAREHOUSE].into_iter().find(|key| set.contains_key(*key)) {
             let message = format!("'{fixed}' of a catalog cannot change: its tables are there");

@@ -13,7 +13,7 @@ use crate::iceberg::metadata::{PartitionField, PartitionSpec, Transform, Type};
 /// The numbers of a table before a commit.
 pub(super) struct Base {
     schema_id: i32,
-    /// The last numbers of columns and partition fields, unless the client shows that it knows them.
+    /// The last numbers of columns and partition fields, unless the client asserts them.
     last_column_id: Option<i32>,
     last_partition_id: Option<i32>,
 }
