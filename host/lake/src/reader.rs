@@ -1,7 +1,7 @@
 //! Reads the files that tables name, if they are in a warehouse.
 //!
-//! Whoever may commit to a table can make it name any path, and the keys of an administrator open
-//! more than the warehouses.
+//! A commit can put any path into the metadata of a table. The reader has an administrator's keys,
+//! which open more than the warehouses, so it refuses all other paths.
 
 use std::fmt;
 
