@@ -26,6 +26,7 @@
 
 mod apply;
 mod config;
+mod contact;
 mod feed;
 mod fence;
 mod forward;
@@ -47,6 +48,7 @@ mod tests;
 
 pub use apply::{Apply, ApplyError, LogBarrier};
 pub use config::{Profile, Timing};
+pub use contact::Contact;
 pub use feed::{AddressOf, FEEDS_MAX, FeedEnd, HOPS_MAX, LEADER_FEEDS_MAX, Upstream};
 pub use fence::LostEntries;
 pub use forward::Confirmed;

@@ -11,6 +11,12 @@ const LONGEST_TIMEOUT_MS: u64 = 1200;
 /// Part of a timeout that is left for the network and the processor after the fsyncs that the
 /// timeout must cover, in milliseconds.
 const SLACK_MS: u64 = 50;
+/// Shortest time without a leader that has a majority after which a frontend is not ready, in
+/// milliseconds.
+const CONTACT_LIMIT_MS: u64 = 4000;
+/// The same in leases. The slowest election begins after four, and its vote and first entry take
+/// less than one each.
+const CONTACT_LIMIT_LEASES: u64 = 6;
 
 /// Maximum number of messages from openraft's core that wait for its state machine task. They are
 /// not commands of clients. openraft stops answering while the queue is full. Normally the task
@@ -97,6 +103,11 @@ impl Timing {
     /// Returns the longest election timeout, which is also the duration of a leader's lease.
     pub fn lease(&self) -> Duration {
         Duration::from_millis(self.longest_ms)
+    }
+
+    /// Returns the time without a leader that has a majority after which a frontend is not ready.
+    pub(super) fn contact_limit(&self) -> Duration {
+        Duration::from_millis(CONTACT_LIMIT_MS.max(CONTACT_LIMIT_LEASES * self.longest_ms))
     }
 
     /// Returns the interval between heartbeats.
@@ -229,6 +240,19 @@ mod tests {
         for profile in PROFILES {
             let slowest = config(&Timing::new(profile, Timing::SYNC_TIME_MAX)).unwrap();
             assert!(silence > 4 * slowest.election_timeout_max);
+        }
+    }
+
+    #[test]
+    fn a_frontend_stays_ready_during_the_slowest_election_of_any_profile_and_disk() {
+        for profile in PROFILES {
+            for sync_ms in [0, 20, 200, 383] {
+                let timing = Timing::new(profile, Duration::from_millis(sync_ms));
+                let election = 4 * timing.lease() + 4 * timing.vote_time();
+                assert!(election < timing.contact_limit(), "{timing:?}");
+                let is_usual = profile != Profile::Wan && sync_ms <= 200;
+                assert_eq!(timing.contact_limit() == Duration::from_secs(4), is_usual);
+            }
         }
     }
 

@@ -43,6 +43,7 @@ pub use serve::AddressOf;
 pub(super) use serve::Feeds;
 
 use super::Raft;
+use super::contact::MajorityContact;
 use super::service::LeaderContact;
 use crate::types::NodeId;
 
@@ -91,10 +92,17 @@ pub struct Upstream {
 pub(super) struct Distance {
     pub raft: Raft,
     pub heard: LeaderContact,
+    pub majority: MajorityContact,
     pub upstream: watch::Receiver<Option<Upstream>>,
 }
 
 impl Distance {
+    pub fn new(follower: &Follower) -> Self {
+        let (raft, majority) = (follower.raft.clone(), follower.majority.clone());
+        let upstream = follower.upstream.subscribe();
+        Self { raft, heard: LeaderContact::default(), majority, upstream }
+    }
+
     /// Returns the hops to the leader and the time since the last contact with it. `None` if there
     /// is no path to a leader.
     pub fn measure(&self) -> Option<(u32, Duration)> {

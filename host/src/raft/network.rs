@@ -34,6 +34,7 @@ pub use peers::{MESSAGE_BYTES_MAX, server};
 pub(super) use peers::{Peers, Remote};
 pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 
+use super::contact::MajorityContact;
 use super::fence::Fence;
 use super::snapshot::{self, Handle, Snapshot, Transfer};
 use super::terms::TermLimit;
@@ -49,6 +50,7 @@ pub(super) struct Network {
     pub peers: Arc<Peers>,
     pub transfer: Arc<Transfer>,
     pub fence: Fence,
+    pub majority: MajorityContact,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -67,7 +69,8 @@ impl Network {
     fn sender(&self, target: NodeId, node: &Peer, purpose: Purpose) -> Sender {
         let (own, peers) = (self.own, self.peers.clone());
         let (address, transfer) = (node.address.clone(), self.transfer.clone());
-        Sender { own, target, address, peers, purpose, transfer, fence: self.fence.clone() }
+        let (fence, majority) = (self.fence.clone(), self.majority.clone());
+        Sender { own, target, address, peers, purpose, transfer, fence, majority }
     }
 }
 
@@ -88,6 +91,7 @@ pub(super) struct Sender {
     purpose: Purpose,
     transfer: Arc<Transfer>,
     fence: Fence,
+    majority: MajorityContact,
 }
 
 impl Sender {
@@ -155,7 +159,9 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
         let acknowledged = self.fence.entries_for(self.target, &rpc);
-        let call = client.heartbeat(remote.request(wire::heartbeat_out(&rpc, &acknowledged)));
+        let mut heartbeat = wire::heartbeat_out(&rpc, &acknowledged);
+        heartbeat.majority_age_ms = Some(self.majority.age_ms());
+        let call = client.heartbeat(remote.request(heartbeat));
         let reply = self.call(RPCTypes::AppendEntries, option.hard_ttl(), call).await?;
         let reply = wire::appended_in(reply, TermLimit::of(&rpc.vote)).map_err(unusable)?;
         Ok(self.fence.check_reply(self.target, reply)?.into())

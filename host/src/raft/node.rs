@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 use openraft::ConfigError;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::Fatal;
-use tokio::sync::watch::{Receiver, Sender};
+use tokio::sync::watch::Receiver;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -27,6 +27,7 @@ use timers::run_timers;
 use super::Raft;
 use super::apply::Apply;
 use super::config::{Timing, config};
+use super::contact::{Contact, MajorityContact};
 use super::feed::{AddressOf, Distance, FeedEnd, Feeds, Follower, Upstream};
 use super::fence::{Admission, Fence, LostEntries};
 use super::forward::Confirmed;
@@ -136,6 +137,7 @@ pub struct Node {
     service: Service,
     peers: Arc<Peers>,
     distance: Distance,
+    started: Instant,
     snapshots: Arc<dyn Snapshots>,
     follower: Follower,
     fence: Fence,
@@ -167,12 +169,13 @@ impl Node {
         let (state_machine, applying) =
             StateMachine::start(apply, options.execution_mode, log.clone(), snapshots.clone())?;
         let transfer = Arc::new(Transfer::new(snapshots.clone(), options.snapshot_rate));
-        let fence = Fence::new(id, log.clone());
+        let (fence, majority) = (Fence::new(id, log.clone()), MajorityContact::default());
         let network = Network {
             own: id,
             peers: peers.clone(),
             transfer: transfer.clone(),
             fence: fence.clone(),
+            majority: majority.clone(),
         };
         let config = Arc::new(config(&timing)?);
         let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
@@ -192,10 +195,8 @@ impl Node {
         };
         let (applied, cluster) = (applying.applied.clone(), (cluster, generation));
         let receiver = SnapshotReceiver::new(raft.clone(), applied, snapshots.clone(), cluster);
-        let heard = LeaderContact::default();
-        let (upstream, aside) = (Sender::new(None), Sender::new(false));
-        let distance =
-            Distance { raft: raft.clone(), heard: heard.clone(), upstream: upstream.subscribe() };
+        let follower = Follower::new(raft.clone(), peers.clone(), majority.clone());
+        let distance = Distance::new(&follower);
         let feeds = Feeds::new(
             raft.clone(),
             log,
@@ -205,7 +206,6 @@ impl Node {
             distance.clone(),
             applying.clone(),
         );
-        let follower = Follower { raft: raft.clone(), peers: peers.clone(), upstream, aside };
         let watch = watch::Watch {
             raft: raft.clone(),
             stall: applying.stall.clone(),
@@ -213,7 +213,7 @@ impl Node {
             publish,
             fence: fence.clone(),
         };
-        let timers = run_timers(raft.clone(), heard.clone(), timing);
+        let timers = run_timers(raft.clone(), distance.heard.clone(), majority.clone(), timing);
         let service = Service {
             raft: raft.clone(),
             route,
@@ -224,8 +224,9 @@ impl Node {
             feeds: Arc::new(feeds),
             votes_from: Instant::now() + timing.lease(),
             timing,
-            heard,
+            heard: distance.heard.clone(),
             called: LeaderContact::default(),
+            majority,
             fence: fence.clone(),
         };
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
@@ -244,6 +245,7 @@ impl Node {
             service,
             peers,
             distance,
+            started: Instant::now(),
             snapshots,
             follower,
             fence,
@@ -314,6 +316,25 @@ impl Node {
     /// name a leader that has been silent for long.
     pub fn leader_heard(&self) -> Option<Duration> {
         self.distance.measure().map(|(_, silence)| silence)
+    }
+
+    /// Returns this frontend's contact with a leader that has a majority.
+    pub fn contact(&self) -> Contact {
+        self.service.majority.look(&self.raft);
+        let age = self.service.majority.age();
+        let silence = age.unwrap_or_else(|| self.started.elapsed());
+        Contact { has_begun: age.is_some(), silence, limit: self.service.timing.contact_limit() }
+    }
+
+    /// Waits until this frontend has had no such contact for longer than an election takes.
+    pub async fn until_cut_off(&self) {
+        loop {
+            let Contact { silence, limit, .. } = self.contact();
+            if silence >= limit {
+                return;
+            }
+            tokio::time::sleep(limit.saturating_sub(silence)).await;
+        }
     }
 
     /// Uses `address` for calls to a member that has moved, until the membership has another

@@ -23,6 +23,7 @@ use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::config::Timing;
+use super::contact::MajorityContact;
 use super::feed::Feeds;
 use super::fence::Fence;
 use super::forward::Confirmed;
@@ -67,6 +68,7 @@ pub struct Service {
     pub(super) heard: LeaderContact,
     /// The last heartbeat that has arrived, answered or not.
     pub(super) called: LeaderContact,
+    pub(super) majority: MajorityContact,
     pub(super) fence: Fence,
 }
 
@@ -227,6 +229,7 @@ impl Peer for Service {
         let request = request.into_inner();
         let limit = TermLimit::here(&self.raft);
         let known = wire::acknowledged_in(&request.acknowledged, limit).map_err(unusable)?;
+        let (majority, age_ms) = (self.majority.clone(), request.majority_age_ms.unwrap_or(0));
         let request = append_in(&self.raft, sender, request)?;
         let arrived = Instant::now();
         self.called.note(arrived);
@@ -242,6 +245,7 @@ impl Peer for Service {
                 .map_err(stopped)?;
             if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
                 heard.note(arrived);
+                majority.hear(arrived, age_ms);
                 fence.hear(known);
             }
             Ok::<_, Status>(response)

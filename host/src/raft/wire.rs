@@ -62,6 +62,7 @@ pub(super) fn append_out(request: &AppendEntriesRequest<TypeConfig>) -> peer::Ap
         committed: request.leader_commit.as_ref().map(log_id_out),
         entries: request.entries.iter().map(|entry| Bytes::from(encode_entry(entry))).collect(),
         acknowledged: Vec::new(),
+        majority_age_ms: None,
     }
 }
 

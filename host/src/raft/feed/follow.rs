@@ -15,6 +15,7 @@ use crate::faults::{Defect, has_defect};
 use crate::proto::peer::feed_part::Part;
 use crate::proto::peer::feed_request::Request as Asked;
 use crate::proto::peer::{FeedBatch, FeedHello, FeedPart, FeedPulse, FeedRequest};
+use crate::raft::contact::MajorityContact;
 use crate::raft::network::Peers;
 use crate::raft::terms::TermLimit;
 use crate::raft::{Raft, wire};
@@ -58,6 +59,7 @@ pub(in crate::raft) struct Follower {
     /// True if other frontends report that this frontend is no longer a voter, although its own log
     /// still lists it as one.
     pub aside: watch::Sender<bool>,
+    pub majority: MajorityContact,
 }
 
 /// Publishes that there is no upstream when this value is dropped, so also when `follow` is
@@ -71,6 +73,11 @@ impl Drop for Following<'_> {
 }
 
 impl Follower {
+    pub fn new(raft: Raft, peers: Arc<Peers>, majority: MajorityContact) -> Self {
+        let (upstream, aside) = (watch::Sender::new(None), watch::Sender::new(false));
+        Self { raft, peers, upstream, aside, majority }
+    }
+
     /// Receives the committed log entries that the frontend `node` sends (its committed log feed),
     /// until that stream ends. Cancel safe: entries that were not stored are requested again.
     pub async fn follow(&self, node: NodeId, address: &str) -> FeedEnd {
@@ -116,6 +123,8 @@ impl Follower {
                         heard: (Instant::now(), Duration::from_millis(pulse.silence_ms)),
                     };
                     self.heard(at)?;
+                    let age_ms = pulse.majority_age_ms.unwrap_or(pulse.silence_ms);
+                    self.majority.hear(Instant::now(), age_ms);
                     if let Some(newer) = vote_of(node, &pulse, TermLimit::here(&self.raft))?
                         .filter(|new| vote != Some(*new))
                     {

@@ -312,11 +312,14 @@ impl Feed<'_> {
         let applied = *self.feeds.applying.applied.borrow();
         let vote = self.feeds.raft.metrics().borrow_watched().vote;
         let vote = self.feeds.followed(vote, applied);
+        let majority = &self.feeds.distance.majority;
+        majority.look(&self.feeds.raft);
         let pulse = FeedPulse {
             vote: vote.as_ref().map(wire::vote_out),
             applied: applied.as_ref().map(wire::log_id_out),
             hops,
             silence_ms: u64::try_from(silence.as_millis()).unwrap_or(u64::MAX),
+            majority_age_ms: Some(majority.age_ms()),
         };
         self.pulses.reset();
         self.put(Part::Pulse(pulse)).await

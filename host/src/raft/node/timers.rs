@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use crate::raft::Raft;
 use crate::raft::config::Timing;
+use crate::raft::contact::MajorityContact;
 use crate::raft::service::LeaderContact;
 use crate::types::TypeConfig;
 
@@ -43,7 +44,12 @@ impl Duty {
 /// Sends heartbeats while this frontend leads, and switches openraft's timers on and off. Returns
 /// when consensus stops. `heard` is the last heartbeat that this frontend has accepted from a
 /// leader.
-pub(super) async fn run_timers(raft: Raft, heard: LeaderContact, timing: Timing) {
+pub(super) async fn run_timers(
+    raft: Raft,
+    heard: LeaderContact,
+    majority: MajorityContact,
+    timing: Timing,
+) {
     let (mut server, mut calls) = (raft.server_metrics(), heard.watch());
     let quiet = timing.shortest();
     loop {
@@ -52,6 +58,7 @@ pub(super) async fn run_timers(raft: Raft, heard: LeaderContact, timing: Timing)
         raft.runtime_config().tick(duty == Duty::Listen && silence >= quiet);
         let pause = match duty {
             Duty::Call => {
+                majority.look(&raft);
                 if raft.trigger().heartbeat().await.is_err() {
                     return;
                 }

@@ -12,6 +12,7 @@ use tokio::time::{Instant, interval, timeout};
 
 use super::cluster::{Cluster, Member, PATIENCE, soon, until};
 use super::ledger::{Ledger, away, note};
+use crate::raft::contact::MajorityContact;
 use crate::raft::fence::Fence;
 use crate::raft::network::{Network, Peers};
 use crate::raft::snapshot::Transfer;
@@ -336,6 +337,7 @@ pub(super) async fn sender(
     let peers = Arc::new(Peers::new(Arc::new(Tcp), route));
     let device = Arc::new(SimLogDevice::new());
     let (log, _) = Log::open_stepped(device, LogOptions::default()).unwrap();
-    let mut network = Network { own, peers, transfer, fence: Fence::new(own, log) };
+    let (fence, majority) = (Fence::new(own, log), MajorityContact::default());
+    let mut network = Network { own, peers, transfer, fence, majority };
     network.new_client(NodeId(3), &Peer { address: address.to_owned() }).await
 }
