@@ -16,6 +16,7 @@
 //! Nobody learns which users exist: the login of an unknown user has the same steps, takes as long,
 //! and ends with the same error. `pauses` limits how many passwords somebody can try.
 
+mod age;
 mod attempt;
 mod exchange_key;
 mod password;
@@ -109,6 +110,12 @@ pub trait AccountSource: Send + Sync + 'static {
     /// Applies everything that was acknowledged before the call, if a leader answers within a few
     /// seconds.
     fn refresh(&self) -> BoxFuture<'_, ()>;
+
+    /// Returns the time since a leader with a majority could last have changed the accounts here.
+    /// `None` if there was no such leader since the start.
+    fn age(&self) -> Option<Duration> {
+        Some(Duration::ZERO)
+    }
 
     /// Returns the time in microseconds since 1970, for the expiry of tokens: that of this
     /// frontend's clock, but not before the time of the last applied entry.
@@ -204,7 +211,7 @@ impl Logins {
     /// 1045 if the token is unknown or has expired, or if its user cannot log in from this address.
     pub async fn with_token(&self, token: &str, address: IpAddr) -> Result<Login, Failure> {
         let find = |accounts: &Accounts| self.find_token(accounts, token, address);
-        self.look_up(find).await.ok_or_else(|| {
+        self.look_up_recent(find).await?.ok_or_else(|| {
             let address = address.to_canonical();
             self.refuse(format!(
                 "Access denied for '{address}': the token is unknown, has expired, or belongs to a \
@@ -219,7 +226,7 @@ impl Logins {
     /// 1045 if there is no such user who can log in from this address.
     pub async fn with_certificate(&self, name: &str, address: IpAddr) -> Result<Login, Failure> {
         let find = |accounts: &Accounts| login(accounts, accounts.match_user(name, address)?);
-        self.look_up(find).await.ok_or_else(|| {
+        self.look_up_recent(find).await?.ok_or_else(|| {
             let shown = &name[..name.floor_char_boundary(USER_BYTES_MAX)];
             let address = address.to_canonical();
             self.refuse(format!(
@@ -239,7 +246,7 @@ impl Logins {
             true => login_by_password(accounts, ROOT_USER),
             false => None,
         };
-        self.look_up(find).await.ok_or_else(|| self.deny("", address, false))
+        self.look_up_recent(find).await?.ok_or_else(|| self.deny("", address, false))
     }
 
     /// Returns a token with which the client of a login can log in again for a limited time,

@@ -15,6 +15,7 @@ mod file;
 mod keys;
 pub mod networks;
 mod places;
+mod stop;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ use tracing_subscriber::EnvFilter;
 pub use dynamic::{DynamicConfig, SetError};
 pub use file::{expand, parse};
 pub use keys::{KEYS, Key, Kind, Scope};
+pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
 
 use networks::{Network, Trusted};
@@ -93,6 +95,8 @@ pub struct Config {
     pub http_hosts: Vec<String>,
     /// True if `/metrics` answers every client. Default: only trusted clients.
     pub public_metrics: bool,
+    /// The time for which a frontend that stops is not ready and still serves.
+    pub stop_delay: StopDelay,
     /// The folder with certificates and keys, and the mode of TLS at each port. Default: no TLS.
     pub tls: TlsSettings,
     /// A file whose first line becomes the password of `root` if `root` has none when this frontend
@@ -248,6 +252,7 @@ impl Config {
             peer_networks: get("peer_networks").networks()?,
             http_hosts: get("http_hosts").list(),
             public_metrics: get("public_metrics").parsed("true or false")?,
+            stop_delay: StopDelay::parse(&get("stop_delay_seconds"), bind_address)?,
             tls: TlsSettings::parse(get("tls_dir").text(), get("tls").text()).ok_or_else(|| {
                 get("tls").wrong("off, prefer or require; for one port http_port=prefer")
             })?,

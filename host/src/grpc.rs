@@ -7,6 +7,7 @@
 mod converse;
 mod convert;
 mod execute;
+mod health;
 mod login;
 mod memory;
 
@@ -21,7 +22,6 @@ use quorate_wire::{ErrorCode, Failure, errors};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
-use tonic::server::NamedService;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tower::ServiceBuilder;
@@ -98,21 +98,15 @@ pub async fn serve(
     services: Arc<dyn FrontendServices>,
     stop: CancellationToken,
 ) {
-    let (health, health_service) = tonic_health::server::health_reporter();
-    health.set_serving::<ClientServer<ClientService>>().await;
+    let (reporter, health_service) = tonic_health::server::health_reporter();
+    let is_ready = health::report(&reporter, &*services, None).await;
     let reflection = tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(crate::proto::DESCRIPTORS)
         .build_v1()
         .expect("the descriptor set was made by our own build");
     let service = ClientService { services: Arc::clone(&services), stop: stop.clone() };
-    let draining = async move {
-        stop.cancelled().await;
-        // Ends the streams of clients that watch the health status. The server would wait for them
-        // otherwise.
-        let mut health = health;
-        health.clear_service_status("").await;
-        health.clear_service_status(<ClientServer<ClientService> as NamedService>::NAME).await;
-    };
+    let watched = Arc::clone(&services);
+    let draining = async move { health::follow(reporter, &*watched, is_ready, stop).await };
     let incoming = incoming(listener, &services, Port::Rpc);
     let clients = Arc::clone(&services.sessions().settings().memory);
     let counting = ServiceBuilder::new()

@@ -4,12 +4,13 @@
 //! restarted while it recovers. Readiness does: it tells whether clients should use this frontend.
 
 mod access;
+mod entrance;
 mod metrics;
 mod proc;
 
 use std::sync::Arc;
 
-use axum::extract::{Extension, Query, State};
+use axum::extract::{ConnectInfo, Extension, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -17,25 +18,19 @@ use axum::{Json, Router, middleware};
 use quorate_sql::ClusterStatement;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
-use tokio_util::sync::CancellationToken;
 
-use crate::config::Port;
+use crate::config::networks::Trusted;
 use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
-use crate::session::web::Listener;
 use crate::types::Caller;
+
+pub use entrance::{Entrance, serve};
 
 type Services = State<Arc<dyn FrontendServices>>;
 
-/// Serves clients until `stop` is cancelled. The caller cancels it after the other servers have
-/// ended, so that clients see that the frontend is no longer ready.
-pub async fn serve(
-    listener: TcpListener,
-    services: Arc<dyn FrontendServices>,
-    stop: CancellationToken,
-) {
+/// Returns the routes of a frontend that runs.
+fn routes(services: Arc<dyn FrontendServices>) -> Router {
     let listings = Router::new()
         .route("/api/show_proc", get(proc::show))
         .route("/api/v1/frontends", get(frontends))
@@ -43,8 +38,7 @@ pub async fn serve(
             Arc::new(Semaphore::new(proc::LISTINGS_MAX)),
             proc::limit,
         ));
-    let listener = Listener::new(listener, &services, Port::Http);
-    let routes = Router::new()
+    Router::new()
         .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .route("/metrics", get(metrics::metrics))
@@ -53,17 +47,37 @@ pub async fn serve(
         .merge(listings)
         .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check))
         .with_state(services)
-        .into_make_service_with_connect_info::<Peer>();
-    let served = axum::serve(listener, routes).with_graceful_shutdown(stop.cancelled_owned());
-    if let Err(error) = served.await {
-        tracing::error!(%error, "the HTTP server failed");
-    }
 }
 
-async fn ready(State(services): Services) -> Response {
-    match services.status().not_ready() {
+/// Returns the part of a reason that a client may read. Strangers get no details, which can name
+/// hosts and files.
+fn shown(mut reason: String, trusted: &Trusted, peer: &Peer) -> String {
+    if !trusted.admits(peer.address)
+        && let Some(end) = reason.find(':')
+    {
+        reason.truncate(end);
+    }
+    reason
+}
+
+/// Returns the reason why the frontend is not ready, as far as the client may read it.
+fn not_ready(services: &dyn FrontendServices, peer: &Peer) -> Option<String> {
+    services.not_ready().map(|reason| shown(reason, &services.config().trusted, peer))
+}
+
+fn refusal(status: StatusCode, reason: &str) -> Response {
+    (status, format!("{reason}\n")).into_response()
+}
+
+/// Returns the answer to StarRocks' start-up probe of a frontend that is not ready.
+fn failed(reason: &str) -> Value {
+    json!({"status": "FAILED", "msg": format!("not ready: {reason}")})
+}
+
+async fn ready(State(services): Services, ConnectInfo(peer): ConnectInfo<Peer>) -> Response {
+    match not_ready(&*services, &peer) {
         None => "ok\n".into_response(),
-        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")).into_response(),
+        Some(reason) => refusal(StatusCode::SERVICE_UNAVAILABLE, &reason),
     }
 }
 
@@ -74,11 +88,15 @@ struct Bootstrap {
 
 /// Answers StarRocks' start-up probe and heartbeat. A request with the right cluster id also gets
 /// the ports, version and progress of this frontend. One with a wrong id gets the status `FAILED`.
-async fn bootstrap(State(services): Services, Query(query): Query<Bootstrap>) -> Json<Value> {
-    let own = services.status();
-    if let Some(reason) = own.not_ready() {
-        return Json(json!({"status": "FAILED", "msg": format!("not ready: {reason}")}));
+async fn bootstrap(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    Query(query): Query<Bootstrap>,
+) -> Json<Value> {
+    if let Some(reason) = not_ready(&*services, &peer) {
+        return Json(failed(&reason));
     }
+    let own = services.status();
     let mut answer = json!({"status": "OK", "msg": "Success"});
     if let Some(named) = query.cluster_id {
         if named != own.cluster.to_string() {
@@ -98,11 +116,11 @@ async fn bootstrap(State(services): Services, Query(query): Query<Bootstrap>) ->
 
 /// Answers StarRocks' probe for load balancers. The numbers of backends are 0, because Quorate has
 /// none.
-async fn health(State(services): Services) -> Response {
-    match services.status().not_ready() {
+async fn health(State(services): Services, ConnectInfo(peer): ConnectInfo<Peer>) -> Response {
+    match not_ready(&*services, &peer) {
         None => Json(json!({"online_backend_num": 0, "total_backend_num": 0, "status": "OK"}))
             .into_response(),
-        Some(reason) => (StatusCode::INTERNAL_SERVER_ERROR, format!("{reason}\n")).into_response(),
+        Some(reason) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &reason),
     }
 }
 
@@ -110,4 +128,20 @@ async fn health(State(services): Services) -> Response {
 async fn frontends(State(services): Services, Extension(caller): Extension<Caller>) -> Response {
     let body = |rows| json!({ "frontends": rows });
     proc::listed(&services, caller, ClusterStatement::ShowFrontends, body).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stranger_reads_the_reason_without_its_details() {
+        let trusted = Trusted::new(Vec::new(), Vec::new());
+        let read = |address: [u8; 4]| {
+            let peer = Peer { address: address.into(), certificate: None };
+            shown("waiting to join: ask fe1:9010".to_owned(), &trusted, &peer)
+        };
+        assert_eq!(read([203, 0, 113, 9]), "waiting to join");
+        assert_eq!(read([127, 0, 0, 1]), "waiting to join: ask fe1:9010");
+    }
 }

@@ -18,6 +18,7 @@ mod flush;
 mod handover;
 mod listeners;
 mod protection;
+mod readiness;
 mod rejections;
 mod root_password;
 mod services;

@@ -76,7 +76,7 @@ pub use prepared::Description;
 pub(crate) use prepared::unknown as unknown_statement;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
-    incoming,
+    incoming, incoming_within,
 };
 pub use sessions::{RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;

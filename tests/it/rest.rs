@@ -92,7 +92,11 @@ fn commits_through_changing_frontends_neither_conflict_nor_get_lost() {
 #[test]
 fn a_change_that_is_ended_before_it_is_proposed_can_be_repeated() {
     let warehouse = crate::folder();
-    let mut cluster = Cluster::start(3);
+    let dir = crate::folder();
+    // With this profile, the request waits longest for a leader.
+    let mut cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend| {
+        frontend.configure("election_profile", "wan");
+    });
     lake::create(&cluster, warehouse.path());
     let [leader, follower, other] = cluster.leader_and_followers();
     cluster.frontends[leader].kill();

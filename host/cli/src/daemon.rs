@@ -114,7 +114,7 @@ pub struct Starter {
     /// The socket to `quorate start --daemon`. `None` if the frontend runs in the foreground, and
     /// once that process knows the result of the start.
     parent: Option<UnixStream>,
-    systemd: Systemd,
+    pub systemd: Systemd,
 }
 
 impl Starter {

@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::daemon::Starter;
 use super::settings::Source;
-use super::signals::StopSignals;
 use super::{Exit, allocator, exit, log, table};
 
 /// The catalog module, with which a new cluster starts.
@@ -54,17 +53,21 @@ pub struct Arguments {
 }
 
 /// Tokens that signals cancel. `stop` begins an orderly stop. `hurry` shortens the time that
-/// running statements have to finish.
+/// running statements have to finish. `at_once` ends the delay for load balancers.
 #[derive(Clone, Default)]
 struct Stops {
     stop: CancellationToken,
     hurry: CancellationToken,
+    at_once: CancellationToken,
 }
 
 impl Stops {
-    fn hurry(&self) {
-        self.stop.cancel();
+    fn hurry(&self, is_at_once: bool) {
+        if is_at_once {
+            self.at_once.cancel();
+        }
         self.hurry.cancel();
+        self.stop.cancel();
     }
 }
 
@@ -115,6 +118,9 @@ async fn serve(
         tracing::warn!("this program keeps more memory than it needs: {error}");
     }
     let stops = Stops::default();
+    if config.stop_delay.0.is_zero() {
+        stops.at_once.cancel();
+    }
     tokio::spawn(wait_for_stop(stops.clone(), arguments.stop_with_stdin));
     let reset_from = arguments.reset_root_password_from.as_deref();
     let root_password = root_password(&config, reset_from).map_err(Exit::usage)?;
@@ -147,7 +153,7 @@ async fn serve(
         starter.enters(&format!("{name} has joined and waits for the cluster's state"));
         frontend.usable().await;
         starter.serves(&name);
-        std::future::pending::<()>().await;
+        starter.systemd.follow(&name, || frontend.not_ready()).await;
     };
     let failed = tokio::select! {
         () = report_to_starter => None,
@@ -158,6 +164,7 @@ async fn serve(
         None => {
             tracing::info!("stopping");
             starter.stops();
+            frontend.linger(&stops.at_once).await;
             frontend.stop(&stops.hurry).await;
             tracing::info!("stopped");
             Ok(())
@@ -207,13 +214,13 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     Ok((config, warnings))
 }
 
-/// Stops the frontend on a signal. SIGUSR1 gives running statements time to finish. SIGTERM and
-/// SIGINT shorten that time, also after SIGUSR1. One more SIGTERM or SIGINT ends the process at
-/// once. If `with_stdin` is set, the end of standard input has the effect of the first SIGTERM.
+/// Stops the frontend on a signal. SIGUSR1 keeps `stop_delay_seconds` and gives running statements
+/// time to finish. SIGTERM keeps only the delay. SIGINT keeps neither, nor does SIGTERM during a
+/// stop. After that, one more of these two ends the process at once. If `with_stdin` is set, the
+/// end of standard input has the effect of the first SIGINT.
 async fn wait_for_stop(stops: Stops, with_stdin: bool) {
-    let (Ok(mut signals), Ok(mut leave)) =
-        (StopSignals::new(), signal(SignalKind::user_defined1()))
-    else {
+    let kinds = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::user_defined1()];
+    let [Ok(mut terminate), Ok(mut interrupt), Ok(mut leave)] = kinds.map(signal) else {
         table::print_error("quorate: cannot install signal handlers");
         return;
     };
@@ -231,16 +238,20 @@ async fn wait_for_stop(stops: Stops, with_stdin: bool) {
     };
     tokio::pin!(stdin_closed);
     let mut open = true;
-    while !stops.hurry.is_cancelled() {
+    while !(stops.hurry.is_cancelled() && stops.at_once.is_cancelled()) {
         tokio::select! {
-            () = signals.next() => stops.hurry(),
+            _ = terminate.recv() => stops.hurry(stops.stop.is_cancelled()),
+            _ = interrupt.recv() => stops.hurry(true),
             _ = leave.recv() => stops.stop.cancel(),
             () = &mut stdin_closed, if open => {
                 open = false;
-                stops.hurry();
+                stops.hurry(true);
             }
         }
     }
-    signals.next().await;
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
     exit::end(exit::FAILED);
 }

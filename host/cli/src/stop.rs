@@ -22,7 +22,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Arguments {
     #[command(flatten)]
     source: Source,
-    /// Give running statements up to 60 seconds to finish, instead of 2
+    /// Serve on for stop_delay_seconds, and give running statements up to 60 seconds, instead of 2
     #[arg(short, long)]
     graceful: bool,
     /// Kill the process if it has not stopped after this number of seconds
@@ -38,7 +38,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&format!("no frontend runs on data directory {}", meta_dir.display()));
         return Ok(());
     };
-    let signal = if arguments.graceful { Signal::USR1 } else { Signal::TERM };
+    let signal = if arguments.graceful { Signal::USR1 } else { Signal::INT };
     pidfd_send_signal(&handle, signal)
         .with_context(|| format!("cannot send a signal to process {process}"))?;
     let asked = Instant::now();

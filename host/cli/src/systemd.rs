@@ -12,6 +12,8 @@ use super::table;
 
 /// Time limit for a message. systemd reads at once, unless it hangs itself.
 const SEND_TIMEOUT: Duration = Duration::from_secs(1);
+/// Pause between two looks at the readiness of the frontend.
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The connection to systemd. `None` if it waits for no messages.
 pub struct Systemd(Option<UnixDatagram>);
@@ -48,6 +50,26 @@ impl Systemd {
     /// Ends the start: `systemctl start` returns.
     pub fn ready(&self, text: &str) {
         self.send(&format!("READY=1\nSTATUS={}", text.replace('\n', " ")));
+    }
+
+    /// Keeps the text of `systemctl status` equal to the readiness of the frontend `who`. Never
+    /// returns.
+    pub async fn follow(&self, who: &str, not_ready: impl Fn() -> Option<String>) {
+        if self.0.is_none() {
+            return std::future::pending().await;
+        }
+        let mut shown = None;
+        loop {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+            let reason = not_ready();
+            if reason != shown {
+                self.status(&match &reason {
+                    Some(reason) => format!("{who} is not ready: {reason}"),
+                    None => format!("{who} serves clients"),
+                });
+                shown = reason;
+            }
+        }
     }
 
     /// Reports that the frontend begins to stop.

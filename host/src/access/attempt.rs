@@ -100,7 +100,7 @@ impl<'a> Attempt<'a> {
             return None;
         }
         self.logins.pauses.succeeded(&self.name, self.address);
-        login_by_password(&accounts, user)
+        login_by_password(&accounts, user).filter(|login| self.logins.admits(login))
     }
 
     /// Checks a password, or a token of the user instead.
@@ -112,6 +112,15 @@ impl<'a> Attempt<'a> {
     }
 
     async fn with(&self, evidence: Evidence<'_>) -> Result<Login, Failure> {
+        let login = self.verify(evidence).await?;
+        if self.logins.admits(&login) {
+            return Ok(login);
+        }
+        self.logins.require_recent().await?;
+        self.verify(evidence).await
+    }
+
+    async fn verify(&self, evidence: Evidence<'_>) -> Result<Login, Failure> {
         let Self { logins, name, address, .. } = self;
         let mut checked = None;
         for is_fresh in [false, true] {

@@ -99,6 +99,7 @@ impl Config {
     pub fn shown(&self, key: &Key) -> String {
         match key.name {
             "frontend_address" => self.frontend_address.clone(),
+            "stop_delay_seconds" => self.stop_delay.0.as_secs().to_string(),
             "election_profile" => format!("{:?}", self.election_profile).to_ascii_lowercase(),
             name => match self.settings.get(name) {
                 Some(setting) => setting.value.clone(),

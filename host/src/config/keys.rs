@@ -104,6 +104,7 @@ pub const KEYS: &[Key] = &[
     start(Text, "peer_networks", "", "networks (CIDR, separated by ;) of frontends behind NAT"),
     start(Text, "http_hosts", "", "more host names, separated by ;, that HTTP requests may use"),
     start(Flag, "public_metrics", "false", "whether /metrics answers clients that are not trusted"),
+    start(Int, "stop_delay_seconds", "", "time in which a stop is not ready and still serves"),
     start(Text, "tls_dir", "", "folder with certificates and keys for TLS; empty: no TLS"),
     start(Text, "tls", "", "TLS: off, prefer or require; for one port: http_port=prefer"),
     start(

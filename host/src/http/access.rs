@@ -51,10 +51,15 @@ async fn user(
     peer: &Peer,
     request: &Parts,
 ) -> Result<Caller, Failure> {
-    let login = log_in(services.sessions(), peer, &request.headers).await?;
+    let login = log_in(services.sessions(), peer, &request.headers).await;
     if request.uri.path() == METRICS {
-        return Ok(login.caller);
+        return match login {
+            // The credentials are right by the accounts here. Monitoring must see the outage.
+            Err(failure) if errors::NO_LEADER.is(&failure) => Ok(Caller::NOBODY),
+            login => login.map(|login| login.caller),
+        };
     }
+    let login = login?;
     let call = format!("{} {}", request.method, request.uri);
     let login =
         permit(services.sessions(), peer, login, &[SystemPrivilege::Operate], &call).await?;

@@ -1,9 +1,11 @@
 //! The metrics of this frontend at `/metrics`, in Prometheus' text format.
 //!
 //! Metrics with the prefix `starrocks_fe_` have the same meaning as in StarRocks, as far as it
-//! applies. All others begin with `quorate_`. All values are read from memory, without asking other
-//! frontends. Metrics about all frontends are only available on the leader. They are at most about
-//! five seconds old.
+//! applies. Those with `process_` are Prometheus' standard ones, and all others begin with
+//! `quorate_`. No value needs a call to another frontend. Metrics about all frontends are only
+//! available on the leader. They are at most about five seconds old.
+
+mod process;
 
 use std::fmt::{Display, Write};
 use std::time::Duration;
@@ -23,9 +25,12 @@ const MICROS: f64 = 1e6;
 const QUANTILES: [f64; 5] = [0.75, 0.95, 0.98, 0.99, 0.999];
 
 pub(super) async fn metrics(State(services): Services) -> Response {
+    let config = services.config();
+    let process = tokio::task::spawn_blocking(move || process::measure(&config.meta_dir)).await;
     let sessions = services.sessions();
     let facts = Facts {
         frontend: services.status(),
+        is_ready: services.not_ready().is_none(),
         sessions: sessions.count(),
         statements: sessions.statements(),
         counted: sessions.counted(),
@@ -34,11 +39,24 @@ pub(super) async fn metrics(State(services): Services) -> Response {
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
-    ([(CONTENT_TYPE, CONTENT)], facts.render()).into_response()
+    ([(CONTENT_TYPE, CONTENT)], facts.render() + &process.unwrap_or_default()).into_response()
+}
+
+/// Returns the metrics of a frontend that still starts.
+pub(super) fn starting() -> Response {
+    let mut text = Text::default();
+    of_role(false, false, &mut text);
+    ([(CONTENT_TYPE, CONTENT)], text.0).into_response()
+}
+
+fn of_role(is_ready: bool, leads: bool, text: &mut Text) {
+    text.gauge("quorate_ready", "1 if clients should use this frontend.", u8::from(is_ready));
+    text.gauge("quorate_is_leader", "1 if this frontend leads a majority.", u8::from(leads));
 }
 
 struct Facts {
     frontend: FrontendStatus,
+    is_ready: bool,
     sessions: usize,
     statements: u64,
     counted: Counted,
@@ -150,17 +168,19 @@ impl Facts {
 
     fn own(&self, text: &mut Text) {
         let FrontendStatus { status, node, lag, rejected, .. } = &self.frontend;
-        let ready = self.frontend.not_ready().is_none();
+        let has_contact = status.contact_problem.is_empty();
         text.metric("quorate_info", "gauge", "Versions in use; always 1.");
         let module = status.module.as_str();
         text.value("quorate_info", &[("version", &status.version), ("module", module)], 1);
         let started = status.started_us as f64 / MICROS;
         text.gauge("process_start_time_seconds", "Start time, in s since 1970.", started);
-        text.gauge("quorate_ready", "1 if clients should use this frontend.", u8::from(ready));
-        text.gauge("quorate_is_leader", "1 if this frontend leads.", u8::from(node.is_leader));
+        of_role(self.is_ready, node.is_leader && has_contact, text);
+        let help = "Time since the last contact with a leader that had a majority, or the start.";
+        text.gauge("quorate_leader_silence_seconds", help, self.frontend.silence.as_secs_f64());
         let voter = node.voters.contains(&node.id);
         text.gauge("quorate_is_voter", "1 if this frontend is a voter.", u8::from(voter));
-        text.gauge("quorate_leader_node", "Id of the leader, or 0 if unknown.", status.leader);
+        let help = "Id of the leader, or 0 without recent contact with one that has a majority.";
+        text.gauge("quorate_leader_node", help, if has_contact { status.leader } else { 0 });
         text.gauge("quorate_term", "Current Raft term.", status.term);
         text.gauge("quorate_last_lsn", "LSN of the last log entry.", status.last_lsn);
         let help = "LSN of the last entry known to be committed.";
@@ -233,9 +253,11 @@ fn of_stages(stages: &[(&str, LatencyCounts)], text: &mut Text) {
 
 /// Writes the metrics about certificates, and about clients that do not use TLS yet.
 fn of_tls(status: &TlsStatus, text: &mut Text) {
+    let name = "quorate_certificate_expiry_seconds";
+    let help = "Time at which the first certificate of this frontend expires, in s since 1970.";
+    text.metric(name, "gauge", help);
     if let Some(expires) = status.expires {
-        let help = "Time at which the first certificate of this frontend expires, in s since 1970.";
-        text.gauge("quorate_certificate_expiry_seconds", help, expires);
+        text.value(name, &[], expires);
     }
     let help = "1 if changed files in tls_dir cannot be used.";
     text.gauge("quorate_tls_reload_failed", help, u8::from(status.problem.is_some()));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
@@ -21,16 +22,21 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// The accounts that this frontend has applied.
 pub struct AppliedAccounts {
     cluster: Cluster,
+    /// The beginning of the last refresh that succeeded.
+    refreshed: Mutex<Option<Instant>>,
 }
 
 impl AppliedAccounts {
     pub fn new(cluster: Cluster) -> Self {
-        Self { cluster }
+        Self { cluster, refreshed: Mutex::default() }
     }
 
     /// Applies everything that was acknowledged before the call.
     async fn catch_up(&self) -> Result<(), Failure> {
-        self.cluster.catch_up_until(Instant::now() + REFRESH_TIMEOUT).await
+        let began = Instant::now();
+        self.cluster.catch_up_until(began + REFRESH_TIMEOUT).await?;
+        *self.refreshed.lock() = Some(began);
+        Ok(())
     }
 }
 
@@ -41,6 +47,12 @@ impl AccountSource for AppliedAccounts {
 
     fn refresh(&self) -> BoxFuture<'_, ()> {
         self.catch_up().map(drop).boxed()
+    }
+
+    fn age(&self) -> Option<Duration> {
+        let contact = self.cluster.node().contact();
+        let refreshed = self.refreshed.lock().map(|at| at.elapsed());
+        contact.has_begun.then_some(contact.silence).into_iter().chain(refreshed).min()
     }
 
     fn now_us(&self) -> u64 {

@@ -26,8 +26,8 @@ pub(super) use folders::watch_folders;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
 use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
 use tokio::task::JoinError;
 
@@ -111,7 +111,7 @@ impl Backend for Services {
         context: StatementContext,
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        match statement {
+        let answer = match statement {
             Statement::Module(request) => self.run_module(context, request).boxed(),
             Statement::Select(scope, sql) => self.run_select(context, scope, sql).boxed(),
             Statement::Cluster(statement) => self.run_cluster(context, statement).boxed(),
@@ -120,7 +120,8 @@ impl Backend for Services {
             Statement::Wait => self.wait(context).boxed(),
             Statement::Kill { target, id } => self.kill(context, id, target).boxed(),
             Statement::SetSettings(settings) => self.set_settings(context, settings).boxed(),
-        }
+        };
+        answer.map_ok(|answer| self.with_contact_warning(answer)).boxed()
     }
 
     fn describe(

@@ -10,9 +10,9 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
 
 use super::backend::interrupted;
+use super::readiness::Readiness;
 use crate::cluster::Health;
 use crate::cluster::health::report::LatestReport;
 use crate::cluster::modules::install;
@@ -40,8 +40,7 @@ pub(super) struct LocalServices {
     pub tls: Arc<Tls>,
     pub backups: Backups,
     pub subscriptions: Subscriptions,
-    /// Cancelled when this frontend begins to stop. From then on it reports that it is not ready.
-    pub leaving: CancellationToken,
+    pub readiness: Readiness,
 }
 
 impl FrontendServices for LocalServices {
@@ -61,12 +60,16 @@ impl FrontendServices for LocalServices {
         self.health.cluster().config().get()
     }
 
+    fn not_ready(&self) -> Option<String> {
+        self.readiness.problem()
+    }
+
     fn status(&self) -> FrontendStatus {
         let (cluster, written) = (self.health.cluster(), self.log.written());
         FrontendStatus {
             cluster: cluster.identity().cluster,
             registered: cluster.machine().view().frontends(),
-            is_leaving: self.leaving.is_cancelled(),
+            silence: cluster.node().contact().silence,
             status: self.health.status(),
             node: cluster.node().status(),
             lag: self.health.lag(),

@@ -1,16 +1,20 @@
 //! Starts a frontend of this program: ports, data directory and identity first, then its parts, and
 //! the services for clients last. Stops it in the reverse order.
 
+mod probes;
+mod stop;
+
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use self::probes::Probes;
 use super::accounts::warn_of_open_access;
 use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble};
 use super::client_runtime::ClientRuntime;
@@ -19,6 +23,7 @@ use super::flush::{flush_state, recover_state};
 use super::handover::hand_over;
 use super::listeners::Listeners;
 use super::protection::{self, serve_protected};
+use super::readiness::Readiness;
 use super::root_password::RootPassword;
 use super::services::{LocalServices, Subscriptions};
 use super::space::{Disk, DiskSpace};
@@ -41,12 +46,7 @@ use crate::storage::{
     RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories, StateError,
 };
 use crate::types::{Frontend as Registered, FrontendKind, ModuleDigest, NodeId, Ports};
-use crate::{grpc, http, mysql, rest};
-
-/// Time for running statements to end when the frontend stops gracefully.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// Time for running statements to end when the frontend must stop quickly.
-const HURRY_TIMEOUT: Duration = Duration::from_secs(2);
+use crate::{grpc, mysql, rest};
 
 /// The options of a start.
 #[derive(Clone)]
@@ -82,8 +82,9 @@ pub struct Frontend {
     log: Log,
     state_failure: watch::Receiver<Option<StateError>>,
     expelled: Expelled,
-    /// Cancelled when the frontend begins to stop. From then on it reports that it is not ready.
-    leaving: CancellationToken,
+    readiness: Readiness,
+    /// The time at which the stop began.
+    left: OnceLock<Instant>,
     /// Cancelled later in the stop, after the transfer of leadership. From then on the servers for
     /// clients refuse new statements.
     draining: CancellationToken,
@@ -112,6 +113,7 @@ impl Frontend {
         let clients = ClientRuntime::start()?;
         let limits = ConnectionLimits::of_process(clients.handle());
         let listeners = Listeners::bind(config).await?;
+        let probes = Probes::serve(listeners.http, &options, &clients, &limits, &tls)?;
         let first_module = first_module(&options).await?;
         warn_of_exposure(config, &tls);
         Disk::new(config).check_start(config)?;
@@ -121,6 +123,7 @@ impl Frontend {
         let identity = identity(entering, &options, &registered, &environment, &stop).await?;
         let directory = entered.keep();
 
+        probes.step("opening the databases");
         let disk = Disk::new(config);
         disk.look(config.min_free_disk_bytes);
         let (log, state) = open_databases(&directory, identity.node)?;
@@ -128,6 +131,7 @@ impl Frontend {
         let snapshots = open_snapshots(&directory, &log, &state)?;
         let (copies, modules) = (directory.shadow(), directory.modules());
         let runtime = engine::runtime(config, &modules)?;
+        probes.step("recovering the state");
         recover_state(&log, &state, &runtime);
         let parts = Parts {
             identity,
@@ -149,12 +153,7 @@ impl Frontend {
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembled = assemble(parts).await;
-        // If a disk has failed, report that, because it caused the other error.
-        let assembly = assembled.map_err(|error| match log.failure() {
-            Some(failure) => StartError::Log(failure),
-            None => state_failure.borrow().clone().map_or(error, StartError::State),
-        })?;
+        let assembly = assemble(parts).await.map_err(|error| cause(error, &log, &state_failure))?;
 
         let stop_peers = CancellationToken::new();
         let access = serve_peers(&assembly, listeners.edit_log, &limits, &tls, &stop_peers);
@@ -165,7 +164,8 @@ impl Frontend {
         }
 
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
-        let (leaving, draining) = (CancellationToken::new(), CancellationToken::new());
+        let protected = protection::begin(options.root_password, &cluster, &mut tasks);
+        let (readiness, draining) = (Readiness::new(&health, &protected), CancellationToken::new());
         let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
         let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
         let services: Arc<dyn FrontendServices> = Arc::new(LocalServices {
@@ -177,13 +177,12 @@ impl Frontend {
             tls,
             backups,
             subscriptions: Subscriptions::new(cluster.machine().clone(), draining.clone()),
-            leaving: leaving.clone(),
+            readiness: readiness.clone(),
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
-        let protected = protection::begin(options.root_password, &cluster, &mut tasks);
         serve_clients(&clients, ports, &services, [&protected, &draining]);
         add_tasks(&mut tasks, &cluster, access, watching);
-        serve_http(&clients, listeners.http, &services, &mut tasks);
+        probes.open(services, &mut tasks);
         Ok(Self {
             directory,
             pid_file,
@@ -192,7 +191,8 @@ impl Frontend {
             log,
             state_failure,
             expelled,
-            leaving,
+            readiness,
+            left: OnceLock::new(),
             draining,
             clients,
             audit: options.audit,
@@ -204,6 +204,11 @@ impl Frontend {
     /// The cluster, generation and node id of the frontend.
     pub fn identity(&self) -> &Identity {
         self.cluster.identity()
+    }
+
+    /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
+    pub fn not_ready(&self) -> Option<String> {
+        self.readiness.problem()
     }
 
     /// Waits until the state contains an active module. That takes a moment on a new frontend: a
@@ -254,7 +259,7 @@ impl Frontend {
     /// statements, waits for running ones, and closes everything. After `hurry` is cancelled,
     /// running statements get two more seconds.
     pub async fn stop(self, hurry: &CancellationToken) {
-        self.leaving.cancel();
+        self.leave();
         let leaving = hand_over(&self.health, "this frontend stops");
         hurry.run_until_cancelled(leaving).await;
         self.draining.cancel();
@@ -279,21 +284,13 @@ impl Frontend {
         drop(self.directory);
         drop(self.pid_file);
     }
+}
 
-    async fn wait_for_statements(&self, hurry: &CancellationToken) {
-        let patience = async {
-            tokio::select! {
-                () = tokio::time::sleep(DRAIN_TIMEOUT) => {}
-                () = async {
-                    hurry.cancelled().await;
-                    tokio::time::sleep(HURRY_TIMEOUT).await;
-                } => {}
-            }
-        };
-        tokio::select! {
-            () = self.clients.served() => {}
-            () = patience => tracing::warn!("aborting statements that still run"),
-        }
+/// Returns the failure of a disk if there is one, because it caused the other error.
+fn cause(error: StartError, log: &Log, state: &watch::Receiver<Option<StateError>>) -> StartError {
+    match log.failure() {
+        Some(failure) => StartError::Log(failure),
+        None => state.borrow().clone().map_or(error, StartError::State),
     }
 }
 
@@ -367,19 +364,6 @@ fn serve_clients(
     for listener in rest {
         let server = rest::serve(listener, Arc::clone(services), draining.clone());
         clients.serve(serve_protected(tokens(), server));
-    }
-}
-
-/// Serves probes, metrics and lists until the frontend has stopped everything else.
-fn serve_http(
-    clients: &ClientRuntime,
-    listeners: Vec<TcpListener>,
-    services: &Arc<dyn FrontendServices>,
-    tasks: &mut Tasks,
-) {
-    for listener in listeners {
-        let services = Arc::clone(services);
-        tasks.add("http", clients.task(|stop| http::serve(listener, services, stop)));
     }
 }
 

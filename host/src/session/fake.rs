@@ -299,6 +299,10 @@ impl FrontendServices for FakeServices {
         Arc::new(Config::from_settings(&config::Settings::new()).expect("defaults are valid"))
     }
 
+    fn not_ready(&self) -> Option<String> {
+        None
+    }
+
     fn status(&self) -> FrontendStatus {
         panic!("there is no frontend")
     }

@@ -64,7 +64,6 @@
 //! [`Session::memory`]: crate::session::Session::memory
 //! [`Session::read_timeout`]: crate::session::Session::read_timeout
 //! [`Session::write_timeout`]: crate::session::Session::write_timeout
-//! [`Trusted::admits`]: crate::config::networks::Trusted::admits
 
 use std::collections::BTreeMap;
 use std::io;
@@ -80,6 +79,7 @@ use tokio::net::TcpListener;
 use tokio::time::Instant;
 
 use crate::access::Logins;
+use crate::config::networks::Trusted;
 use crate::config::{Config, Port};
 use crate::incoming::{Connection, ConnectionLimits, Origin, accept};
 use crate::proto::client::{
@@ -96,9 +96,6 @@ pub use crate::cluster::health::report::HealthReport;
 pub use crate::cluster::modules::install::MODULE_BYTES_MAX;
 pub use crate::documents::DocumentCounts;
 
-/// A frontend is not ready while it has more committed entries than this to apply.
-const READY_LAG_ENTRIES: u64 = 10_000;
-
 /// Accepts the connections of clients to one port, within the limits of the frontend.
 pub fn incoming(
     listener: TcpListener,
@@ -107,6 +104,16 @@ pub fn incoming(
 ) -> impl Stream<Item = io::Result<Connection>> + Send + use<> {
     // This setting never changes at run time.
     let trusted = services.config().trusted.clone();
+    incoming_within(listener, trusted, services.connection_limits(), (services.tls(), port))
+}
+
+/// Works as [`incoming`], also before the frontend has services.
+pub fn incoming_within(
+    listener: TcpListener,
+    trusted: Trusted,
+    limits: Arc<ConnectionLimits>,
+    tls: (Arc<Tls>, Port),
+) -> impl Stream<Item = io::Result<Connection>> + Send + use<> {
     let origin = move |address| {
         if trusted.is_here(address) {
             Origin::Local
@@ -116,7 +123,7 @@ pub fn incoming(
             Origin::Stranger
         }
     };
-    accept(listener, services.connection_limits(), Arc::new(origin), (services.tls(), port))
+    accept(listener, limits, Arc::new(origin), tls)
 }
 
 /// The messages of an answer that is sent in parts. An error ends the stream.
@@ -144,6 +151,10 @@ pub trait FrontendServices: Send + Sync + 'static {
 
     /// Returns the status of this frontend from memory, without asking other frontends.
     fn status(&self) -> FrontendStatus;
+
+    /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
+    /// Details follow a colon, and are only for trusted clients.
+    fn not_ready(&self) -> Option<String>;
 
     /// Installs a module for `caller` and waits until all voters have acknowledged or refused it,
     /// or do not answer in time.
@@ -177,8 +188,8 @@ pub struct FrontendStatus {
     pub cluster: ClusterId,
     /// All registered frontends.
     pub registered: Vec<(NodeId, Frontend)>,
-    /// True if the frontend is shutting down.
-    pub is_leaving: bool,
+    /// The time since the last contact with a leader that had a majority, or else since the start.
+    pub silence: Duration,
     /// The status that this frontend also reports to other frontends.
     pub status: StatusResponse,
     /// The status of the Raft node.
@@ -201,25 +212,4 @@ pub struct FrontendStatus {
     pub level: Level,
     /// The parts of this program that are not in force yet.
     pub waiting: crate::cluster::upgrade::Waiting,
-}
-
-impl FrontendStatus {
-    /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
-    pub fn not_ready(&self) -> Option<String> {
-        let status = &self.status;
-        if self.is_leaving {
-            return Some("shutting down".to_owned());
-        }
-        if !status.stalled.is_empty() {
-            return Some(format!("does not apply entries: {}", status.stalled));
-        }
-        if status.leader == 0 {
-            return Some("no leader is known".to_owned());
-        }
-        if status.module.is_empty() {
-            return Some("no module is active".to_owned());
-        }
-        let lag = status.committed_lsn.saturating_sub(status.applied_lsn);
-        (lag > READY_LAG_ENTRIES).then(|| format!("{lag} committed entries are not applied yet"))
-    }
 }

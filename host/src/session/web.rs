@@ -27,9 +27,11 @@ use futures_util::stream::BoxStream;
 use tokio::net::TcpListener;
 
 use super::credentials::Peer;
-use super::{FrontendServices, incoming};
+use super::{FrontendServices, incoming, incoming_within};
+use crate::config::networks::Trusted;
 use crate::config::{Config, Port};
-use crate::incoming::Connection;
+use crate::incoming::{Connection, ConnectionLimits};
+use crate::security::Tls;
 
 /// Accepts the connections of one port for axum, within the limits of the frontend.
 pub struct Listener {
@@ -42,6 +44,17 @@ impl Listener {
     pub fn new(listener: TcpListener, services: &Arc<dyn FrontendServices>, port: Port) -> Self {
         let address = listener.local_addr();
         Self { address, incoming: incoming(listener, services, port).boxed() }
+    }
+
+    /// Works as [`new`](Self::new), also before the frontend has services.
+    pub fn within(
+        listener: TcpListener,
+        trusted: Trusted,
+        limits: Arc<ConnectionLimits>,
+        tls: (Arc<Tls>, Port),
+    ) -> Self {
+        let address = listener.local_addr();
+        Self { address, incoming: incoming_within(listener, trusted, limits, tls).boxed() }
     }
 }
 

@@ -45,12 +45,12 @@ impl Health {
     /// Asks all registered frontends for their status and returns one row for each.
     pub async fn frontends(&self) -> Rows {
         let asked = self.ask_all().await;
-        let leader = leader(&asked);
+        let last_leader = leader(&asked);
         let status = |one: &Asked| one.status.as_ref().ok().cloned();
-        let leads = asked.iter().find(|one| Some(one.node) == leader).and_then(status);
+        let leads = asked.iter().find(|one| Some(one.node) == last_leader).and_then(status);
         let newest = asked.iter().filter_map(|one| Some(one.status.as_ref().ok()?.committed_lsn));
         let report = ClusterReport {
-            leader,
+            leader: last_leader.filter(|leader| has_majority(*leader, &asked)),
             rules: self.rules(),
             newest: newest.max().unwrap_or_default(),
             ages: leads.as_ref().map_or_else(|| self.commit_ages(), ages),
@@ -164,6 +164,17 @@ fn leader(asked: &[Asked]) -> Option<NodeId> {
         .filter(|status| status.leader > 0)
         .max_by_key(|status| status.term)
         .map(|status| NodeId(status.leader))
+}
+
+/// Returns whether a leader has a majority: as it says itself, or else as a frontend says that
+/// follows it.
+fn has_majority(leader: NodeId, asked: &[Asked]) -> bool {
+    let answers = || asked.iter().filter_map(|one| Some((one.node, one.status.as_ref().ok()?)));
+    let has_contact = |status: &StatusResponse| status.contact_problem.is_empty();
+    match answers().find(|(node, _)| *node == leader) {
+        Some((_, own)) => has_contact(own),
+        None => answers().any(|(_, status)| status.leader == leader.0 && has_contact(status)),
+    }
 }
 
 fn ages(leader: &StatusResponse) -> CommitAges {

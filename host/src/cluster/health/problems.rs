@@ -90,6 +90,9 @@ pub(in crate::cluster) fn problems(
     if !status.stalled.is_empty() {
         found.push(status.stalled.clone());
     }
+    if !status.contact_problem.is_empty() {
+        found.push(status.contact_problem.clone());
+    }
     if !status.moved_to.is_empty() {
         let to = &status.moved_to;
         found.push(format!("it was moved to {to} and does not run there: restart it at {to}"));

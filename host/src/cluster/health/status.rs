@@ -153,6 +153,7 @@ impl Health {
             sender_start: 0,
             sender_acknowledged: Vec::new().into(),
             node: cluster.identity().node.0,
+            contact_problem: cluster.node().contact().problem().unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
         }
     }

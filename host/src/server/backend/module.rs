@@ -54,12 +54,27 @@ impl Services {
         request: Request,
     ) -> Result<Answer, Failure> {
         let (cancel, is_proposed) = (context.cancel.clone(), AtomicBool::new(false));
+        let is_http = matches!(request, Request::Http(_));
         let mut steps = pin!(self.run_steps(context, Arc::new(request), &is_proposed));
-        poll_fn(|waker| match cancel.is_cancelled() && !is_proposed.load(Ordering::Relaxed) {
-            true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),
-            false => steps.as_mut().poll(waker),
-        })
-        .await
+        let mut answer = pin!(poll_fn(|waker| {
+            match cancel.is_cancelled() && !is_proposed.load(Ordering::Relaxed) {
+                true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),
+                false => steps.as_mut().poll(waker),
+            }
+        }));
+        // HTTP clients can turn to another frontend. A proposed command waits for its outcome.
+        tokio::select! {
+            biased;
+            answer = &mut answer => answer,
+            () = self.cluster.node().until_cut_off(), if is_http => {
+                if is_proposed.load(Ordering::Relaxed) {
+                    return answer.await;
+                }
+                let message = "this frontend has no contact with a leader that has a majority; \
+                               nothing was changed. Use another frontend, or try again later";
+                Err(Failure::of(errors::NO_LEADER, message))
+            }
+        }
     }
 
     async fn run_steps(

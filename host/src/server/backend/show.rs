@@ -1,8 +1,8 @@
-//! Executes `SHOW FRONTENDS`.
+//! Executes `SHOW FRONTENDS`, and warns of rows that may be out of date.
 
 use std::time::Duration;
 
-use quorate_wire::{Failure, Warning, errors};
+use quorate_wire::{Body, Failure, Warning, errors};
 use tokio::time::Instant;
 
 use super::Services;
@@ -12,6 +12,8 @@ use crate::session::{Answer, Consistency, StatementContext};
 
 /// Maximum time that the statement waits for the leader.
 const CONFIRM_TIMEOUT: Duration = Duration::from_millis(1500);
+/// The end of a warning about rows that may be old.
+const OUTDATED: &str = "it may be out of date";
 
 impl Services {
     /// Returns a linearizable list if there is a quorum. Otherwise returns the list that this
@@ -36,6 +38,18 @@ impl Services {
         }
         Ok(answer)
     }
+
+    /// Adds a warning to rows if this frontend has no contact with a leader that has a majority.
+    pub(super) fn with_contact_warning(&self, mut answer: Answer) -> Answer {
+        if matches!(answer.reply.body, Body::Rows(_))
+            && let Some(problem) = self.cluster.node().contact().problem()
+            && !answer.reply.warnings.iter().any(|warning| warning.message.ends_with(OUTDATED))
+        {
+            let failure = Failure::of(errors::NO_LEADER, problem);
+            answer.reply.warnings.push(outdated(failure, answer.lsn));
+        }
+        answer
+    }
 }
 
 /// Returns the warning that a list may be out of date, with the reason.
@@ -46,7 +60,6 @@ fn outdated(failure: Failure, lsn: u64) -> Warning {
     } else {
         failure.message
     };
-    let message =
-        format!("{reason}; this is what this frontend knows at LSN {lsn}, it may be out of date");
+    let message = format!("{reason}; this is what this frontend knows at LSN {lsn}, {OUTDATED}");
     Warning { code: failure.code, message }
 }

@@ -1,0 +1,61 @@
+//! Limits the age of the accounts by which a frontend lets clients in.
+//!
+//! A frontend that is cut off does not learn that a user was dropped or a password was changed. So
+//! it soon admits only users with the privilege `OPERATE`, who must be able to look at a cluster
+//! without a majority.
+
+use std::time::Duration;
+
+use quorate_sql::SystemPrivilege;
+use quorate_wire::{Failure, errors};
+
+use super::{Login, Logins};
+use crate::state_machine::Accounts;
+
+/// Maximum age of the accounts by which a user without the privilege `OPERATE` can log in.
+const ACCOUNTS_AGE_MAX: Duration = Duration::from_secs(20);
+
+impl Logins {
+    fn are_recent(&self) -> bool {
+        self.source.age().is_some_and(|age| age <= ACCOUNTS_AGE_MAX)
+    }
+
+    /// Returns whether the accounts are recent enough for a login.
+    pub(super) fn admits(&self, login: &Login) -> bool {
+        self.are_recent() || self.accounts().may(&login.caller, SystemPrivilege::Operate)
+    }
+
+    /// Refreshes accounts that are too old. The caller then checks the credentials again.
+    ///
+    /// # Errors
+    /// 1105 if no leader answers.
+    pub(super) async fn require_recent(&self) -> Result<(), Failure> {
+        self.refresh().await;
+        if self.are_recent() {
+            return Ok(());
+        }
+        let message = format!(
+            "this frontend has had no contact with a leader that has a majority in the last {} s, \
+             so its accounts may be out of date, and only users with the privilege OPERATE can log \
+             in. Use another frontend, or try again later",
+            ACCOUNTS_AGE_MAX.as_secs()
+        );
+        Err(Failure::of(errors::NO_LEADER, message))
+    }
+
+    /// Looks a login up in accounts that are recent enough for it.
+    ///
+    /// # Errors
+    /// As for [`require_recent`](Self::require_recent).
+    pub(super) async fn look_up_recent(
+        &self,
+        find: impl Fn(&Accounts) -> Option<Login>,
+    ) -> Result<Option<Login>, Failure> {
+        let found = self.look_up(&find).await;
+        if found.as_ref().is_none_or(|login| self.admits(login)) {
+            return Ok(found);
+        }
+        self.require_recent().await?;
+        Ok(find(&self.accounts()))
+    }
+}

@@ -1,0 +1,132 @@
+//! Probes, metrics, lists and clients learn whether a frontend has contact with a majority.
+
+use std::time::{Duration, Instant};
+
+use quorate_tests::{Cluster, Frontend, eventually};
+use rustix::process::Signal;
+
+const NO_CONTACT: &str = "no contact with a leader that has a majority";
+
+/// Waits until `/readyz` answers with a status and a text.
+fn wait_probe(frontend: &Frontend, status: u16, text: &str) {
+    eventually(&format!("/readyz answers {status} {text}"), || {
+        let answer = frontend.get_as("10.9.8.7", "/readyz")?;
+        (answer.starts_with(&format!("HTTP/1.1 {status}")) && answer.contains(text)).then_some(())
+    });
+}
+
+fn wait_all_ready(cluster: &Cluster) {
+    cluster.frontends.iter().for_each(|frontend| wait_probe(frontend, 200, "ok"));
+}
+
+#[test]
+fn leader_follower_and_observer_without_a_majority_say_so_everywhere() {
+    let mut cluster = Cluster::start(4);
+    cluster.add_observer();
+    cluster.wait_whole();
+    wait_all_ready(&cluster);
+    let leader = cluster.leader(0);
+    let [follower, second, third] = [1, 2, 3].map(|step| (leader + step) % 4);
+    cluster.frontends[second].kill();
+    cluster.frontends[third].kill();
+    let left = [leader, follower, 4].map(|at| &cluster.frontends[at]);
+    for frontend in left {
+        wait_probe(frontend, 503, NO_CONTACT);
+        assert!(frontend.get("/livez").starts_with("HTTP/1.1 200"));
+        assert!(frontend.get("/api/health").starts_with("HTTP/1.1 500"));
+        assert!(frontend.get("/api/bootstrap").contains("FAILED"));
+        for metric in ["quorate_ready", "quorate_is_leader", "quorate_leader_node"] {
+            assert_eq!(frontend.metric(metric), Some(0.0), "{metric}");
+        }
+        let read = frontend.mariadb().ok("SHOW DATABASES; SHOW WARNINGS");
+        assert!(read.text.contains(NO_CONTACT), "{}", read.text);
+        let (status, answer) = frontend.ask("GET", "/v1/config", "");
+        assert!(status == 503 && answer.contains(NO_CONTACT), "{status} {answer}");
+    }
+    let shown = left[1].mariadb().ok("SHOW FRONTENDS");
+    assert!(!shown.column("Role").contains(&"LEADER"), "{}", shown.text);
+    // After six seconds the leader sends heartbeats again. They must not count as contact.
+    eventually("the contact has been lost for ten seconds", || {
+        for frontend in left {
+            assert_eq!(frontend.metric("quorate_ready"), Some(0.0));
+        }
+        (left[1].metric("quorate_leader_silence_seconds")? > 10.0).then_some(())
+    });
+
+    cluster.frontends[second].start();
+    for at in [leader, follower, second, 4] {
+        wait_probe(&cluster.frontends[at], 200, "ok");
+    }
+}
+
+#[test]
+fn a_frontend_that_restarts_alone_is_not_ready_and_admits_only_operators() {
+    let mut cluster = Cluster::start(2);
+    cluster.frontends[0].mariadb().ok("CREATE USER etl IDENTIFIED BY 'secret'");
+    cluster.close("closed");
+    cluster.frontends[0].stop();
+    cluster.frontends[1].kill();
+    cluster.frontends[0].start();
+    wait_probe(&cluster.frontends[0], 503, "there was none since the start");
+    let root = cluster.frontends[0].mariadb();
+    let shown = root.ok("SHOW FRONTENDS");
+    let problem = shown.of_frontend(&cluster.frontends[0], "ErrMsg").unwrap_or_default();
+    assert!(problem.contains(NO_CONTACT), "{}", shown.text);
+    let etl = root.login("etl", "secret");
+    etl.error("SELECT 1", "only users with the privilege OPERATE");
+
+    cluster.frontends[1].start();
+    wait_all_ready(&cluster);
+    etl.ok("SELECT 1");
+}
+
+#[test]
+fn an_election_leaves_the_other_frontends_ready() {
+    let mut cluster = Cluster::start(3);
+    cluster.add_observer();
+    cluster.wait_whole();
+    wait_all_ready(&cluster);
+    let leader = cluster.leader(0);
+    cluster.frontends[leader].kill();
+    let killed = Instant::now();
+    let others = [(leader + 1) % 3, (leader + 2) % 3, 3].map(|at| &cluster.frontends[at]);
+    eventually("the contact with the old leader has run out", || {
+        for frontend in others {
+            let answer = frontend.get("/readyz");
+            assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+        }
+        (killed.elapsed() > Duration::from_secs(5)).then_some(())
+    });
+}
+
+#[test]
+fn probes_answer_while_a_frontend_waits_to_join() {
+    let cluster = Cluster::start(1);
+    let dir = crate::folder();
+    let mut waiting = Frontend::new(dir.path(), Some(cluster.frontends[0].address()), None);
+    waiting.start();
+    wait_probe(&waiting, 503, "waiting to join: ");
+    assert!(waiting.get("/livez").starts_with("HTTP/1.1 200"));
+    assert_eq!(waiting.metric("quorate_ready"), Some(0.0));
+    let add = format!("ALTER SYSTEM ADD FOLLOWER \"{}\"", waiting.address());
+    cluster.frontends[0].mariadb().ok(&add);
+    wait_probe(&waiting, 200, "ok");
+    for metric in ["process_resident_memory_bytes", "process_open_fds", "quorate_disk_free_bytes"] {
+        assert!(waiting.metric(metric) > Some(0.0), "{metric}");
+    }
+}
+
+#[test]
+fn a_frontend_that_stops_is_not_ready_and_serves_until_a_second_signal() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    frontend.configure("stop_delay_seconds", 60);
+    frontend.start_and_wait();
+    frontend.signal(Signal::TERM);
+    let signalled = Instant::now();
+    wait_probe(&frontend, 503, "shutting down");
+    frontend.mariadb().ok("CREATE DATABASE meanwhile");
+    frontend.signal(Signal::TERM);
+    assert_eq!(frontend.wait_end(), Some(0));
+    assert!(signalled.elapsed() < Duration::from_secs(60));
+}
