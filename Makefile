@@ -61,6 +61,7 @@ threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 
 test: test-build  ## all tests but those of the other targets that begin with test-
 	@xtask/setup.sh c package
+	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests (some nine minutes on two cores))

@@ -1,17 +1,58 @@
-# Alert rules for Prometheus, for any name of the job. Load the file with `rule_files`, and scrape
-# /metrics at http_port of every frontend.
+# Alert rules for Prometheus. Load the file with `rule_files`, and scrape /metrics at http_port of
+# every frontend. Targets with the same labels `cluster`, `namespace` and `job` count as one cluster;
+# the first two may be missing. alerts.test.yml tests the rules.
 groups:
   - name: quorate
     rules:
-      - alert: QuorateWithoutLeader
-        expr: sum by (job) (quorate_is_leader) == 0
+      # `up` of the frontends: of targets that have answered as one, under any name of the job, and
+      # of all targets of a job with "quorate" in its name, which may never have answered.
+      - record: quorate:up
+        expr: >-
+          up{job=~"(?i).*quorate.*"}
+          or (up and on (cluster, namespace, job, instance)
+          (quorate_ready or last_over_time(quorate:up[1h])))
+      - alert: QuorateDown
+        expr: max by (cluster, namespace, job) (quorate:up) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No frontend of {{ $labels.job }} leads, so writes fail
+          summary: No frontend of {{ $labels.job }} answers Prometheus
+          action: Start the frontends. If they run, check the token and trusted_networks.
+      - alert: QuorateTargetDown
+        expr: >-
+          quorate:up == 0
+          and on (cluster, namespace, job) max by (cluster, namespace, job) (quorate:up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          action: Start the frontend. If it runs, the page of targets in Prometheus has the error.
+      - alert: QuorateAbsent
+        expr: >-
+          group by (cluster, namespace, job) (last_over_time(quorate:up[1d]))
+          unless group by (cluster, namespace, job) (quorate:up)
+          or absent(last_over_time(quorate:up[1d]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no targets for a cluster {{ $labels.job }}
+          action: Check the discovery of targets. For a cluster that was removed, this ends in a day.
+      - alert: QuorateWithoutLeader
+        expr: sum by (cluster, namespace, job) (quorate_is_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No frontend of {{ $labels.job }} leads a majority, so writes fail
           action: Start a majority of the followers; docs/operations.md helps if they are lost.
+      - alert: QuorateTwoLeaders
+        expr: sum by (cluster, namespace, job) (quorate_is_leader) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has several leaders, so it is several clusters"
+          action: Compare ClusterId in SHOW FRONTENDS. If that is meant, give each a label `cluster`.
       - alert: QuorateFrontendDead
-        expr: max by (job) (quorate_frontends{state="dead"}) > 0
+        expr: max by (cluster, namespace, job) (quorate_frontends{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -86,16 +127,72 @@ groups:
           summary: The clock of {{ $labels.frontend }} differs from the leader's
           action: Synchronise the clocks with NTP. Above 5 s, no frontend can join.
       - alert: QuorateUpgradeUnfinished
-        expr: count by (job) (count by (job, version) (quorate_info)) > 1
+        expr: >-
+          count by (cluster, namespace, job)
+          (count by (cluster, namespace, job, version) (quorate_info)) > 1
         for: 1d
         labels: {severity: warning}
         annotations:
           summary: The frontends of {{ $labels.job }} have run different versions for a day
           action: Install the new version on the others, and restart them one after the other.
       - alert: QuorateUpgradeWaits
-        expr: max by (job) (quorate_upgrade_waiting) == 1
+        expr: max by (cluster, namespace, job) (quorate_upgrade_waiting) == 1
         for: 7d
         labels: {severity: warning}
         annotations:
           summary: A level or a catalog has waited for a week in {{ $labels.job }}
           action: Finish the upgrade with `quorate upgrade`.
+      - alert: QuorateDiskFillsUp
+        expr: quorate_disk_free_bytes / quorate_disk_size_bytes < 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Less than a tenth of the disk of {{ $labels.instance }} is free
+          action: Free some space, or enlarge the disk of meta_dir.
+      - alert: QuorateDescriptors
+        expr: >-
+          process_open_fds / process_max_fds > 0.45
+          and on (cluster, namespace, job, instance) quorate_ready
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will soon refuse connections"
+          action: Connections may use half of the file descriptors. Raise LimitNOFILE, or close some.
+      - alert: QuorateCertificateExpires
+        expr: quorate_certificate_expiry_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate of {{ $labels.instance }} expires within two weeks, or has expired
+          action: Replace it as docs/security.md describes.
+      - alert: QuorateReloadFailed
+        expr: quorate_tls_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the changed files in tls_dir"
+          action: fe.log has the reason. Mend the files before the next start.
+      - alert: QuorateAuditEventsLost
+        expr: increase(quorate_audit_dropped_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Events are missing in the audit log of {{ $labels.instance }}
+          action: The disk of the audit log is full or too slow.
+      # A cluster that never had a backup counts from the start of its oldest frontend.
+      - alert: QuorateBackupOverdue
+        expr: >-
+          time() - (max by (cluster, namespace, job) (quorate_backup_last_success_timestamp_seconds > 0)
+          or min by (cluster, namespace, job) (process_start_time_seconds and
+          on (cluster, namespace, job, instance) quorate_ready))
+          > 2 * max by (cluster, namespace, job) (quorate_backup_interval_seconds > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no backup for two intervals"
+          action: SHOW PROC '/backups' lists the backups and the failed attempts.
+      - alert: QuorateBackupFails
+        expr: sum by (cluster, namespace, job) (increase(quorate_backup_failures_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A backup of {{ $labels.job }} has failed
+          action: SHOW PROC '/backups' has the error.

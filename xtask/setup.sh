@@ -8,6 +8,7 @@
 #   c          the linker lld, which builds of modules in C need besides clang
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
 #   ruff       the linter for Python. Prints its path
+#   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
@@ -226,6 +227,28 @@ setup_ruff() {
     printf '%s\n' "$folder/bin/ruff"
 }
 
+# Takes promtool out of Debian's package, into a folder that all clones share. An installation of
+# the package would start a Prometheus server. Since Debian 13 the tool has a package of its own.
+setup_promtool() {
+    local folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/promtool package=prometheus
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -x "$folder/promtool" ]; then
+        say "installing promtool"
+        [ -n "$apt_updated" ] || as_root apt-get update -qq >&2 || die "apt-get update failed"
+        apt-cache show promtool 2>/dev/null | grep '^Version:' >/dev/null && package=promtool
+        rm -f "$folder"/*.deb
+        (cd "$folder" && apt-get download -qq "$package" >&2) ||
+            die "apt-get could not download $package"
+        dpkg-deb --fsys-tarfile "$folder"/*.deb | tar -x -C "$folder" ./usr/bin/promtool
+        mv "$folder/usr/bin/promtool" "$folder/promtool"
+        rm -r "${folder:?}"/*.deb "${folder:?}/usr"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder/promtool"
+}
+
 # Installs the packages of xtask/lake.txt into a virtual environment that all clones share. Other
 # versions get another folder. `home` in it is the home folder for the clients: DuckDB finds its
 # extensions there, so that `INSTALL iceberg` works offline.
@@ -328,12 +351,13 @@ for part in "${parts[@]}"; do
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
     package) install_packages binutils dpkg-dev ;;
     ruff) setup_ruff ;;
+    promtool) setup_promtool ;;
     engines) setup_engines ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     lake) setup_lake ;;
     azurite) setup_azurite ;;
     rustberg) setup_rustberg ;;
-    *) die "unknown part '$part'; the parts are: host guest c component client package ruff etcd zookeeper lake azurite rustberg" ;;
+    *) die "unknown part '$part'; the parts are: host guest c component client package ruff promtool etcd zookeeper lake azurite rustberg" ;;
     esac
 done

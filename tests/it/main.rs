@@ -3,6 +3,7 @@
 
 mod access;
 mod accounts;
+mod alerts;
 mod backup;
 mod bench;
 mod catalog;
@@ -44,6 +45,7 @@ mod old_modules;
 mod outsiders;
 mod package;
 mod prove;
+mod readiness;
 mod recover;
 mod refusals;
 mod releases;
