@@ -20,6 +20,7 @@ mod certificate;
 mod credentials;
 mod files;
 pub mod issue;
+mod names;
 mod report;
 mod secret;
 mod stream;
@@ -43,6 +44,7 @@ use tokio_rustls::TlsAcceptor;
 
 pub use certificate::PeerCertificate;
 pub use files::{CA, NODE, SECRET};
+pub use names::Names;
 pub use report::problem_of;
 pub use stream::Stream;
 
@@ -58,8 +60,8 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(30);
 const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
-/// Longest time to establish a TCP connection to another frontend.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Longest time to establish a TCP connection to one address of another frontend.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The TLS of one frontend.
 pub struct Tls {
@@ -72,6 +74,7 @@ pub struct Tls {
     problem: Mutex<Option<String>>,
     /// The number of accepted connections without TLS, by port.
     plain: [AtomicU64; Port::ALL.len()],
+    names: Names,
     calls: Calls,
     refusals: Refusals,
 }
@@ -118,6 +121,7 @@ impl Tls {
             current: ArcSwapOption::new(current),
             problem: Mutex::default(),
             plain: Default::default(),
+            names: Names::default(),
             calls: Calls::default(),
             refusals: Refusals::default(),
         }))
@@ -181,9 +185,10 @@ impl Tls {
     pub async fn connect(&self, to: &Address) -> io::Result<Stream> {
         let mode = self.mode(Port::EditLog);
         let current = self.current.load_full().filter(|_| mode != TlsMode::Off);
+        let tcp = || self.names.connect(&to.host, to.port, CONNECT_TIMEOUT);
         let mut problem = None;
         for caller in current.iter().flat_map(|current| &current.callers) {
-            match caller.connect(tcp(to).await?, &to.host).await {
+            match caller.connect(tcp().await?, &to.host).await {
                 Ok(stream) => {
                     self.calls.note(to, mode, None);
                     return Ok(Stream::Tls(Box::new(stream.into())));
@@ -196,8 +201,13 @@ impl Tls {
             Some(problem) if mode == TlsMode::Require => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, problem))
             }
-            _ => tcp(to).await.map(Stream::Plain),
+            _ => tcp().await.map(Stream::Plain),
         }
+    }
+
+    /// Returns the addresses of the frontends that [`connect`](Self::connect) has called by name.
+    pub fn names(&self) -> &Names {
+        &self.names
     }
 
     /// Counts a connection without TLS that a port has accepted.
@@ -327,12 +337,4 @@ fn check_replacement(old: &Credentials, new: &Credentials) -> Result<(), String>
 fn now() -> i64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     now.as_secs().cast_signed()
-}
-
-/// Establishes a TCP connection to another frontend.
-async fn tcp(to: &Address) -> io::Result<TcpStream> {
-    let connecting = TcpStream::connect((to.host.as_str(), to.port));
-    let stream = timeout(CONNECT_TIMEOUT, connecting).await??;
-    stream.set_nodelay(true)?;
-    Ok(stream)
 }

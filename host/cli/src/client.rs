@@ -104,9 +104,14 @@ impl Connector {
             let channel = endpoint(host)?.connect().await;
             channel.map_err(|_| anyhow!("{address} does not answer"))
         } else {
-            let here = here(host).await?;
-            let channel = endpoint(&here.to_string())?.connect().await;
-            channel.map_err(|_| anyhow!("{address} does not answer"))
+            let mut channel = None;
+            for here in here(host).await? {
+                channel = endpoint(&here.to_string())?.connect().await.ok();
+                if channel.is_some() {
+                    break;
+                }
+            }
+            channel.ok_or_else(|| anyhow!("{address} does not answer"))
         };
         let channel = channel.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
         let client = ClientClient::with_interceptor(channel, self.authorization.clone());
@@ -181,14 +186,15 @@ fn endpoint(address: &str) -> Result<Endpoint, Exit> {
     Ok(endpoint.connect_timeout(CONNECT_TIMEOUT).tcp_nodelay(true))
 }
 
-/// Returns the address to which `host:port` leads, if it belongs to this machine. Passwords and
+/// Returns the addresses of this machine to which `host:port` leads, at least one. Passwords and
 /// tokens must not cross the network in clear text.
-async fn here(address: &str) -> Result<SocketAddr, Exit> {
+async fn here(address: &str) -> Result<Vec<SocketAddr>, Exit> {
     let found = lookup_host(address).await.with_context(|| format!("{address} is unknown"));
-    let mut found = found.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
+    let found = found.map_err(|error| Exit::new(exit::UNREACHABLE, error))?;
     let own = if_addrs::get_if_addrs().unwrap_or_default();
     let is_here = |ip: IpAddr| ip.is_loopback() || own.iter().any(|one| one.ip() == ip);
-    found.find(|found| is_here(found.ip())).ok_or_else(|| {
+    let here: Vec<_> = found.filter(|found| is_here(found.ip())).collect();
+    Some(here).filter(|here| !here.is_empty()).ok_or_else(|| {
         Exit::usage(anyhow!(
             "{address} is another machine, and without TLS the password or token could be read on \
              the way: write {HTTPS}{address}, with --ca-file if the frontends have a CA of their \

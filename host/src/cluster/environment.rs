@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::config::DynamicConfig;
 use crate::faults;
 use crate::raft::ExecutionMode;
+use crate::security::Names;
 use crate::types::wall_clock_us;
 
 /// File with the id of the machine's current boot. All programs on the machine, also in containers,
@@ -59,13 +60,13 @@ pub struct Environment {
 impl Environment {
     /// Returns the environment of this machine.
     pub fn here(config: DynamicConfig) -> Self {
-        let offset_us = faults::clock_offset_us();
+        let (offset_us, names) = (faults::clock_offset_us(), Names::default());
         Self {
             machine_id: faults::machine_id().unwrap_or_else(|| text(BOOT_ID)),
             host_name: text(HOST_NAME),
             clock: Arc::new(move || wall_clock_us().saturating_add(offset_us)),
             entropy: Arc::new(rand::random),
-            resolver: Arc::new(|host| ask_system(host).boxed()),
+            resolver: Arc::new(move |host| ask_system(names.clone(), host).boxed()),
             config,
             execution_mode: ExecutionMode::Thread,
         }
@@ -100,12 +101,9 @@ impl Environment {
     }
 }
 
-/// Asks the system resolver, which uses a thread and has no time limit.
-async fn ask_system(host: String) -> BTreeSet<IpAddr> {
-    match tokio::net::lookup_host((host.as_str(), 0)).await {
-        Ok(found) => found.map(|socket| socket.ip().to_canonical()).collect(),
-        Err(_unknown) => BTreeSet::new(),
-    }
+/// Asks the system resolver. If the caller gives up, the next one gets the answer.
+async fn ask_system(names: Names, host: String) -> BTreeSet<IpAddr> {
+    names.addresses(&host).await.unwrap_or_default().into_iter().collect()
 }
 
 /// Reads a name from a system file. Returns an empty text if the file has no short ASCII name.

@@ -3,9 +3,11 @@
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use hyper_util::rt::TokioIo;
+use quorate::security::Names;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -18,6 +20,8 @@ use tower::service_fn;
 
 /// The protocol that gRPC needs: HTTP/2.
 const GRPC: &[u8] = b"h2";
+/// Time limit for a connection to one address of a host.
+const ADDRESS_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Returns the settings for TLS connections. The CA of the frontends is in `ca_file`, or else among
 /// those that the operating system trusts. `certificate` is the file with the user's certificate;
@@ -64,18 +68,28 @@ fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
 /// # Errors
 /// If the address does not answer, or has no valid certificate.
 pub async fn connect(endpoint: &Endpoint, config: ClientConfig) -> Result<Channel, Error> {
-    let connector = service_fn(move |uri: Uri| dial(config.clone(), uri));
+    // The time limit of the endpoint must not include the look-up. `dial` reports a failed one.
+    let names = Names::default();
+    let _ = names.addresses(host(endpoint.uri())).await;
+    let connector = service_fn(move |uri: Uri| dial(config.clone(), names.clone(), uri));
     endpoint.connect_with_connector(connector).await
 }
 
+/// Returns the host of a URI, without the brackets around an IPv6 address.
+fn host(uri: &Uri) -> &str {
+    uri.host().unwrap_or_default().trim_start_matches('[').trim_end_matches(']')
+}
+
 /// Opens a connection for gRPC.
-async fn dial(mut config: ClientConfig, uri: Uri) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
+async fn dial(
+    mut config: ClientConfig,
+    names: Names,
+    uri: Uri,
+) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
     config.alpn_protocols = vec![GRPC.to_vec()];
-    let host = uri.host().unwrap_or_default();
-    let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
+    let host = host(&uri).to_owned();
     let port = uri.port_u16().ok_or_else(|| io::Error::other("the port is missing"))?;
-    let stream = TcpStream::connect((host.as_str(), port)).await?;
-    stream.set_nodelay(true)?;
+    let stream = names.connect(&host, port, ADDRESS_TIMEOUT).await?;
     let name = ServerName::try_from(host).map_err(io::Error::other)?;
     let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
     Ok(TokioIo::new(stream))

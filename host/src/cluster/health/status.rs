@@ -234,13 +234,17 @@ impl Health {
             sender: 0,
             digest_lsn: digest_lsn.0,
         };
+        let silent = |symptom: String| {
+            let cause = self.cluster().node().dial().name_problem(&frontend.address());
+            cause.map_or(symptom.clone(), |cause| format!("{symptom}: {cause}"))
+        };
         match tokio::time::timeout(STATUS_TIMEOUT, client.status(request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
                 Err(status.message().to_owned())
             }
-            Ok(Err(_)) => Err("not reachable".to_owned()),
-            Err(_) => Err(format!("no answer within {} ms", STATUS_TIMEOUT.as_millis())),
+            Ok(Err(_)) => Err(silent("not reachable".to_owned())),
+            Err(_) => Err(silent(format!("no answer within {} ms", STATUS_TIMEOUT.as_millis()))),
         }
     }
 }

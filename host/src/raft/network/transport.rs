@@ -5,6 +5,8 @@
 //! stream of messages in each direction. A simulation therefore runs the real encoding, route
 //! checks and handlers, and replaces only the network.
 
+use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -12,21 +14,19 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, poll_fn};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tonic::body::Body;
 use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
 use tower::service_fn;
 
 use super::peers::WINDOW_BYTES;
-use crate::config::{Port, TlsMode};
-use crate::security::Tls;
+use crate::security::{CONNECT_TIMEOUT, Names, Stream, Tls};
 use crate::types::{Address, NodeId};
 
 /// A client pings a connection without traffic after this time, and closes it after the same time
 /// without a reply.
 pub(super) const KEEPALIVE: Duration = Duration::from_secs(1);
-/// Longest time to establish a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The future response to a call.
 pub type Called = BoxFuture<'static, Result<http::Response<Body>, StdError>>;
@@ -45,6 +45,11 @@ pub trait Dial: Send + Sync + 'static {
     /// # Errors
     /// If the address is invalid.
     fn dial(&self, node: NodeId, address: &str) -> Result<Arc<dyn Transport>, String>;
+
+    /// Returns a text for operators if the host of `address` is looked up slowly or in vain.
+    fn name_problem(&self, _address: &str) -> Option<String> {
+        None
+    }
 }
 
 /// Makes connections over TCP, without TLS.
@@ -53,8 +58,7 @@ pub struct Tcp;
 
 impl Dial for Tcp {
     fn dial(&self, _node: NodeId, address: &str) -> Result<Arc<dyn Transport>, String> {
-        let endpoint = endpoint(address)?.tcp_nodelay(true).connect_timeout(CONNECT_TIMEOUT);
-        Ok(Arc::new(endpoint.connect_lazy()))
+        Line::to(address, Names::default(), None)
     }
 }
 
@@ -63,19 +67,79 @@ impl Dial for Tcp {
 pub struct SecureTcp(pub Arc<Tls>);
 
 impl Dial for SecureTcp {
-    fn dial(&self, node: NodeId, address: &str) -> Result<Arc<dyn Transport>, String> {
-        if self.0.mode(Port::EditLog) == TlsMode::Off {
-            return Tcp.dial(node, address);
-        }
-        let to: Address = address.parse().map_err(|_| format!("'{address}' is no address"))?;
-        let (tls, to) = (Arc::clone(&self.0), Arc::new(to));
-        // `Tls::connect` has time limits of its own.
-        let connect = service_fn(move |_uri: http::Uri| {
-            let (tls, to) = (Arc::clone(&tls), Arc::clone(&to));
-            async move { tls.connect(&to).await.map(TokioIo::new) }
-        });
-        Ok(Arc::new(endpoint(address)?.connect_with_connector_lazy(connect)))
+    fn dial(&self, _node: NodeId, address: &str) -> Result<Arc<dyn Transport>, String> {
+        Line::to(address, self.0.names().clone(), Some(Arc::clone(&self.0)))
     }
+
+    fn name_problem(&self, address: &str) -> Option<String> {
+        self.0.names().problem(&address.parse::<Address>().ok()?.host)
+    }
+}
+
+/// A connection that follows the name of its peer. The old address may still answer, because
+/// another frontend has got it.
+struct Line {
+    endpoint: Endpoint,
+    target: Arc<Target>,
+    channel: Mutex<Channel>,
+}
+
+/// The peer of a [`Line`], and the means to reach it.
+struct Target {
+    to: Address,
+    names: Names,
+    tls: Option<Arc<Tls>>,
+    /// The IP address of the latest connection.
+    reached: Mutex<Option<IpAddr>>,
+}
+
+impl Line {
+    fn to(
+        address: &str,
+        names: Names,
+        tls: Option<Arc<Tls>>,
+    ) -> Result<Arc<dyn Transport>, String> {
+        let to = address.parse().map_err(|_| format!("'{address}' is no address"))?;
+        let target = Arc::new(Target { to, names, tls, reached: Mutex::default() });
+        let endpoint = endpoint(address)?;
+        let channel = Mutex::new(channel(&endpoint, Arc::clone(&target)));
+        Ok(Arc::new(Self { endpoint, target, channel }))
+    }
+}
+
+impl Transport for Line {
+    fn call(&self, request: http::Request<Body>) -> Called {
+        let Target { to, names, reached, .. } = &*self.target;
+        let mut current = self.channel.lock();
+        if reached.lock().take_if(|ip| names.has_left(&to.host, *ip)).is_some() {
+            *current = channel(&self.endpoint, Arc::clone(&self.target));
+        }
+        Transport::call(&*current, request)
+    }
+}
+
+impl Target {
+    async fn connect(self: Arc<Self>) -> io::Result<TokioIo<Stream>> {
+        let Address { host, port } = &self.to;
+        let stream = match &self.tls {
+            Some(tls) => tls.connect(&self.to).await?,
+            None => Stream::Plain(self.names.connect(host, *port, CONNECT_TIMEOUT).await?),
+        };
+        let peer = match &stream {
+            Stream::Plain(socket) => socket.peer_addr().ok(),
+            Stream::Tls(session) => session.get_ref().0.peer_addr().ok(),
+            Stream::Closed => None,
+        };
+        *self.reached.lock() = peer.map(|address| address.ip());
+        Ok(TokioIo::new(stream))
+    }
+}
+
+/// Returns a channel that connects at its first call. [`Target::connect`] has the time limits, so
+/// that none of them includes the look-up of a name.
+fn channel(endpoint: &Endpoint, target: Arc<Target>) -> Channel {
+    let connect = service_fn(move |_uri: http::Uri| Arc::clone(&target).connect());
+    endpoint.connect_with_connector_lazy(connect)
 }
 
 fn endpoint(address: &str) -> Result<Endpoint, String> {

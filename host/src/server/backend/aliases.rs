@@ -15,8 +15,8 @@ use crate::cluster::Environment;
 use crate::types::Address;
 
 /// Time limit for resolving all names of a statement. A name that takes longer counts as
-/// unresolved.
-const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// unresolved. Each name server that is down usually costs five seconds.
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(12);
 /// Maximum number of names that are resolved at once. Each takes a thread.
 const AT_ONCE_MAX: usize = 32;
 
