@@ -9,6 +9,7 @@
 mod append;
 mod granted;
 mod peers;
+mod shortcut;
 mod transport;
 
 use std::future::Future;
@@ -27,6 +28,8 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::time::timeout;
 use tonic::{Code, Response, Status};
 
@@ -34,12 +37,14 @@ pub use peers::{MESSAGE_BYTES_MAX, server};
 pub(super) use peers::{Peers, Remote};
 pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 
+use self::shortcut::Shortcut;
 use super::contact::MajorityContact;
 use super::fence::Fence;
 use super::snapshot::{self, Handle, Snapshot, Transfer};
 use super::terms::TermLimit;
 use super::wire::{self, WireError};
 use crate::proto::peer::VoteReply;
+use crate::storage::Log;
 use crate::types::{NodeId, Peer, TypeConfig, Vote};
 
 pub(super) type Error = RPCError<TypeConfig>;
@@ -51,6 +56,7 @@ pub(super) struct Network {
     pub transfer: Arc<Transfer>,
     pub fence: Fence,
     pub majority: MajorityContact,
+    pub log: Log,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -66,11 +72,24 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 }
 
 impl Network {
+    pub fn new(
+        own: NodeId,
+        peers: &Arc<Peers>,
+        transfer: &Arc<Transfer>,
+        fence: &Fence,
+        log: &Log,
+    ) -> Self {
+        let (peers, transfer) = (Arc::clone(peers), Arc::clone(transfer));
+        let majority = MajorityContact::default();
+        Self { own, peers, transfer, fence: fence.clone(), majority, log: log.clone() }
+    }
+
     fn sender(&self, target: NodeId, node: &Peer, purpose: Purpose) -> Sender {
         let (own, peers) = (self.own, self.peers.clone());
         let (address, transfer) = (node.address.clone(), self.transfer.clone());
-        let (fence, majority) = (self.fence.clone(), self.majority.clone());
-        Sender { own, target, address, peers, purpose, transfer, fence, majority }
+        let (fence, log) = (self.fence.clone(), self.log.clone());
+        let majority = self.majority.clone();
+        Sender { own, target, address, peers, purpose, transfer, fence, majority, log }
     }
 }
 
@@ -92,6 +111,7 @@ pub(super) struct Sender {
     transfer: Arc<Transfer>,
     fence: Fence,
     majority: MajorityContact,
+    log: Log,
 }
 
 impl Sender {
@@ -178,10 +198,20 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         match self.purpose {
             Purpose::Heartbeat => stream_append_sequential(self, input, option),
             Purpose::Replicate => Box::pin(async move {
-                let replies = append::open(&*self.remote()?, input).await?;
+                let shortcut = Arc::new(Shortcut {
+                    target: self.target,
+                    remote: self.remote()?,
+                    transfer: self.transfer.clone(),
+                    fence: self.fence.clone(),
+                    log: self.log.clone(),
+                    chosen: Mutex::default(),
+                    given_up: Notify::new(),
+                });
+                let requests = Arc::clone(&shortcut).requests(input);
+                let replies = append::open(&shortcut.remote, requests).await?;
                 let (fence, target) = (self.fence.clone(), self.target);
                 let checked = replies.map(move |reply| fence.check_reply(target, reply?));
-                Ok(Box::pin(checked) as BoxStream<'s, _>)
+                Ok(shortcut.replies(checked) as BoxStream<'s, _>)
             }),
         }
     }

@@ -27,7 +27,7 @@ use timers::run_timers;
 use super::Raft;
 use super::apply::Apply;
 use super::config::{Timing, config};
-use super::contact::{Contact, MajorityContact};
+use super::contact::Contact;
 use super::feed::{AddressOf, Distance, FeedEnd, Feeds, Follower, Upstream};
 use super::fence::{Admission, Fence, LostEntries};
 use super::forward::Confirmed;
@@ -37,7 +37,7 @@ use super::proposer::{Active, Batcher, Proposer, Queue, Stamp};
 use super::read_index::{ReadIndex, Reads};
 use super::route::RouteCheck;
 use super::service::{LeaderContact, PeerService, Service};
-use super::snapshot::{RATE_MAX, Receiver as SnapshotReceiver, Transfer};
+use super::snapshot::{OVERHEAD, RATE_MAX, Receiver as SnapshotReceiver, Transfer};
 use super::state_machine::{ApplyStatus, ExecutionMode, StateMachine};
 use crate::storage::{Log, Snapshots};
 use crate::types::{BatchHeader, ClusterId, Generation, LogId, Lsn, NodeId, TypeConfig};
@@ -69,6 +69,9 @@ pub struct NodeOptions {
     pub execution_mode: ExecutionMode,
     /// Rate limit of each snapshot that this frontend sends, in bytes per second.
     pub snapshot_rate: u64,
+    /// Estimated time that a snapshot takes besides its bytes. A frontend gets a snapshot instead
+    /// of log entries if that saves more than this time.
+    pub snapshot_overhead: Duration,
     /// Waits until clients may get the outcomes of commands up to an LSN: see [`Confirmed`]. The
     /// leader calls this before it replies to forwarded commands.
     pub confirmed: Option<Confirmed>,
@@ -98,6 +101,7 @@ impl NodeOptions {
             dial: Arc::new(Tcp),
             execution_mode: ExecutionMode::Thread,
             snapshot_rate: RATE_MAX,
+            snapshot_overhead: OVERHEAD,
             confirmed: None,
             active: None,
             address_of: Arc::new(|_| None),
@@ -168,15 +172,11 @@ impl Node {
         let peers = Arc::new(Peers::new(dial.clone(), route.clone()));
         let (state_machine, applying) =
             StateMachine::start(apply, options.execution_mode, log.clone(), snapshots.clone())?;
-        let transfer = Arc::new(Transfer::new(snapshots.clone(), options.snapshot_rate));
-        let (fence, majority) = (Fence::new(id, log.clone()), MajorityContact::default());
-        let network = Network {
-            own: id,
-            peers: peers.clone(),
-            transfer: transfer.clone(),
-            fence: fence.clone(),
-            majority: majority.clone(),
-        };
+        let transfer = Transfer::new(snapshots.clone(), options.snapshot_rate);
+        let transfer = Arc::new(transfer.with_overhead(options.snapshot_overhead));
+        let fence = Fence::new(id, log.clone());
+        let network = Network::new(id, &peers, &transfer, &fence, &log);
+        let majority = network.majority.clone();
         let config = Arc::new(config(&timing)?);
         let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
 

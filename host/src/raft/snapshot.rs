@@ -1,6 +1,7 @@
 //! Snapshot transfer between frontends. A leader sends its newest snapshot to a follower that needs
 //! entries which the leader has purged from its log. In the same way, the sender of a committed log
-//! feed sends its newest snapshot to an observer.
+//! feed sends its newest snapshot to an observer. Both also do so if the snapshot is faster than
+//! the entries that it replaces ([`Transfer::faster_than`]).
 //!
 //! ```text
 //!  sender                              receiver
@@ -38,6 +39,8 @@ pub const RATE_MAX: u64 = 64 << 20;
 /// Lowest rate limit, in bytes per second. With a much lower limit, the pause between two chunks
 /// would exceed [`IDLE_TIMEOUT`].
 pub const RATE_MIN: u64 = 64 << 10;
+/// Estimated time that a snapshot takes besides its bytes: the fsyncs, and opening the database.
+pub const OVERHEAD: Duration = Duration::from_secs(1);
 /// Longest time without progress in a transfer. It is long because the receiver's disk may have
 /// much to write, and because installing a snapshot opens a whole database.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(60);

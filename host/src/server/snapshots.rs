@@ -27,6 +27,8 @@ const PURGE_ENTRIES_MIN: u64 = 1000;
 const LOW_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of applied log entries that are kept while the disk is nearly full.
 const LOW_KEEP_ENTRIES: u64 = 1000;
+/// A snapshot is taken for a frontend that is about to join, if it saves at least so many entries.
+const JOIN_ENTRIES_MIN: u64 = 10_000;
 
 /// Takes the snapshots of one frontend.
 pub(super) struct SnapshotKeeper {
@@ -108,7 +110,14 @@ impl SnapshotKeeper {
                 || (self.is_low() && since_last >= LOW_INTERVAL)
                 || entries >= node.stagger(rules.log_entries)
                 || self.log.bytes_after(newest) >= node.stagger(rules.log_bytes)
+                || (entries >= JOIN_ENTRIES_MIN && self.awaits_frontend(status.snapshot_time_us))
                 || since_last >= rules.interval)
+    }
+
+    /// Returns whether a frontend was registered after this time, and has not joined yet.
+    fn awaits_frontend(&self, since_us: Option<u64>) -> bool {
+        let frontends = self.cluster.machine().view().frontends();
+        frontends.iter().any(|(_, one)| !one.has_joined() && Some(one.registered_us) > since_us)
     }
 
     /// Returns whether the disk is nearly full.

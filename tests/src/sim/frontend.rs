@@ -361,6 +361,10 @@ impl SimulatedHost {
         let Identity { cluster, generation, node, .. } = identity;
         let mut options = NodeOptions::new(node, cluster, generation, Profile::Fast);
         options.client = self.launch.start;
+        // Logs are short here, so half of the frontends prefer a snapshot to a few entries.
+        if node.0.is_multiple_of(2) {
+            options.snapshot_overhead = std::time::Duration::from_millis(2);
+        }
         let (world, clock) = (Arc::clone(&self.context), environment.clone());
         options.stamp = Arc::new(move || {
             let mut entropy = [0; 16];

@@ -46,6 +46,7 @@ pub type AddressOf = Arc<dyn Fn(NodeId) -> Option<String> + Send + Sync>;
 /// Serves all feeds of this frontend.
 pub(in crate::raft) struct Feeds {
     raft: Raft,
+    log: Log,
     peers: Arc<Peers>,
     address_of: AddressOf,
     transfer: Arc<Transfer>,
@@ -70,12 +71,13 @@ impl Feeds {
         distance: Distance,
         applying: ApplyStatus,
     ) -> Self {
+        let read = log.clone();
         let batches = Batches::new(move |start, end| {
-            let mut log = log.clone();
+            let mut log = read.clone();
             async move { log.limited_get_log_entries(start, end).await }.boxed()
         });
         let (open, vote) = (AtomicUsize::new(0), Mutex::default());
-        Self { raft, peers, address_of, transfer, distance, applying, batches, open, vote }
+        Self { raft, log, peers, address_of, transfer, distance, applying, batches, open, vote }
     }
 
     /// Returns the number of open feeds.
@@ -184,6 +186,12 @@ impl Feed<'_> {
         self.step_down_below(wire::vote_in(vote, limit).map_err(invalid)?).await?;
         self.pulse().await?;
         let mut needs_snapshot = self.check().await?;
+        if !needs_snapshot
+            && self.feeds.transfer.faster_than(&self.feeds.log, self.position).is_some()
+            && let Err(status) = self.snapshot().await
+        {
+            tracing::info!(subscriber = %self.subscriber, %status, "sending the log after all");
+        }
         let mut applied = self.feeds.applying.applied.clone();
         let mut log = self.feeds.raft.data_metrics();
         let sends_all = has_defect(Defect::FeedUncommitted);

@@ -12,18 +12,23 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-use super::{Handle, IDLE_TIMEOUT, RATE_MIN, TRANSFERS_MAX, blocking};
+use super::{Handle, IDLE_TIMEOUT, OVERHEAD, RATE_MIN, TRANSFERS_MAX, blocking};
 use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotChunk, SnapshotHeader, SnapshotPart, SnapshotReply};
 use crate::raft::network::{self, Remote};
 use crate::raft::terms::TermLimit;
 use crate::raft::wire;
+use crate::storage::Log;
 use crate::storage::snapshots::Snapshots;
-use crate::types::{TypeConfig, Vote};
+use crate::types::{LogId, Lsn, TypeConfig, Vote};
 
 /// Maximum number of chunks that are read from disk and not sent yet.
 const PARTS_QUEUED_MAX: usize = 2;
+/// Estimated time in which a frontend stores and applies a small log entry, in microseconds.
+const ENTRY_US: u64 = 100;
+/// Estimated number of bytes of log entries that a frontend stores and applies in a microsecond.
+const LOG_BYTES_PER_US: u64 = 16;
 
 type Error = StreamingError<TypeConfig>;
 type Response = SnapshotResponse<TypeConfig>;
@@ -31,6 +36,8 @@ type Response = SnapshotResponse<TypeConfig>;
 /// The snapshots, the limits and the counter that all outgoing transfers of a frontend share.
 pub(in crate::raft) struct Transfer {
     pub snapshots: Arc<dyn Snapshots>,
+    /// Estimated time that a snapshot takes besides its bytes.
+    overhead: Duration,
     /// Has one permit for each transfer that may still begin.
     turns: Semaphore,
     bytes_per_second: AtomicU64,
@@ -42,7 +49,25 @@ impl Transfer {
     pub fn new(snapshots: Arc<dyn Snapshots>, bytes_per_second: u64) -> Self {
         let turns = Semaphore::new(TRANSFERS_MAX);
         let bytes_per_second = AtomicU64::new(bytes_per_second);
-        Self { snapshots, turns, bytes_per_second, sent: AtomicU64::new(0) }
+        Self { snapshots, overhead: OVERHEAD, turns, bytes_per_second, sent: AtomicU64::new(0) }
+    }
+
+    /// Replaces the estimate [`OVERHEAD`].
+    pub fn with_overhead(self, overhead: Duration) -> Self {
+        Self { overhead, ..self }
+    }
+
+    /// Returns the newest snapshot if it is faster than the entries of `log` that it replaces, for
+    /// a frontend that has the entries up to `position`. The estimate uses sizes, and no clock.
+    pub fn faster_than(&self, log: &Log, position: Option<LogId>) -> Option<Handle> {
+        let newest = self.snapshots.newest()?;
+        let (from, to) = (position.map_or(0, |id| id.index), newest.manifest().last.index);
+        let entries = to.checked_sub(from)?;
+        let bytes = log.bytes_after(Lsn(from)).saturating_sub(log.bytes_after(Lsn(to)));
+        let log_us = entries.saturating_mul(ENTRY_US).saturating_add(bytes / LOG_BYTES_PER_US);
+        let snapshot_us = newest.manifest().size().saturating_mul(1_000_000) / self.rate();
+        let saved = Duration::from_micros(log_us.saturating_sub(snapshot_us));
+        (saved > self.overhead).then_some(newest)
     }
 
     /// Changes the rate limit, also of running transfers.

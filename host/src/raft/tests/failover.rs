@@ -12,7 +12,6 @@ use tokio::time::{Instant, interval, timeout};
 
 use super::cluster::{Cluster, Member, PATIENCE, soon, until};
 use super::ledger::{Ledger, away, note};
-use crate::raft::contact::MajorityContact;
 use crate::raft::fence::Fence;
 use crate::raft::network::{Network, Peers};
 use crate::raft::snapshot::Transfer;
@@ -337,7 +336,6 @@ pub(super) async fn sender(
     let peers = Arc::new(Peers::new(Arc::new(Tcp), route));
     let device = Arc::new(SimLogDevice::new());
     let (log, _) = Log::open_stepped(device, LogOptions::default()).unwrap();
-    let (fence, majority) = (Fence::new(own, log), MajorityContact::default());
-    let mut network = Network { own, peers, transfer, fence, majority };
+    let mut network = Network::new(own, &peers, &transfer, &Fence::new(own, log.clone()), &log);
     network.new_client(NodeId(3), &Peer { address: address.to_owned() }).await
 }
