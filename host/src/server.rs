@@ -29,6 +29,7 @@ mod sync_time;
 pub mod tasks;
 mod tuning;
 
+pub use crate::storage::directory::open_log;
 pub use apply::DurableApplier;
 pub use backend::Services;
 pub use enter::user;

@@ -30,8 +30,8 @@ struct Rebuild {
     /// state; required if the state is damaged or missing
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
-    /// Directory for a temporary copy (default: next to the data directory, to share files by hard
-    /// links)
+    /// Directory for a temporary copy (default: on the disk of the data directory, to share files
+    /// by hard links)
     #[arg(long, value_name = "DIR")]
     work_dir: Option<PathBuf>,
 }

@@ -34,8 +34,8 @@ pub(super) struct Source {
     /// Data directory of the stopped frontend; it is not changed
     #[arg(long)]
     meta_dir: PathBuf,
-    /// Directory for a temporary copy (default: next to the data directory, to share files by hard
-    /// links)
+    /// Directory for a temporary copy (default: on the disk of the data directory, to share files
+    /// by hard links)
     #[arg(long, value_name = "DIR")]
     work_dir: Option<PathBuf>,
     /// Engine that runs the modules; the result must be the same with each

@@ -31,6 +31,7 @@ use bytes::Bytes;
 
 use crate::maintenance::MaintenanceError;
 use crate::state_machine::{Machine, read_mark};
+use crate::storage::directory::{Handover, LOST_AND_FOUND, create_folder};
 use crate::storage::{
     DataDirectory, DirectorySnapshots, Identity, Log, LogOptions, RocksLogDevice,
     RocksStateOptions, Snapshots, StateDirectories, StateStore,
@@ -107,14 +108,11 @@ pub fn convert(
     check_target(options)?;
     let made: Vec<_> = target.ancestors().take_while(|above| !above.exists()).collect();
     let work = target.join(WORK);
-    let builder = |recursive| {
-        let mut builder = DirBuilder::new();
-        builder.recursive(recursive).mode(MODE);
-        builder
-    };
     // Of two conversions into one target, only one can create this folder.
-    let created = builder(true).create(target).and_then(|()| builder(false).create(&work));
+    let created = create_folder(target, MODE);
+    let created = created.and_then(|()| DirBuilder::new().mode(MODE).create(&work));
     created.map_err(|error| ConvertError::unwritable(&work, error))?;
+    let _handover = Handover::new(target);
     let converted = thread::scope(|scope| {
         let thread = thread::Builder::new().name("apply".to_owned()).stack_size(STACK_BYTES);
         let thread = thread.spawn_scoped(scope, || build(options, &held, &work, report));
@@ -150,7 +148,7 @@ fn check_target(options: &ConvertOptions) -> Result<(), ConvertError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(unwritable(error)),
         Ok(mut entries) => {
-            match entries.all(|entry| entry.is_ok_and(|it| it.file_name() == "lost+found")) {
+            match entries.all(|entry| entry.is_ok_and(|it| it.file_name() == LOST_AND_FOUND)) {
                 true => Ok(()),
                 false => Err(MaintenanceError::NotEmpty(target.clone()).into()),
             }

@@ -11,6 +11,8 @@
 //! 4. The contents of `restoring` move to the target. The file `format` moves last, because it
 //!    marks a valid data directory.
 //!
+//! The target itself is never renamed or removed, so it can be the mount point of a volume.
+//!
 //! After a crash, no frontend starts on the target, and it must be emptied before another restore.
 
 use std::fs::{self, File};
@@ -22,6 +24,7 @@ use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::recovery::generation::{NewGeneration, StartedGeneration, begin};
 use crate::maintenance::recovery::survey::DirectoryAtRest;
 use crate::state_machine::read_mark;
+use crate::storage::directory::{Handover, LOST_AND_FOUND};
 use crate::storage::{DataDirectory, StateStore};
 use crate::types::{Entry, Frontend, FrontendKind, Lsn};
 
@@ -68,7 +71,9 @@ pub fn restore(
     let target = &options.meta_dir;
     refuse_full(target)?;
     let staging = target.join(STAGING);
+    // This creates the target too, durably.
     let directory = DataDirectory::open(&staging)?;
+    let _handover = Handover::new(target);
     write_state(&options.file, &directory.state().join(FIRST_STATE))?;
     let ground = DirectoryAtRest::open(directory)?;
     let mark = read_mark(&*ground.state.view())?;
@@ -99,12 +104,15 @@ pub fn restore(
     Ok((manifest, begun))
 }
 
-/// Checks that a directory is absent or empty.
+/// Checks that a directory is absent, or as empty as a new file system.
 fn refuse_full(path: &Path) -> Result<(), MaintenanceError> {
+    let is_content = |entry: &io::Result<fs::DirEntry>| {
+        !entry.as_ref().is_ok_and(|entry| entry.file_name() == LOST_AND_FOUND)
+    };
     match fs::read_dir(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(source) => Err(unwritable(path, source)),
-        Ok(mut entries) => match entries.next() {
+        Ok(mut entries) => match entries.find(is_content) {
             None => Ok(()),
             Some(_) => Err(MaintenanceError::NotEmpty(path.to_owned())),
         },

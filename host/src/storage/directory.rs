@@ -19,7 +19,7 @@
 //! ```
 //!
 //! Other users of the machine have no access to the directory, because the state has data with
-//! which they could test passwords.
+//! which they could test passwords. Files that root creates go to the owner of the directory.
 //!
 //! A directory of another program is refused and left unchanged. The text files (`format`,
 //! `entrant`, `identity`, `members`) have lines of `key=value` and a checksum in the last line. To
@@ -30,12 +30,13 @@ mod error;
 mod held;
 mod lines;
 mod lock;
+mod owner;
 #[cfg(test)]
 mod tests;
 
-use std::fs::{self, DirBuilder, File, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
@@ -47,6 +48,7 @@ pub use error::DirectoryError;
 pub use held::HeldDirectory;
 pub(super) use lines::Lines;
 pub use lock::PidFile;
+pub use owner::{Handover, create_folder, open_log};
 
 /// The format version that this version of Quorate writes and reads. The next one must be 3.
 const FORMAT: u64 = 1;
@@ -55,9 +57,13 @@ const EARLIER_FORMAT: u64 = 2;
 
 /// Folders that every data directory has.
 const FOLDERS: [&str; 4] = ["log", "state", "snapshots", "modules"];
+/// The folder that a new file system contains. Only root can read it.
+pub const LOST_AND_FOUND: &str = "lost+found";
+/// The beginning of the name of a folder with a temporary copy, on which the log is replayed.
+pub const REPLAY_PREFIX: &str = ".quorate-replay-";
 /// Files and folders that do not make a directory a foreign one. A crash in [`DataDirectory::open`]
 /// leaves the first two, and a new file system contains the last one.
-const NOT_FOREIGN: [&str; 3] = ["lock", "format.new", "lost+found"];
+const NOT_FOREIGN: [&str; 3] = ["lock", "format.new", LOST_AND_FOUND];
 
 /// The rights of a new data directory: all for its owner, none for others.
 const MODE: u32 = 0o700;
@@ -88,6 +94,8 @@ pub struct DataDirectory {
     path: PathBuf,
     /// Folders on the path that [`open`](Self::open) created, the deepest first.
     made: Vec<PathBuf>,
+    /// Dropped before the lock.
+    _handover: Handover,
     _lock: File,
 }
 
@@ -111,10 +119,9 @@ impl DataDirectory {
         let opened = if absent.is_empty() {
             Self::open_existing(path)
         } else {
-            let created = DirBuilder::new().recursive(true).mode(MODE).create(path);
-            created
+            create_folder(path, MODE)
                 .and_then(|()| sync_parents(&absent))
-                .map_err(|e| DirectoryError::unwritable(path, e))
+                .map_err(|e| owner::unwritable(path, e))
                 .and_then(|()| Self::open_existing(path))
         };
         // Another process may have created or opened the directory meanwhile. Its files must stay.
@@ -133,24 +140,34 @@ impl DataDirectory {
     }
 
     fn open_existing(path: &Path) -> Result<Self, DirectoryError> {
-        let format = read_lines(path, "format")?;
-        match &format {
-            Some(lines) => check_format(path, lines)?,
-            None => refuse_foreign(path)?,
+        let checked = read_lines(path, "format").and_then(|format| {
+            format
+                .as_ref()
+                .map_or_else(|| refuse_foreign(path), |lines| check_format(path, lines))?;
+            Ok(format)
+        });
+        // Never advise to take over the files of another program.
+        if matches!(checked, Ok(_) | Err(DirectoryError::Unreadable { .. })) {
+            owner::check(path)?;
         }
+        let format = checked?;
         let lock = lock::take(&path.join("lock"), path)?;
-        if let Err(error) = close_to_others(path) {
-            tracing::warn!("other users can read {}: run chmod 700 on it: {error}", path.display());
-        }
+        let handover = Handover::new(path);
         aside::finish(path)?;
         for folder in FOLDERS {
             let folder = path.join(folder);
             fs::create_dir_all(&folder).map_err(|e| DirectoryError::unwritable(&folder, e))?;
         }
+        // A volume of a pod belongs to root, and only its group lets the frontend write.
+        let close_folders =
+            |_| FOLDERS.iter().try_for_each(|name| close_to_others(&path.join(name)));
+        if let Err(error) = close_to_others(path).or_else(close_folders) {
+            tracing::warn!("other users can read {}: run chmod 700 on it: {error}", path.display());
+        }
         if format.is_none() {
             write_lines(path, "format", &Lines::new([("format", FORMAT.to_string())]))?;
         }
-        Ok(Self { path: path.to_owned(), made: Vec::new(), _lock: lock })
+        Ok(Self { path: path.to_owned(), made: Vec::new(), _handover: handover, _lock: lock })
     }
 
     /// Returns the id of the frontend process that has a data directory open, if any.
@@ -159,7 +176,10 @@ impl DataDirectory {
     /// When the lock file exists but cannot be read.
     pub fn user(path: &Path) -> Result<Option<u32>, DirectoryError> {
         let file = path.join("lock");
-        lock::holder(&file).map_err(|source| DirectoryError::Unreadable { path: file, source })
+        lock::holder(&file).or_else(|source| {
+            owner::check(path)?;
+            Err(DirectoryError::Unreadable { path: file, source })
+        })
     }
 
     /// Removes the files and empty folders that a frontend has before it founds or joins a cluster.

@@ -103,6 +103,8 @@ pub(in crate::maintenance) fn begin(
     log.retain_acknowledged(|_| false);
     log.close()?;
     directory.set_identity(&begun.identity)?;
+    // The state must write no more files when the directory hands them to its owner.
+    drop(state);
     Ok(begun)
 }
 

@@ -3,6 +3,7 @@
 //! The second state starts from the newest usable snapshot, or empty if the log still has its first
 //! entry. The state in the copy is that of the frontend, for comparison.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,6 +14,7 @@ use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::recovery::survey::{DirectoryAtRest, STATE_OPTIONS};
 use crate::maintenance::thread::run_on_apply_thread;
 use crate::state_machine::{Applier, Machine, StateSummary, read_mark};
+use crate::storage::directory::REPLAY_PREFIX;
 use crate::storage::snapshots::{self, Stored, create_state};
 use crate::storage::{
     DataDirectory, HeldDirectory, Log, LogError, RocksState, StateDirectories, StateStore,
@@ -28,8 +30,8 @@ const RUN_ENTRIES: usize = 512;
 pub struct ReplayOptions {
     /// The data directory. Its frontend must be stopped.
     pub meta_dir: PathBuf,
-    /// The folder for the temporary copy. By default, the copy is made next to the data directory,
-    /// or in the system's folder for temporary files if that place is not writable.
+    /// The folder for the temporary copy. By default, the copy is made on the disk of the data
+    /// directory, or in the system's folder for temporary files if that is not writable.
     pub work_dir: Option<PathBuf>,
     /// The code generator for modules.
     pub codegen: Codegen,
@@ -97,18 +99,21 @@ pub(in crate::maintenance) fn in_sandbox<T: Send>(
 }
 
 /// Creates a folder for the copy, which is removed on drop. It is in `work_dir` if that is set.
-/// Otherwise it is next to the data directory, where files can be shared by hard links, or in the
-/// system's folder for temporary files if that place is not writable.
+/// Otherwise it is on the disk of the data directory, where files can be shared by hard links: next
+/// to it, or in it if it is a mount point or its parent is not writable. The last choice is the
+/// system's folder for temporary files.
 fn place(options: &ReplayOptions) -> Result<TempDir, MaintenanceError> {
-    let make = |at: &Path| tempfile::Builder::new().prefix(".quorate-replay-").tempdir_in(at);
+    let make = |at: &Path| tempfile::Builder::new().prefix(REPLAY_PREFIX).tempdir_in(at);
     let made = match &options.work_dir {
         Some(work_dir) => make(work_dir).map_err(|source| (work_dir.clone(), source)),
         None => {
             let whole = options.meta_dir.canonicalize().unwrap_or_default();
-            let beside = whole.parent().map(make);
+            let disk = |path: &Path| path.metadata().ok().map(|found| found.dev());
+            let mut near: Vec<_> = whole.parent().into_iter().chain([whole.as_path()]).collect();
+            near.sort_by_key(|place| disk(place) != disk(&whole));
             let elsewhere = std::env::temp_dir();
             let fallback = || make(&elsewhere).map_err(|source| (elsewhere.clone(), source));
-            beside.and_then(Result::ok).map_or_else(fallback, Ok)
+            near.into_iter().find_map(|place| make(place).ok()).map_or_else(fallback, Ok)
         }
     };
     made.map_err(|(path, source)| MaintenanceError::NoPlace { path, source })

@@ -62,6 +62,21 @@ pub enum DirectoryError {
         /// The kind of damage.
         reason: String,
     },
+    /// A file or folder belongs to another user, and this process may not use it.
+    #[error(
+        "{path} belongs to user {owner}, and user {user} may not use it; run this as the user of \
+         the frontend, or if that is {user}, run as root: {remedy}"
+    )]
+    OtherOwner {
+        /// Path of the file or folder.
+        path: PathBuf,
+        /// The id of its owner.
+        owner: u32,
+        /// The id of the user of this process.
+        user: u32,
+        /// The command that gives the files to that user.
+        remedy: String,
+    },
     /// A file or folder cannot be read.
     #[error("cannot read {path}: {source}; check its owner and permissions")]
     Unreadable {
@@ -102,6 +117,7 @@ impl DirectoryError {
             }
             Self::InUse { .. }
             | Self::Foreign { .. }
+            | Self::OtherOwner { .. }
             | Self::Earlier(_)
             | Self::OtherFormat { .. } => None,
         }

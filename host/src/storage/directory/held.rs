@@ -10,14 +10,27 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use super::{DirectoryError, Identity, MODE, check_format, damaged, lock, read_lines};
+use super::{
+    DirectoryError, Identity, LOST_AND_FOUND, MODE, REPLAY_PREFIX, check_format, damaged, lock,
+    read_lines,
+};
 
 /// Names that are not copied: locks, RocksDB's messages, the file that reserves disk space
-/// (`ballast`), unfinished data, copies for shadow runs, and compiled modules, which can be
-/// compiled again.
-const NOT_COPIED: [&str; 8] =
-    ["lock", "LOCK", "LOG", "ballast", "modules", "restoring", "rebuilding", "shadow"];
-const NOT_COPIED_PREFIXES: [&str; 4] = ["LOG.old.", "incoming-", "tmp-", super::aside::PREFIX];
+/// (`ballast`), unfinished data, copies for shadow runs, compiled modules, which can be
+/// compiled again, and the folder of the file system.
+const NOT_COPIED: [&str; 9] = [
+    "lock",
+    "LOCK",
+    "LOG",
+    "ballast",
+    "modules",
+    "restoring",
+    "rebuilding",
+    "shadow",
+    LOST_AND_FOUND,
+];
+const NOT_COPIED_PREFIXES: [&str; 5] =
+    ["LOG.old.", "incoming-", "tmp-", REPLAY_PREFIX, super::aside::PREFIX];
 /// Suffix of table files, which never change after they are written.
 const SHARED: &str = ".sst";
 

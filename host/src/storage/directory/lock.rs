@@ -8,12 +8,15 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::{Pid, test_kill_process};
 
-use super::DirectoryError;
+use super::{DirectoryError, owner};
+
+/// The rights of a new folder for `fe.pid`, before the umask.
+const PID_FOLDER_MODE: u32 = 0o777;
 
 /// Locks `file` and writes this process's id into it. If another process holds the lock, the error
 /// names `what` as the path in use.
 pub(super) fn take(file: &Path, what: &Path) -> Result<File, DirectoryError> {
-    let unwritable = |e| DirectoryError::unwritable(file, e);
+    let unwritable = |e| owner::unwritable(file, e);
     let mut lock = OpenOptions::new()
         .read(true)
         .write(true)
@@ -89,9 +92,11 @@ impl PidFile {
     /// # Errors
     /// When another process holds the file, or it cannot be written.
     pub fn write(folder: &Path) -> Result<Self, DirectoryError> {
-        std::fs::create_dir_all(folder).map_err(|e| DirectoryError::unwritable(folder, e))?;
+        owner::create_folder(folder, PID_FOLDER_MODE).map_err(|e| owner::unwritable(folder, e))?;
         let path = folder.join("fe.pid");
         let lock = take(&path, &path)?;
+        // The owner matters only if this process is killed. The next start then names the `chown`.
+        let _ = owner::give(&lock, &path);
         Ok(Self { path, _lock: lock })
     }
 }
