@@ -13,6 +13,7 @@ mod address;
 mod dynamic;
 mod file;
 mod keys;
+mod logs;
 pub mod networks;
 mod places;
 mod stop;
@@ -32,6 +33,7 @@ pub use dynamic::{DynamicConfig, SetError};
 pub use file::{expand, parse};
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use stop::StopDelay;
+pub use logs::LogSettings;
 pub use tls::{Port, TlsMode, TlsSettings};
 
 use networks::{Network, Trusted};
@@ -145,6 +147,8 @@ pub struct Config {
     pub sys_log_dir: PathBuf,
     /// True if the lines of `fe.audit.log` are JSON objects. Default: the form of StarRocks.
     pub audit_log_json: bool,
+    /// The size and number of log files, and whether the logs go to standard output instead.
+    pub logs: LogSettings,
     /// The directory of `fe.pid`, which contains the process id. If empty, no such file is written.
     pub pid_dir: PathBuf,
     /// Rules for snapshots and for purging the log.
@@ -278,6 +282,7 @@ impl Config {
             sys_log_level: get("sys_log_level").log_filter()?,
             sys_log_dir: get("sys_log_dir").text().into(),
             audit_log_json: get("audit_log_json_format").parsed("true or false")?,
+            logs: LogSettings::of(settings)?,
             pid_dir: get("pid_dir").text().into(),
             snapshots: SnapshotConfig {
                 log_bytes: get("snapshot_log_bytes").parsed("a number of bytes")?,

@@ -1,13 +1,13 @@
-//! The logs of a frontend: standard error, or files of limited size. The audit log is always a
-//! file. Other users of the machine cannot read new files, because messages name users and
-//! addresses.
+//! The logs of a frontend: files of limited size, or standard output. Without either, the log of
+//! the program goes to standard error, and there is no audit log. Other users of the machine cannot
+//! read new files, because messages name users and addresses.
 
+mod file;
 mod lines;
 
-use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ use quorate::session::{Audit, AuditFormat, LineQueue};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 
+use file::Rolling;
 use lines::Lines;
 
 /// The log folder of a background frontend if `sys_log_dir` is not set.
@@ -25,35 +26,25 @@ pub const FOLDER: &str = "log";
 /// The names of the files.
 const PROGRAM: &str = "fe.log";
 const AUDIT: &str = "fe.audit.log";
-/// Size in bytes at which `fe.log` is renamed to `fe.log.1` and a new file begins.
-const FILE_BYTES_MAX: u64 = 256 << 20;
-/// Number of renamed files that are kept of each log. `fe.log.1` is the newest.
-const FILES_KEPT: u32 = 8;
-/// The rights of a new file. Statements can contain data that not everybody may read.
-const FILE_MODE: u32 = 0o640;
 /// Maximum size of the lines that wait for the program's log, in bytes. Further ones are left out.
 const WAITING_BYTES_MAX: usize = 8 << 20;
 /// Maximum time for which the end of the program waits for the last lines of its log.
 pub const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Starts the log according to the configuration. Returns a function that changes the log level,
-/// and the queue of the lines. The caller must [finish](LineQueue::finish) it before the process
-/// ends.
-pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>)> {
+type Output = Box<dyn Write + Send>;
+
+/// Starts both logs according to the configuration. Returns a function that changes the log level,
+/// the queue of the program's lines, and the audit log. The caller must [finish](LineQueue::finish)
+/// the queue before the process ends.
+pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>, Audit)> {
     let filter = filter(&config.sys_log_level)
         .with_context(|| format!("invalid sys_log_level '{}'", config.sys_log_level))?;
-    let has_file = !config.sys_log_dir.as_os_str().is_empty();
-    let file: Box<dyn Write + Send> = if has_file {
-        let file = Rolling::open(&config.sys_log_dir, PROGRAM, FILE_BYTES_MAX);
-        Box::new(file.context("cannot use sys_log_dir")?)
-    } else {
-        Box::new(io::stderr())
-    };
+    let (file, has_colours, audit_file) = outputs(config)?;
     let queue = write_to(file).context("cannot start the thread that writes the log")?;
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(Lines::new(queue.clone()))
-        .with_ansi(!has_file && io::IsTerminal::is_terminal(&io::stderr()))
+        .with_ansi(has_colours)
         .with_filter_reloading();
     let handle = log.reload_handle();
     log.try_init().map_err(|error| anyhow!("cannot start the log: {error}"))?;
@@ -67,7 +58,32 @@ pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>
         let filter = self::filter(level).map_err(|error| error.to_string())?;
         handle.reload(filter).map_err(|error| error.to_string())
     });
-    Ok((set_level, queue))
+    let format = if config.audit_log_json { AuditFormat::Json } else { AuditFormat::Text };
+    let audit = audit_file.map(|file| Audit::start(file, format, config.frontend_address.clone()));
+    let audit = audit.transpose().context("cannot start the audit log")?;
+    Ok((set_level, queue, audit.unwrap_or_else(Audit::off)))
+}
+
+/// Returns the output of the program's log, whether it is a terminal, and that of the audit log.
+fn outputs(config: &Config) -> anyhow::Result<(Output, bool, Option<Output>)> {
+    let (folder, settings) = (&config.sys_log_dir, config.logs);
+    if settings.to_console {
+        let console = file::console().context("cannot write the logs to standard output")?;
+        return Ok((
+            Box::new(console.clone()),
+            io::stdout().is_terminal(),
+            Some(Box::new(console)),
+        ));
+    }
+    if folder.as_os_str().is_empty() {
+        return Ok((Box::new(io::stderr()), io::stderr().is_terminal(), None));
+    }
+    let open = |name, kept| -> anyhow::Result<Output> {
+        let file = Rolling::open(folder, name, settings.file_bytes, kept);
+        let file = file.context("cannot use sys_log_dir")?.reopened_at_hangup();
+        Ok(Box::new(file.context("cannot handle the signal SIGHUP")?))
+    };
+    Ok((open(PROGRAM, settings.program_files)?, false, Some(open(AUDIT, settings.audit_files)?)))
 }
 
 /// Parses a log filter, in which `quorate::cli` names this crate.
@@ -77,7 +93,7 @@ fn filter(text: &str) -> Result<EnvFilter, ParseError> {
 
 /// Starts the thread that writes the program's log to a file. The log has a notice in place of
 /// lines that were lost.
-fn write_to(mut file: Box<dyn Write + Send>) -> io::Result<LineQueue<Vec<u8>>> {
+fn write_to(mut file: Output) -> io::Result<LineQueue<Vec<u8>>> {
     let write = move |mut lines: Vec<Vec<u8>>, lost: u64| {
         if lost > 0 {
             let notice = format!("[{lost} lines are missing: the disk was slow or full]\n");
@@ -88,102 +104,15 @@ fn write_to(mut file: Box<dyn Write + Send>) -> io::Result<LineQueue<Vec<u8>>> {
     LineQueue::start("program-log", WAITING_BYTES_MAX, Duration::ZERO, write)
 }
 
-/// Starts the audit log. It is off if there is no folder for logs.
-pub fn audit(config: &Config) -> anyhow::Result<Audit> {
-    if config.sys_log_dir.as_os_str().is_empty() {
-        return Ok(Audit::off());
-    }
-    let file = Rolling::open(&config.sys_log_dir, AUDIT, FILE_BYTES_MAX);
-    let file = file.context("cannot use sys_log_dir for the audit log")?;
-    let format = if config.audit_log_json { AuditFormat::Json } else { AuditFormat::Text };
-    let audit = Audit::start(Box::new(file), format, config.frontend_address.clone());
-    audit.context("cannot start the audit log")
-}
-
 /// Opens a file in a folder for appending. Creates both if they are absent.
 pub fn append(folder: &Path, name: &str) -> anyhow::Result<File> {
-    let path = folder.join(name);
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    created.and_then(|()| open(&path)).with_context(|| format!("cannot write {}", path.display()))
-}
-
-fn open(path: &Path) -> io::Result<File> {
-    OpenOptions::new().create(true).append(true).mode(FILE_MODE).open(path)
-}
-
-/// Writes a log file, and begins a new one when it reaches `bytes_max`.
-struct Rolling {
-    folder: PathBuf,
-    name: &'static str,
-    file: File,
-    bytes: u64,
-    bytes_max: u64,
-}
-
-impl Rolling {
-    fn open(folder: &Path, name: &'static str, bytes_max: u64) -> anyhow::Result<Self> {
-        let file = append(folder, name)?;
-        let bytes = file.metadata().map_or(0, |found| found.len());
-        Ok(Self { folder: folder.to_owned(), name, file, bytes, bytes_max })
-    }
-
-    /// Renames `fe.log` to `fe.log.1`, `fe.log.1` to `fe.log.2` and so on, and opens a new
-    /// `fe.log`.
-    fn put_aside(&mut self) -> io::Result<()> {
-        let path = |number: u32| self.folder.join(format!("{}.{number}", self.name));
-        for number in (1..FILES_KEPT).rev() {
-            match std::fs::rename(path(number), path(number + 1)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
-        }
-        let current = self.folder.join(self.name);
-        std::fs::rename(&current, path(1))?;
-        self.file = open(&current)?;
-        self.bytes = 0;
-        Ok(())
-    }
-}
-
-impl Write for Rolling {
-    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        // If the rotation fails, the file keeps growing. The next attempt follows after another
-        // `bytes_max`.
-        if self.bytes >= self.bytes_max && self.put_aside().is_err() {
-            self.bytes = 0;
-        }
-        let written = self.file.write(line)?;
-        self.bytes += written as u64;
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.file.flush()
-    }
+    Ok(quorate::server::open_log(folder, name)?)
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-
-    #[test]
-    fn a_log_is_put_aside_when_it_is_large_and_the_oldest_goes() {
-        let dir = tempfile::tempdir().unwrap();
-        let folder = dir.path().join("log");
-        let mut log = Rolling::open(&folder, PROGRAM, 10).unwrap();
-        for number in 0..=FILES_KEPT + 2 {
-            log.write_all(format!("line {number:05}").as_bytes()).unwrap();
-        }
-        let text = |name: &str| std::fs::read_to_string(folder.join(name)).unwrap();
-        assert_eq!(text("fe.log"), format!("line {:05}", FILES_KEPT + 2));
-        assert_eq!(text("fe.log.1"), format!("line {:05}", FILES_KEPT + 1));
-        assert_eq!(text(&format!("fe.log.{FILES_KEPT}")), "line 00002");
-        assert!(!folder.join(format!("fe.log.{}", FILES_KEPT + 1)).exists());
-        let mut log = Rolling::open(&folder, PROGRAM, 10).unwrap();
-        log.write_all(b"after a restart").unwrap();
-        assert_eq!(text("fe.log"), "after a restart", "what was there counts");
-    }
 
     #[test]
     fn the_end_of_the_log_tells_how_many_lines_are_missing() {

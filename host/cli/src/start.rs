@@ -7,6 +7,7 @@ use clap::Args;
 use futures_util::FutureExt;
 use quorate::config::{Config, Setting};
 use quorate::server::{Frontend, RequiredAction, RootPassword, SetLogLevel, StartOptions};
+use quorate::session::Audit;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -33,6 +34,9 @@ pub struct Arguments {
     /// Run in the background; the command returns when the frontend serves clients or has failed
     #[arg(long)]
     pub daemon: bool,
+    /// Write the log and the audit log to standard output (configuration key sys_log_to_console)
+    #[arg(long)]
+    logconsole: bool,
     /// Register this frontend by IP address or by host name (configuration key host_type)
     #[arg(long, visible_alias = "host_type", value_name = "IP|FQDN", ignore_case = true)]
     #[arg(value_parser = ["IP", "FQDN"])]
@@ -90,9 +94,9 @@ async fn serve_with_log(
     warnings: Vec<String>,
     starter: &mut Starter,
 ) -> Result<(), Exit> {
-    let (set_log_level, lines) = log::start(&config).map_err(Exit::usage)?;
+    let (set_log_level, lines, audit) = log::start(&config).map_err(Exit::usage)?;
     let has_log_file = !config.sys_log_dir.as_os_str().is_empty();
-    let ended = serve(arguments, config, warnings, set_log_level, starter).await;
+    let ended = serve(arguments, config, warnings, (set_log_level, audit), starter).await;
     // The caller prints the reason to standard error, which is the log if there is no file.
     if let Err(exit) = &ended
         && has_log_file
@@ -107,10 +111,9 @@ async fn serve(
     arguments: Arguments,
     config: Config,
     warnings: Vec<String>,
-    set_log_level: SetLogLevel,
+    (set_log_level, audit): (SetLogLevel, Audit),
     starter: &mut Starter,
 ) -> Result<(), Exit> {
-    let audit = log::audit(&config).map_err(Exit::usage)?;
     for warning in warnings {
         tracing::warn!("{warning}");
     }
@@ -204,10 +207,20 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
         let (value, source_name) = (host_type.to_ascii_uppercase(), "--host_type".to_owned());
         settings.insert("host_type".to_owned(), Setting { value, source_name });
     }
+    if arguments.logconsole {
+        let (value, source_name) = ("true".to_owned(), "--logconsole".to_owned());
+        settings.insert("sys_log_to_console".to_owned(), Setting { value, source_name });
+    }
     let mut config = Config::from_settings(&settings).map_err(|error| {
         Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
     })?;
     let in_background = arguments.daemon || arguments.started_as_daemon;
+    if in_background && config.logs.to_console {
+        return Err(Exit::usage(anyhow!(
+            "a frontend in the background has no console: leave out --daemon, or --logconsole and \
+             sys_log_to_console"
+        )));
+    }
     if in_background && config.sys_log_dir.as_os_str().is_empty() {
         config.sys_log_dir = PathBuf::from(log::FOLDER);
     }

@@ -1,0 +1,32 @@
+//! The settings that decide where the logs go, and how much of them is kept.
+
+use std::num::{NonZeroU16, NonZeroU32};
+
+use super::{ConfigError, Settings, Value};
+
+/// The settings of `fe.log` and `fe.audit.log`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogSettings {
+    /// True if both logs go to standard output instead of files. Default: false.
+    pub to_console: bool,
+    /// The size in bytes at which a file is renamed and a new one begins. Default 256 MiB.
+    pub file_bytes: u64,
+    /// The number of renamed files of `fe.log` that are kept. Default 8.
+    pub program_files: u16,
+    /// The number of renamed files of `fe.audit.log` that are kept. Default 8.
+    pub audit_files: u16,
+}
+
+impl LogSettings {
+    pub(super) fn of(settings: &Settings) -> Result<Self, ConfigError> {
+        let get = |key| Value::of(settings, key);
+        let files = |key| get(key).parsed("a number between 1 and 65535").map(NonZeroU16::get);
+        let size: NonZeroU32 = get("log_roll_size_mb").parsed("a number of MiB above 0")?;
+        Ok(Self {
+            to_console: get("sys_log_to_console").parsed("true or false")?,
+            file_bytes: u64::from(size.get()) << 20,
+            program_files: files("sys_log_roll_num")?,
+            audit_files: files("audit_log_roll_num")?,
+        })
+    }
+}
