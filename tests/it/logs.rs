@@ -1,0 +1,81 @@
+//! The logs of a frontend: opened again at SIGHUP, or written to standard output.
+
+use std::fs::{self, File};
+use std::io::{Write, pipe};
+use std::process::Command;
+
+use quorate_tests::daemon::Daemon;
+use quorate_tests::{Ended, Frontend, binary, eventually};
+use rustix::fs::{OFlags, fcntl_setfl};
+use rustix::process::Signal;
+
+#[test]
+fn renamed_logs_are_opened_again_at_a_hangup_and_no_event_is_lost() {
+    let dir = crate::folder();
+    let frontend = Daemon::new(dir.path());
+    frontend.started(&[]);
+    let (client, path) = (frontend.mariadb(), |name: &str| dir.path().join(name));
+    let text = |name: &str| fs::read_to_string(path(name)).unwrap_or_default();
+    client.ok("CREATE DATABASE early");
+    fs::rename(path("fe.log"), path("old.log")).expect("the log exists");
+    fs::rename(path("fe.audit.log"), path("old.audit.log")).expect("the audit log exists");
+    frontend.signal(Signal::HUP);
+    client.ok("CREATE DATABASE meanwhile");
+    eventually("both logs exist again", || {
+        (path("fe.log").exists() && path("fe.audit.log").exists()).then_some(())
+    });
+    client.ok("CREATE DATABASE late");
+    frontend.stop(&[]).expect(0, &[]);
+    let both = text("old.audit.log") + &text("fe.audit.log");
+    for name in ["early", "meanwhile", "late"] {
+        assert_eq!(both.matches(&format!("CREATE DATABASE {name}")).count(), 1, "{both}");
+    }
+    assert!(text("fe.audit.log").contains("CREATE DATABASE late"));
+    assert!(text("fe.log").contains("stopped") && !text("old.log").contains("stopped"));
+}
+
+/// Runs a frontend with `--logconsole`, lets it answer a statement, and stops it.
+fn serve_on_console(frontend: &Frontend, console: impl Into<std::process::Stdio>) {
+    let started = frontend.command().arg("--logconsole").stdout(console).spawn();
+    let mut child = started.expect("the program starts");
+    eventually("it answers", || frontend.mariadb().run("CREATE DATABASE IF NOT EXISTS d").ok());
+    drop(child.stdin.take());
+    let ended = eventually("it ends", || child.try_wait().expect("a child can be waited for"));
+    assert_eq!(ended.code(), Some(0));
+    child.wait().expect("it has ended");
+}
+
+#[test]
+fn both_logs_can_go_to_standard_output() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    let (console, folder) = (dir.path().join("console"), dir.path().join("log"));
+    frontend.configure("sys_log_dir", folder.display());
+    serve_on_console(&frontend, File::create(&console).expect("a test may write files"));
+    let text = fs::read_to_string(console).expect("the output is text");
+    let is_audit = |line: &&str| line.split(' ').nth(2) == Some("[query]");
+    let (audit, program): (Vec<_>, Vec<_>) = text.lines().partition(is_audit);
+    assert!(audit.iter().any(|line| line.contains("|Stmt=CREATE DATABASE")), "{text}");
+    assert!(program.iter().any(|line| line.contains("serves clients")), "{text}");
+    assert!(!folder.exists());
+    Daemon::new(&dir.path().join("other")).start(&["--logconsole"]).expect(2, &["no console"]);
+}
+
+#[test]
+fn a_frontend_serves_and_stops_while_nobody_reads_its_console() {
+    let dir = crate::folder();
+    let (_unread, mut console) = pipe().expect("a test may create pipes");
+    fcntl_setfl(&console, OFlags::NONBLOCK).expect("a pipe has flags");
+    while console.write(&[b'\n'; 4096]).is_ok() {}
+    fcntl_setfl(&console, OFlags::empty()).expect("a pipe has flags");
+    serve_on_console(&Frontend::new(dir.path(), None, None), console);
+}
+
+#[test]
+fn the_start_script_tells_the_version() {
+    let dir = crate::folder();
+    std::os::unix::fs::symlink(binary(), dir.path().join("quorate")).expect("a test may link");
+    let mut script = Command::new(xtask::workspace().join("bin/start_fe.sh"));
+    let told = Ended::of(script.arg("--version").env("QUORATE_HOME", dir.path())).expect(0, &[]);
+    assert_eq!(told, Ended::of(Command::new(binary()).arg("--version")).out);
+}
