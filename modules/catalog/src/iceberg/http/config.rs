@@ -32,12 +32,14 @@ impl Call<'_> {
         Ok(reply(config(&warehouse)))
     }
 
-    /// Returns the warehouse with this name or URL.
+    /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees, so
+    /// that nobody can try out URLs to learn the folder and the name of a warehouse.
     fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
         let store = self.scope.store;
         let by_url = || {
             let url = folders::resolve(name).ok()?;
-            WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url)
+            let found = WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url);
+            found.filter(|one| self.scope.access().sees(Securable::catalog(one.id)))
         };
         let found = keys::warehouse(store, name).or_else(by_url);
         let found = found.ok_or_else(|| Refusal::no_warehouse(name))?;

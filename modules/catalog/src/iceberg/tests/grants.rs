@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, JACK, ORDERS, TABLES, append, new_table, request, snapshot};
+use super::client::{Client, JACK, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::shared::keys::GRANTS;
 
@@ -82,6 +82,16 @@ fn a_user_without_privileges_changes_and_loads_nothing() {
     assert_eq!(client.get("/v1/config").error().0, 404);
     assert!(names(&mut client, "/v1/lake/namespaces", "namespaces").is_empty());
     assert!(names(&mut client, TABLES, "identifiers").is_empty());
+}
+
+#[test]
+fn the_url_of_a_warehouse_tells_nothing_to_a_user_without_privileges() {
+    let mut client = client();
+    let path = format!("/v1/config?warehouse={LAKE}");
+    let (status, _, message) = client.refused("GET", &path, &Value::Null);
+    assert_eq!((status, message), (404, format!("Warehouse does not exist: {LAKE}")));
+    client.harness.caller = client.harness.accounts.caller(1, &[1]);
+    assert_eq!(client.get(&path).body["overrides"]["prefix"], "lake");
 }
 
 #[test]
