@@ -10,6 +10,7 @@ mod catalog;
 mod catalog_limits;
 mod claims;
 mod cleanup;
+mod commands;
 mod component;
 mod connections;
 mod conversation;

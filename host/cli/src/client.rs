@@ -1,5 +1,6 @@
 //! The connection to a frontend's gRPC port.
 
+pub mod address;
 pub mod conversation;
 pub mod tls;
 
@@ -36,11 +37,13 @@ pub type Client = ClientClient<InterceptedService<Channel, Authorization>>;
 /// The frontends that a command may connect to.
 #[derive(Args, Clone)]
 pub struct Endpoints {
-    /// gRPC addresses (host:rpc_port) of frontends, separated by commas and tried in order; those
-    /// that begin with https:// are called with TLS
+    /// gRPC addresses (host or host:rpc_port) of frontends, separated by commas and tried in order;
+    /// those that begin with https:// are called with TLS
     #[arg(
         long,
+        global = true,
         value_delimiter = ',',
+        value_parser = address::parse,
         default_value = "127.0.0.1:9020",
         env = "QUORATE_ENDPOINTS"
     )]
@@ -50,6 +53,11 @@ pub struct Endpoints {
 }
 
 impl Endpoints {
+    /// Returns the endpoints, without the empty places of the list.
+    pub fn addresses(&self) -> impl Iterator<Item = &str> {
+        self.endpoints.iter().map(String::as_str).filter(|address| !address.is_empty())
+    }
+
     /// Connects to the first endpoint that answers.
     pub async fn connect(&self) -> Result<Client, Exit> {
         let connector = self.login.connector().await?;
@@ -59,11 +67,11 @@ impl Endpoints {
     /// Connects to the first endpoint that answers, and returns its address, too.
     pub async fn reach(&self, connector: &Connector) -> Result<(Client, &str), Exit> {
         let mut reasons = Vec::new();
-        for address in &self.endpoints {
+        for address in self.addresses() {
             match connector.connect(address).await {
                 Ok(client) => return Ok((client, address)),
                 Err(exit) if exit.code == exit::USAGE => return Err(exit),
-                Err(exit) => reasons.push(format!("{:#}", exit.error)),
+                Err(exit) => reasons.push(address::explain(address, &format!("{:#}", exit.error))),
             }
         }
         let error = anyhow!("no frontend is reachable: {}", reasons.join("; "));
@@ -273,6 +281,6 @@ pub fn message(status: &tonic::Status) -> String {
             status.message()
         ),
         (Some(code), Some(state)) => format!("ERROR {code} ({state}): {}", status.message()),
-        _ => status.message().to_owned(),
+        _ => address::failure(status),
     }
 }

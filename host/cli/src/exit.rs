@@ -6,6 +6,9 @@
 //! | 1 | failed | start it again |
 //! | 2 | wrong usage, configuration, port or data directory | leave it: it needs an operator |
 //! | 3 | no frontend reachable | try again |
+//! | 4 | `status`: the cluster serves, but has a problem | tell an operator |
+//! | 5 | `status`: no leader with a majority | tell an operator |
+//! | 6 | `status --can-stop`: the frontends may not be stopped now | try again |
 //! | 65 | data on disk is damaged or incomplete, or the state is quarantined | leave it: it needs an operator |
 //! | 66 | the frontend was dropped, or belongs to an old generation of the cluster | leave it |
 //! | 74 | a write, a read or an fsync failed | start it again once the disk works |
@@ -21,6 +24,9 @@ pub const DONE: u8 = 0;
 pub const FAILED: u8 = 1;
 pub const USAGE: u8 = 2;
 pub const UNREACHABLE: u8 = 3;
+pub const DEGRADED: u8 = 4;
+pub const NO_MAJORITY: u8 = 5;
+pub const MAY_NOT_STOP: u8 = 6;
 pub const DAMAGE: u8 = 65;
 pub const EXPELLED: u8 = 66;
 pub const DISK: u8 = 74;

@@ -30,6 +30,7 @@ mod signals;
 mod snapshot;
 mod sql;
 mod start;
+mod status;
 mod stop;
 mod subscribe;
 mod systemd;
@@ -90,6 +91,8 @@ enum Command {
     Snapshot(snapshot::Arguments),
     /// Run SQL statements over gRPC
     Sql(sql::Arguments),
+    /// Show the health of a cluster, and whether frontends may be stopped
+    Status(status::Arguments),
     /// Print committed changes as JSON, one object per line
     Subscribe(subscribe::Arguments),
     /// Create, list and revoke tokens with which programs log in
@@ -172,6 +175,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Replay(arguments) => replay::run(arguments).boxed_local(),
         Command::Snapshot(arguments) => snapshot::run(arguments).boxed_local(),
         Command::Sql(arguments) => sql::run(arguments).boxed_local(),
+        Command::Status(arguments) => status::run(arguments).boxed_local(),
         Command::Subscribe(arguments) => subscribe::run(arguments).boxed_local(),
         Command::Token(arguments) => token::run(arguments).boxed_local(),
         Command::Upgrade(arguments) => upgrade::run(arguments).boxed_local(),

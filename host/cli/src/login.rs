@@ -27,23 +27,24 @@ const TOKEN: &str = "QUORATE_TOKEN";
 pub struct LoginArguments {
     /// User to log in as; the password comes from --password-file, from the variable
     /// QUORATE_PASSWORD, or from a prompt
-    #[arg(long, value_name = "NAME", help_heading = "Login")]
+    #[arg(long, global = true, value_name = "NAME", help_heading = "Login")]
     user: Option<String>,
     /// File whose first line is the password (of root, unless --user names another user)
-    #[arg(long, value_name = "FILE", help_heading = "Login")]
+    #[arg(long, global = true, value_name = "FILE", help_heading = "Login")]
     password_file: Option<PathBuf>,
     /// File whose first line is a token, to use instead of user and password; the variable
     /// QUORATE_TOKEN can contain the token, too
-    #[arg(long, value_name = "FILE", help_heading = "Login")]
+    #[arg(long, global = true, value_name = "FILE", help_heading = "Login")]
     #[arg(conflicts_with_all = ["user", "password_file"])]
     token_file: Option<PathBuf>,
     /// File with the CA of the frontends' certificates; implies TLS (default: the CAs that this
     /// machine trusts)
     #[arg(long, env = "QUORATE_CA_FILE", value_name = "FILE", help_heading = "Login")]
+    #[arg(global = true)]
     pub ca_file: Option<PathBuf>,
     /// File with a certificate (NAME.crt) that names the user, to use instead of a password; its
     /// key is beside it (NAME.key); implies TLS
-    #[arg(long, value_name = "FILE", help_heading = "Login")]
+    #[arg(long, global = true, value_name = "FILE", help_heading = "Login")]
     pub cert_file: Option<PathBuf>,
 }
 

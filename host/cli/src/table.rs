@@ -74,9 +74,27 @@ pub fn text(cell: &Value) -> String {
         Some(value::Value::Uint(v)) => v.to_string(),
         Some(value::Value::Double(v)) => v.to_string(),
         Some(value::Value::Text(v)) => v.clone(),
-        Some(value::Value::Bytes(v)) => std::str::from_utf8(v)
-            .map_or_else(|_| v.iter().map(|byte| format!("{byte:02x}")).collect(), str::to_owned),
+        Some(value::Value::Bytes(v)) => {
+            std::str::from_utf8(v).map_or_else(|_| hex(v), str::to_owned)
+        }
     }
+}
+
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Returns JSON without the control characters that its strings may contain as they are. So a
+/// terminal shows valid JSON.
+pub fn inert_json(json: &str) -> String {
+    let mut out = String::with_capacity(json.len());
+    for character in json.chars() {
+        match character {
+            '\u{7f}'..='\u{9f}' => out += &format!("\\u{:04x}", u32::from(character)),
+            character => out.push(character),
+        }
+    }
+    out
 }
 
 #[cfg(test)]

@@ -1,0 +1,196 @@
+//! The forms in which `quorate sql` prints results.
+
+use std::collections::BTreeSet;
+use std::io::{IsTerminal, stdout};
+
+use clap::ValueEnum;
+use quorate::proto::client::execute_response::Body;
+use quorate::proto::client::value::Value as Cell;
+use quorate::proto::client::{Column, ExecuteResponse, Row, Rows, Value};
+use serde_json::{Number, json};
+
+use crate::table;
+
+/// The type of a column with binary values.
+const BYTES: &str = "BYTES";
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    Table,
+    Vertical,
+    Json,
+    Csv,
+}
+
+impl Format {
+    /// Prints an answer. With JSON and CSV, standard output gets nothing but results.
+    pub fn print(self, response: &ExecuteResponse) -> std::io::Result<()> {
+        let is_for_people = matches!(self, Self::Table | Self::Vertical);
+        let done = format!("OK at LSN {}", response.lsn);
+        match &response.body {
+            Some(Body::Rows(rows)) => self.print_rows(rows),
+            Some(Body::Payload(bytes)) if is_for_people => {
+                table::print(&String::from_utf8_lossy(bytes))
+            }
+            Some(Body::Payload(bytes)) => self.print_rows(&Rows {
+                columns: vec![Column { name: "payload".to_owned(), r#type: BYTES.to_owned() }],
+                rows: vec![Row { values: vec![Value { value: Some(Cell::Bytes(bytes.clone())) }] }],
+            }),
+            Some(Body::Affected(_)) | None if is_for_people => table::print(&done),
+            Some(Body::Affected(_)) | None => {
+                table::print_error(&done);
+                Ok(())
+            }
+        }
+    }
+
+    fn print_rows(self, rows: &Rows) -> std::io::Result<()> {
+        match self {
+            Self::Table => table::print_rows(rows),
+            Self::Vertical => table::print(&vertical(rows)),
+            Self::Json => table::print(&json(rows)),
+            Self::Csv => {
+                // Records end with CR LF, but a terminal would get the CR escaped.
+                let end = if stdout().is_terminal() { "" } else { "\r" };
+                csv(rows).iter().try_for_each(|record| table::print(&format!("{record}{end}")))
+            }
+        }
+    }
+}
+
+/// Returns one line for each column, as MySQL's client does for `\G`.
+fn vertical(rows: &Rows) -> String {
+    let width = rows.columns.iter().map(|column| column.name.chars().count()).max().unwrap_or(0);
+    let (stars, mut lines) = ("*".repeat(27), Vec::new());
+    for (number, row) in (1_u64..).zip(&rows.rows) {
+        lines.push(format!("{stars} {number}. row {stars}"));
+        for (Column { name, .. }, value) in rows.columns.iter().zip(&row.values) {
+            let indent = " ".repeat(width - name.chars().count());
+            lines.push(format!("{indent}{name}: {}", table::text(value)));
+        }
+    }
+    if lines.is_empty() { "Empty set".to_owned() } else { lines.join("\n") }
+}
+
+/// Returns the hexadecimal digits of a value that is no text.
+fn binary(column: &Column, value: &Value) -> Option<String> {
+    let Some(Cell::Bytes(bytes)) = &value.value else { return None };
+    (column.r#type == BYTES || std::str::from_utf8(bytes).is_err()).then(|| table::hex(bytes))
+}
+
+/// Returns an array with one object for each row, in one line. The keys keep their order.
+fn json(rows: &Rows) -> String {
+    let keys = keys(&rows.columns);
+    let object = |row: &Row| {
+        let cells = keys.iter().zip(&rows.columns).zip(&row.values);
+        let field =
+            |((key, column), value)| format!("{}:{}", json!(key), json_value(column, value));
+        format!("{{{}}}", cells.map(field).collect::<Vec<_>>().join(","))
+    };
+    table::inert_json(&format!("[{}]", rows.rows.iter().map(object).collect::<Vec<_>>().join(",")))
+}
+
+/// Returns a different key for each column. A repeated name gets `_2`, `_3` and so on.
+fn keys(columns: &[Column]) -> Vec<String> {
+    let names: BTreeSet<&str> = columns.iter().map(|column| column.name.as_str()).collect();
+    let (mut keys, mut used) = (Vec::new(), BTreeSet::new());
+    for Column { name, .. } in columns {
+        let (mut key, mut number) = (name.clone(), 1);
+        while used.contains(&key) || (number > 1 && names.contains(key.as_str())) {
+            number += 1;
+            key = format!("{name}_{number}");
+        }
+        used.insert(key.clone());
+        keys.push(key);
+    }
+    keys
+}
+
+fn json_value(column: &Column, value: &Value) -> String {
+    if let Some(digits) = binary(column, value) {
+        return json!({ "hex": digits }).to_string();
+    }
+    let text = table::text(value);
+    match &value.value {
+        None => "null".to_owned(),
+        Some(Cell::Int(_) | Cell::Uint(_)) => text,
+        Some(Cell::Double(number)) if number.is_finite() => json!(number).to_string(),
+        // The text has all digits, which a double would lose.
+        Some(_) if column.r#type == "DECIMAL" && text.parse::<Number>().is_ok() => text,
+        Some(_) => json!(text).to_string(),
+    }
+}
+
+/// Returns the header and the records by RFC 4180. As in PostgreSQL, NULL is an empty field, the
+/// empty text is `""`, and a binary value is `\x` and hexadecimal digits.
+fn csv(rows: &Rows) -> Vec<String> {
+    let quoted = |text: &str| match text.is_empty() || text.contains([',', '"', '\r', '\n']) {
+        true => format!("\"{}\"", text.replace('"', "\"\"")),
+        false => text.to_owned(),
+    };
+    let field = |(column, value): (&Column, &Value)| match binary(column, value) {
+        Some(digits) => format!("\\x{digits}"),
+        None if value.value.is_none() => String::new(),
+        None => quoted(&table::text(value)),
+    };
+    let header: Vec<_> = rows.columns.iter().map(|column| quoted(&column.name)).collect();
+    let mut records = vec![header.join(",")];
+    for row in &rows.rows {
+        records.push(rows.columns.iter().zip(&row.values).map(field).collect::<Vec<_>>().join(","));
+    }
+    records
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(cells: Vec<(&str, &str, Option<Cell>)>) -> Rows {
+        let (mut columns, mut values) = (Vec::new(), Vec::new());
+        for (name, kind, value) in cells {
+            columns.push(Column { name: name.to_owned(), r#type: kind.to_owned() });
+            values.push(Value { value });
+        }
+        Rows { columns, rows: vec![Row { values }] }
+    }
+
+    fn text(text: &str) -> Option<Cell> {
+        Some(Cell::Text(text.to_owned()))
+    }
+
+    fn mixed() -> Rows {
+        row(vec![
+            ("a", "TEXT", None),
+            ("a", "TEXT", text("")),
+            ("a_2", "UINT", Some(Cell::Uint(u64::MAX))),
+            ("d", "DECIMAL", text("12345678901234567890.10")),
+            ("b", BYTES, Some(Cell::Bytes(vec![0xff, 0].into()))),
+            ("t,", "TEXT", text("\"1\"\n\u{9b}")),
+            ("n", "DOUBLE", Some(Cell::Double(f64::NAN))),
+        ])
+    }
+
+    #[test]
+    fn json_loses_no_column_digit_or_byte() {
+        let wanted = concat!(
+            r#"[{"a":null,"a_3":"","a_2":18446744073709551615,"d":12345678901234567890.10,"#,
+            r#""b":{"hex":"ff00"},"t,":"\"1\"\n\u009b","n":"NaN"}]"#
+        );
+        assert_eq!(json(&mixed()), wanted);
+        assert_eq!(json(&Rows::default()), "[]");
+    }
+
+    #[test]
+    fn csv_tells_null_from_the_empty_text_and_quotes_separators() {
+        let record = ",\"\",18446744073709551615,12345678901234567890.10,\\xff00,\
+                      \"\"\"1\"\"\n\u{9b}\",NaN";
+        assert_eq!(csv(&mixed()), ["a,a,a_2,d,b,\"t,\",n", record]);
+    }
+
+    #[test]
+    fn the_vertical_form_aligns_the_names() {
+        let shown = vertical(&row(vec![("Größe", "TEXT", None), ("b", "TEXT", text("x"))]));
+        assert!(shown.ends_with("***\nGröße: NULL\n    b: x"), "{shown}");
+        assert_eq!(vertical(&Rows::default()), "Empty set");
+    }
+}

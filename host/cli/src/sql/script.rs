@@ -1,0 +1,201 @@
+//! Cuts a script into statements, and follows its current database.
+
+use anyhow::ensure;
+use quorate_sql::limits::TEXT_BYTES_MAX;
+use quorate_sql::{CatalogStatement, ErrorKind, catalog_statement, tokens};
+
+/// The marks that end a statement, and whether they ask for one line for each column.
+const ENDS: [(&str, bool); 3] = [(";", false), ("\\g", false), ("\\G", true)];
+/// The catalog in which a session begins.
+const DEFAULT_CATALOG: &str = "default_catalog";
+
+/// A statement without the mark at its end.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Statement {
+    pub text: String,
+    pub is_vertical: bool,
+}
+
+/// The text of a script after its last complete statement.
+#[derive(Default)]
+pub struct Script {
+    rest: String,
+}
+
+impl Script {
+    /// Adds lines, and returns the statements that are complete with them. Fails if a statement is
+    /// too long.
+    pub fn push(&mut self, lines: &str) -> anyhow::Result<Vec<Statement>> {
+        self.rest.push_str(lines);
+        let fits = self.rest.len() <= TEXT_BYTES_MAX;
+        ensure!(fits, "a statement or a line has at most {TEXT_BYTES_MAX} bytes");
+        let (mut found, mut start) = (Vec::new(), 0);
+        if !lines.contains([';', '\\']) {
+            return Ok(found);
+        }
+        let all = match tokens(&self.rest) {
+            Ok(all) => all,
+            // A string or a comment goes on in the next line.
+            Err(error) if error.kind == ErrorKind::Syntax => return Ok(found),
+            Err(error) => anyhow::bail!("{}", error.reason),
+        };
+        for at in all.iter().map(|token| token.start) {
+            let end = ENDS.iter().find(|(mark, _)| self.rest[at..].starts_with(*mark));
+            let Some(&(mark, is_vertical)) = end else { continue };
+            let text = &self.rest[start..at];
+            // This fails for a mark within an executable comment.
+            let Ok(content) = tokens(text) else { continue };
+            if !content.is_empty() {
+                found.push(Statement { text: text.trim().to_owned(), is_vertical });
+            }
+            start = at + mark.len();
+        }
+        self.rest.replace_range(..start, "");
+        Ok(found)
+    }
+
+    /// Returns whether no statement has begun.
+    pub fn is_empty(&self) -> bool {
+        tokens(&self.rest).is_ok_and(|all| all.is_empty())
+    }
+
+    /// Returns the last statement, which needs no mark at its end.
+    pub fn finish(&mut self) -> Option<Statement> {
+        let last = (!self.is_empty()).then(|| whole(self.rest.trim()));
+        self.rest.clear();
+        last
+    }
+}
+
+fn whole(text: &str) -> Statement {
+    Statement { text: text.to_owned(), is_vertical: false }
+}
+
+/// Returns the statements of an argument. A text that cannot be cut, or has no statement, is left
+/// for the frontend to judge.
+pub fn of_argument(text: &str) -> Vec<Statement> {
+    let mut script = Script::default();
+    let Ok(mut found) = script.push(text) else { return vec![whole(text)] };
+    found.extend(script.finish());
+    if found.is_empty() { vec![whole(text)] } else { found }
+}
+
+/// Returns whether the effect of a statement ends with its session.
+pub fn changes_session(text: &str) -> bool {
+    let all = tokens(text).unwrap_or_default();
+    let [first, rest @ ..] = all.as_slice() else { return false };
+    let lasts = rest.iter().take(2).any(|it| it.is_any(&["GLOBAL", "PASSWORD"]))
+        || rest.first().is_some_and(|it| it.is_word("DEFAULT"))
+        || matches!(catalog_statement(text), Ok(CatalogStatement::SetCatalog(_)));
+    first.is_any(&["SET", "EXECUTE"]) && !lasts
+}
+
+/// The catalog and the database that a script has chosen. Each request names them, because it runs
+/// in a new session.
+#[derive(Default)]
+pub struct Place {
+    catalog: Option<String>,
+    database: Option<String>,
+}
+
+impl Place {
+    /// Notes the effect of a statement that has succeeded. A dropped place is left, because all
+    /// later requests would fail there.
+    pub fn follow(&mut self, text: &str) {
+        let catalog = self.catalog.as_deref().unwrap_or(DEFAULT_CATALOG);
+        let is_here = |name: &str| name.eq_ignore_ascii_case(catalog);
+        match catalog_statement(text) {
+            Ok(CatalogStatement::Use(name)) => {
+                self.catalog = name.catalog.or(self.catalog.take());
+                self.database = Some(name.name);
+            }
+            Ok(CatalogStatement::SetCatalog(name)) => {
+                *self = Self { catalog: Some(name), database: None };
+            }
+            Ok(CatalogStatement::DropDatabase(it))
+                if it.name.catalog.as_deref().is_none_or(is_here) =>
+            {
+                self.database.take_if(|name| name.eq_ignore_ascii_case(&it.name.name));
+            }
+            Ok(CatalogStatement::DropCatalog(it)) if is_here(&it.name) => *self = Self::default(),
+            _ => {}
+        }
+    }
+
+    /// Returns the field `database` of a request.
+    pub fn database(&self) -> String {
+        match (&self.catalog, &self.database) {
+            (None, database) => database.clone().unwrap_or_default(),
+            (Some(catalog), Some(database)) => format!("{catalog}.{database}"),
+            // The field cannot name a catalog alone, and every catalog has this database.
+            (Some(catalog), None) => format!("{catalog}.information_schema"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    fn cut(text: &str) -> Vec<String> {
+        let show = |it: Statement| format!("{}{}", it.text, if it.is_vertical { "!" } else { "" });
+        of_argument(text).into_iter().map(show).collect()
+    }
+
+    #[test]
+    fn statements_end_with_a_semicolon_or_a_backslash_and_g() {
+        assert_eq!(cut(r"a; b\G c \g d\G;; e\Gf"), ["a", "b!", "c", "d!", "e!", "f"]);
+        assert_eq!(cut("a\\G -- done"), ["a!"]);
+    }
+
+    #[test]
+    fn strings_names_and_comments_end_no_statement() {
+        for text in [
+            r#"a '\G;' "\g;" `\G;` b"#,
+            r"a 'it\'s; \G' b",
+            "a /* \\G; */ -- \\G;\n # \\G;\n b",
+            r"a /*! b; c\G */ d",
+            r"a 'open\G",
+            "",
+        ] {
+            assert_eq!(cut(text), [text]);
+        }
+    }
+
+    #[test]
+    fn a_statement_can_have_many_lines_and_a_limited_length() {
+        let mut script = Script::default();
+        assert_eq!(script.push("SELECT 'a;\r\n").unwrap(), []);
+        assert!(!script.is_empty());
+        assert_eq!(script.push("b'; -- c\r\n").unwrap(), [whole("SELECT 'a;\r\nb'")]);
+        assert_eq!(script.finish(), None);
+        assert!(script.push(&"x".repeat(TEXT_BYTES_MAX + 1)).is_err());
+    }
+
+    #[test]
+    fn later_statements_run_in_the_chosen_place() {
+        let mut place = Place::default();
+        for (statement, wanted) in [
+            ("USE shop", "shop"),
+            ("SELECT 1", "shop"),
+            ("DROP DATABASE lake.shop", "shop"),
+            ("DROP DATABASE shop", ""),
+            ("SET CATALOG lake", "lake.information_schema"),
+            ("USE shop", "lake.shop"),
+            ("USE sea.fish", "sea.fish"),
+            ("DROP CATALOG sea", ""),
+        ] {
+            place.follow(statement);
+            assert_eq!(place.database(), wanted, "{statement}");
+        }
+    }
+
+    #[test]
+    fn settings_of_a_session_are_told_from_lasting_ones() {
+        assert!(["SET a = 1", "SET a = DEFAULT", "SET ROLE r"].into_iter().all(changes_session));
+        let lasting =
+            ["SET GLOBAL a = 1", "SET @@global.a = 1", "SET DEFAULT ROLE r TO u", "USE a"];
+        assert!(!lasting.into_iter().any(changes_session));
+    }
+}
