@@ -80,7 +80,7 @@ impl Session {
             if FAREWELLS.contains(&word.as_str()) && script.is_empty() {
                 break;
             }
-            let statements = match line.strip_prefix('\u{feff}').unwrap_or(&line) {
+            let statements: Vec<_> = match line.strip_prefix('\u{feff}').unwrap_or(&line) {
                 _ if line.is_empty() => script.finish().into_iter().collect(),
                 line => script.push(line).with_context(|| format!("line {number}"))?,
             };

@@ -17,9 +17,11 @@ const OTHER_PORTS: [(&str, &str); 4] = [
     (":9010", "other frontends"),
 ];
 /// Parts of the errors with which a call ends if the port speaks no gRPC.
-const NO_GRPC: [&str; 4] = [
+const NO_GRPC: [&str; 6] = [
     "h2 protocol error: http2 error",
     "transport error",
+    "connection error",
+    "operation was canceled",
     "grpc-status header missing",
     "invalid compression flag",
 ];

@@ -32,8 +32,8 @@ impl Call<'_> {
         Ok(reply(config(&warehouse)))
     }
 
-    /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees, so
-    /// that nobody can try out URLs to learn the folder and the name of a warehouse.
+    /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees,
+    /// so that nobody can try out URLs to learn the folder and the name of a warehouse.
     fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
         let store = self.scope.store;
         let by_url = || {
