@@ -23,33 +23,8 @@ find_program() {
     return 1
 }
 
-# Exports LOG_DIR and PID_DIR, which files of StarRocks have for the scripts. Other keys in
-# upper case, such as JAVA_OPTS or PATH, have no effect. Replaces ${NAME} in a value by the
-# environment variable, but not in the text that replaced it.
-export_folders() {
-    local line key value name expanded
-    while IFS= read -r line || [ -n "$line" ]; do
-        [[ $line =~ ^[[:space:]]*(LOG_DIR|PID_DIR)[[:space:]]*=[[:space:]]*(.*[^[:space:]])[[:space:]]*$ ]] || continue
-        key=${BASH_REMATCH[1]} value=${BASH_REMATCH[2]} expanded=
-        value=${value#\"} value=${value%\"}
-        while [[ $value == *'${'*'}'* ]]; do
-            expanded+=${value%%'${'*} value=${value#*'${'}
-            name=${value%%'}'*} value=${value#*'}'}
-            if [[ ! $name =~ ^[A-Za-z_][A-Za-z0-9_]*$ ]] || [ -z "${!name+set}" ]; then
-                echo "$1: $key: the environment variable \${$name} is not set" >&2
-                return 2
-            fi
-            expanded+=${!name}
-        done
-        export "$key=$expanded$value"
-    done <"$1"
-}
-
 program=$(find_program)
 if [ -z "${QUORATE_CONF:-}" ] && [ -f "$home/conf/fe.conf" ]; then
     export QUORATE_CONF=$home/conf/fe.conf
-fi
-if [ -n "${QUORATE_CONF:-}" ]; then
-    export_folders "$QUORATE_CONF"
 fi
 cd "$home"

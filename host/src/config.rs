@@ -11,11 +11,16 @@
 
 mod address;
 mod dynamic;
+mod earlier;
+mod environment;
 mod file;
+mod forms;
 mod keys;
 mod logs;
+mod names;
 pub mod networks;
 mod places;
+pub mod reader;
 mod stop;
 mod tls;
 
@@ -30,10 +35,12 @@ use clap::ValueEnum;
 use tracing_subscriber::EnvFilter;
 
 pub use dynamic::{DynamicConfig, SetError};
-pub use file::{expand, parse};
+pub use earlier::{check_meta_dir, earlier_meta_dir, has_data};
+pub use environment::{check_environment, from_environment, from_scripts};
+pub use file::{expand, parse, parse_option};
 pub use keys::{KEYS, Key, Kind, Scope};
-pub use stop::StopDelay;
 pub use logs::LogSettings;
+pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
 
 use networks::{Network, Trusted};
@@ -220,7 +227,13 @@ impl Config {
     /// Returns the first value that is not valid for its key, two keys with the same port, or the
     /// reason why no address can be chosen.
     pub fn from_settings(settings: &Settings) -> Result<Self, ConfigError> {
-        Self::on(settings, &ThisMachine)
+        let mut settings = settings.clone();
+        for (name, setting) in &mut settings {
+            let Some(key) = keys::lookup(name) else { continue };
+            setting.value = key.normal(&setting.value);
+            places::check_path(key, setting)?;
+        }
+        Self::on(&settings, &ThisMachine)
     }
 
     fn on(settings: &Settings, machine: &dyn Machine) -> Result<Self, ConfigError> {
@@ -231,9 +244,9 @@ impl Config {
                 // StarRocks writes 0.0.0.0 if no address is set.
                 .filter(|text| !matches!(*text, "" | "0.0.0.0")),
             priority_networks: get("priority_networks").networks()?,
-            by_name: match get("host_type").text() {
-                "FQDN" | "fqdn" => true,
-                "IP" | "ip" => false,
+            by_name: match get("host_type").text().to_ascii_uppercase().as_str() {
+                "FQDN" => true,
+                "IP" => false,
                 _ => return Err(get("host_type").wrong("IP or FQDN")),
             },
         };
@@ -333,33 +346,6 @@ pub fn text<'a>(settings: &'a Settings, key: &str) -> &'a str {
     Value::of(settings, key).text()
 }
 
-/// Returns the settings from `LOG_DIR` and `PID_DIR`, which the start scripts export as those of
-/// StarRocks do. All other sources override them.
-pub fn from_scripts(variables: impl Iterator<Item = (String, String)>) -> Settings {
-    variables
-        .filter_map(|(name, value)| {
-            let key = match name.as_str() {
-                "LOG_DIR" => "sys_log_dir",
-                "PID_DIR" => "pid_dir",
-                _ => return None,
-            };
-            Some((key.to_owned(), Setting { value, source_name: name }))
-        })
-        .collect()
-}
-
-/// Returns the settings from the environment: variables named `QUORATE_` plus a known key. Ignores
-/// other variables, and keys that can only be set for the whole cluster.
-pub fn from_environment(variables: impl Iterator<Item = (String, String)>) -> Settings {
-    variables
-        .filter_map(|(name, value)| {
-            let key = name.strip_prefix("QUORATE_")?.to_ascii_lowercase();
-            let known = keys::lookup(&key).filter(|known| known.scope != Scope::Cluster)?;
-            Some((known.name.to_owned(), Setting { value, source_name: name }))
-        })
-        .collect()
-}
-
 /// A key and its setting, if it is set.
 struct Value<'a> {
     key: &'static Key,
@@ -388,9 +374,10 @@ impl<'a> Value<'a> {
         networks::list(self.text()).map_err(wrong)
     }
 
-    /// Returns the parts of a list separated by `;`.
+    /// Returns the parts of a list separated by `;`, commas or blanks.
     fn list(&self) -> Vec<String> {
-        let parts = self.text().split(';').map(str::trim).filter(|part| !part.is_empty());
+        let parts =
+            self.text().split([';', ',', ' ']).map(str::trim).filter(|part| !part.is_empty());
         parts.map(str::to_owned).collect()
     }
 
@@ -407,10 +394,10 @@ impl<'a> Value<'a> {
     }
 
     fn log_filter(&self) -> Result<String, ConfigError> {
-        match EnvFilter::try_new(self.text()) {
-            Ok(_) => Ok(self.text().to_owned()),
-            Err(_) => Err(self.wrong("a log filter, such as info,openraft=warn")),
-        }
+        let filter = forms::log_filter(self.text());
+        filter.filter(|filter| EnvFilter::try_new(filter).is_ok()).ok_or_else(|| {
+            self.wrong("error, warn, info, debug, trace, or a filter such as info,quorate=debug")
+        })
     }
 
     fn wrong(&self, expected: &str) -> ConfigError {
@@ -432,67 +419,4 @@ pub(crate) fn settings(pairs: &[(&str, &str)]) -> Settings {
 }
 
 #[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn a_value_that_does_not_fit_its_key_is_named_with_key_and_source() {
-        for (key, value) in [
-            ("http_port", "x"),
-            ("http_port", "0"),
-            ("http_port", "70000"),
-            ("rest_port", "0"),
-            ("bind_address", "h"),
-            ("election_profile", "slow"),
-            ("priority_networks", "eth0"),
-            ("trusted_networks", "all"),
-            ("peer_networks", "10.0.0.0/33"),
-            ("public_metrics", "yes"),
-            ("tls", "on"),
-            ("host_type", "DNS"),
-            ("module_engine", "jit"),
-        ] {
-            let error = Config::from_settings(&settings(&[(key, value)])).unwrap_err();
-            assert_eq!(error.source_name, "test");
-            assert!(error.message.contains(key) && error.message.contains(value), "{error}");
-        }
-        let error = Config::from_settings(&settings(&[("priority_networks", "192.0.2.255/32")]));
-        let error = error.unwrap_err();
-        assert_eq!(error.source_name, "test");
-        assert!(error.message.contains("127.0.0.1 (lo)"), "{error}");
-    }
-
-    #[test]
-    fn a_file_written_for_starrocks_means_no_address_by_all_addresses() {
-        let config = Config::from_settings(&settings(&[("frontend_address", "0.0.0.0")])).unwrap();
-        assert_eq!(config.frontend_address, "127.0.0.1");
-    }
-
-    #[test]
-    fn two_services_cannot_share_a_port() {
-        for key in ["rpc_port", "rest_port"] {
-            let error = Config::from_settings(&settings(&[(key, "9030")])).unwrap_err();
-            assert!(error.message.contains("9030") && error.message.contains(key), "{error}");
-        }
-    }
-
-    #[test]
-    fn the_defaults_are_those_of_the_key_table() {
-        let config = Config::from_settings(&Settings::new()).unwrap();
-        assert_eq!((config.edit_log_port, config.http_port), (9010, 8030));
-        assert_eq!(config.rest_port, None);
-        assert_eq!(config.frontend_address, "127.0.0.1");
-        assert_eq!(config.bind_address.to_string(), "127.0.0.1");
-        assert!(config.trusted.networks().is_empty());
-        assert_eq!(config.election_profile, ElectionProfile::Fast);
-    }
-
-    #[test]
-    fn only_known_keys_are_taken_from_the_environment() {
-        let variables = [("QUORATE_HTTP_PORT", "1"), ("QUORATE_OTHER", "2"), ("PATH", "3")]
-            .map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let found = from_environment(variables.into_iter());
-        assert_eq!(found.keys().collect::<Vec<_>>(), ["http_port"]);
-    }
-}
+mod tests;

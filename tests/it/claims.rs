@@ -47,6 +47,7 @@ fn a_warehouse_never_overlaps_the_folders_of_any_frontend() {
     for folder in ["conf", "run"] {
         std::fs::create_dir(at(folder)).expect("a test may create folders");
     }
+    std::fs::write(at("conf/keys"), "").expect("a test may write files");
     let cluster = Cluster::start_prepared(dir.path(), 2, None, |number, frontend| {
         frontend.configure("storage_keys_file", at("run/../conf/keys").display());
         if number == 1 {

@@ -55,6 +55,7 @@ mod repair_guide;
 mod rest;
 mod secure_clients;
 mod sessions;
+mod settings;
 mod shadow;
 mod sim;
 mod start;

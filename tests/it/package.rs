@@ -191,7 +191,7 @@ fn the_service_tells_systemd_when_it_serves_lives_and_stops() {
 }
 
 #[test]
-fn the_start_scripts_take_nothing_but_folders_from_the_configuration() {
+fn the_start_scripts_leave_the_configuration_to_the_program() {
     let dir = crate::folder();
     let path = |name: &str| dir.path().join(name);
     for folder in ["bin", "conf"] {
@@ -213,9 +213,12 @@ fn the_start_scripts_take_nothing_but_folders_from_the_configuration() {
     };
     let shown = run("LOG_DIR = /a$b/${FOLDER}/c\nPID_DIR=\"/run\"\nPATH = /evil\nUID = 5\n\
                      LD_PRELOAD = /evil.so\nJAVA_OPTS = -X\n");
-    let shown = shown.expect(0, &["LOG_DIR=/a$b//folder${FOLDER}/c\n", "PID_DIR=/run\n"]);
+    let shown = shown.expect(0, &["QUORATE_CONF=", "STARROCKS_HOME="]);
     assert!(!shown.contains("evil") && !shown.contains("JAVA_OPTS"), "{shown}");
-    run("LOG_DIR = ${MISSING}/log").expect(2, &["LOG_DIR", "${MISSING} is not set"]);
+    fs::remove_file(path("bin/quorate")).expect("the file exists");
+    let linked = std::os::unix::fs::symlink(quorate_tests::binary(), path("bin/quorate"));
+    linked.expect("a test may create links");
+    run("LOG_DIR = ${MISSING}/log").expect(2, &["fe.conf:1", "${MISSING} is not set"]);
 }
 
 /// Returns the names of metrics in a text.

@@ -14,6 +14,7 @@ mod cluster;
 mod convert;
 mod daemon;
 mod dev;
+mod doctor;
 mod exit;
 mod interval;
 mod lake;
@@ -76,6 +77,8 @@ enum Command {
     Cluster(cluster::Arguments),
     /// Convert a data directory or a backup of release df14fc4 into a new data directory
     Convert(convert::Arguments),
+    /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
+    Doctor(doctor::Arguments),
     /// Look after the files of an Iceberg catalog
     Lake(lake::Arguments),
     /// Write the manual pages and the completions for shells
@@ -168,6 +171,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
         Command::Cluster(arguments) => cluster::run(arguments).boxed_local(),
         Command::Convert(arguments) => convert::run(arguments).boxed_local(),
+        Command::Doctor(arguments) => doctor::run(arguments).boxed_local(),
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
         Command::Module(arguments) => module::run(arguments).boxed_local(),

@@ -80,7 +80,9 @@ impl LoginArguments {
         ask: impl AsyncFnOnce(&str) -> Result<Option<String>, Exit>,
     ) -> Result<Credentials, Exit> {
         if let Some(file) = &self.token_file {
-            return Ok(Credentials::Token(first_line(file).map_err(Exit::usage)?));
+            return Ok(Credentials::Token(
+                first_line(file).map_err(Exit::usage)?.trim().to_owned(),
+            ));
         }
         let names_user = self.user.is_some() || self.password_file.is_some();
         if let (false, Some(token)) = (names_user, token.filter(|token| !token.is_empty())) {
@@ -113,11 +115,8 @@ pub struct Access {
 
 /// Returns the first line of a file with a secret.
 pub fn first_line(file: &Path) -> anyhow::Result<String> {
-    let name = file.display();
-    let text = std::fs::read_to_string(file).with_context(|| format!("cannot read {name}"))?;
-    let line = text.lines().next().unwrap_or_default().to_owned();
-    ensure!(!line.is_empty(), "the first line of {name} is empty");
-    Ok(line)
+    let line = quorate::config::reader::first_line(file);
+    line.with_context(|| format!("cannot read {}", file.display()))
 }
 
 impl Credentials {

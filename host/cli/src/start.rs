@@ -200,9 +200,20 @@ fn root_password(
     password.map(Some).with_context(|| format!("cannot use the password in {}", file.display()))
 }
 
-/// Returns the configuration that results from the arguments, and warnings about it.
+/// Returns the configuration of a start, and warnings about it. Checks each file that it names.
 pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
-    let (mut settings, warnings) = arguments.source.read().map_err(Exit::usage)?;
+    let (config, mut warnings) = settings(arguments)?;
+    warnings.extend(quorate::server::check_files(&config).map_err(Exit::usage)?);
+    // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
+    if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
+        warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));
+    }
+    Ok((config, warnings))
+}
+
+/// Returns the configuration that results from the arguments, and warnings about it.
+pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
+    let (mut settings, mut warnings) = arguments.source.read().map_err(Exit::usage)?;
     if let Some(host_type) = &arguments.host_type {
         let (value, source_name) = (host_type.to_ascii_uppercase(), "--host_type".to_owned());
         settings.insert("host_type".to_owned(), Setting { value, source_name });
@@ -214,6 +225,7 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     let mut config = Config::from_settings(&settings).map_err(|error| {
         Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
     })?;
+    warnings.extend(quorate::server::keep_short_name(&mut config));
     let in_background = arguments.daemon || arguments.started_as_daemon;
     if in_background && config.logs.to_console {
         return Err(Exit::usage(anyhow!(

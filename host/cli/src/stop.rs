@@ -1,12 +1,11 @@
 //! `quorate stop`: stops the frontend that runs on a data directory of this machine.
 
 use std::os::fd::OwnedFd;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
-use quorate::config;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio::time::{Instant, timeout};
 
@@ -32,8 +31,7 @@ pub struct Arguments {
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let (settings, _) = arguments.source.read().map_err(Exit::usage)?;
-    let meta_dir = PathBuf::from(config::text(&settings, "meta_dir"));
+    let meta_dir = arguments.source.meta_dir_in_use().map_err(Exit::usage)?;
     let Some((process, handle)) = find(&meta_dir)? else {
         table::print_error(&format!("no frontend runs on data directory {}", meta_dir.display()));
         return Ok(());

@@ -9,12 +9,13 @@
 //! | nothing | 127.0.0.1 | 127.0.0.1 |
 //! | `priority_networks` | this machine's address in the first network that has one; the lowest if there are several | that address |
 //! | `frontend_address` | that address, or this machine's address that the name resolves to | as written |
-//! | `host_type = FQDN` | this machine's address that its host name resolves to | its host name |
+//! | `host_type = FQDN` | this machine's address that its host name resolves to | its full name, as `hostname -f` prints it |
 //! | `bind_address` | that address | that address; if it is 0.0.0.0, this machine's only address |
 //!
 //! For the listening address, `bind_address` takes precedence over `priority_networks`. For the
 //! host, `frontend_address` takes precedence over `host_type`, and `host_type` over the other keys.
 
+use std::ffi::{CStr, CString};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
 
@@ -29,6 +30,8 @@ pub(super) trait Machine {
     fn interfaces(&self) -> io::Result<Vec<(String, IpAddr)>>;
     /// Returns the host name.
     fn host_name(&self) -> io::Result<String>;
+    /// Returns the canonical name for a host name, if the resolver knows one.
+    fn full_name(&self, name: &str) -> Option<String>;
     /// Returns the addresses that a host name resolves to.
     fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>>;
 }
@@ -43,6 +46,25 @@ impl Machine for ThisMachine {
 
     fn host_name(&self) -> io::Result<String> {
         Ok(std::fs::read_to_string(HOST_NAME_FILE)?.trim().to_owned())
+    }
+
+    #[expect(unsafe_code, reason = "the standard library does not return canonical names")]
+    fn full_name(&self, name: &str) -> Option<String> {
+        let name = CString::new(name).ok()?;
+        // SAFETY: zeros are valid hints. After a success, `found` is a list with at least one
+        // entry, whose name is null or a C string. The name is copied before the list is freed.
+        unsafe {
+            let hints = libc::addrinfo { ai_flags: libc::AI_CANONNAME, ..std::mem::zeroed() };
+            let mut found = std::ptr::null_mut();
+            if libc::getaddrinfo(name.as_ptr(), std::ptr::null(), &hints, &mut found) != 0 {
+                return None;
+            }
+            let full = (*found).ai_canonname;
+            let full =
+                (!full.is_null()).then(|| CStr::from_ptr(full).to_string_lossy().into_owned());
+            libc::freeaddrinfo(found);
+            full
+        }
     }
 
     fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
@@ -167,7 +189,7 @@ fn preferred(networks: &[Network], own: &[(String, IpAddr)]) -> Result<IpAddr, R
     })
 }
 
-/// Returns this machine's host name. Fails if the name does not resolve to `bind`. If `bind` is
+/// Returns this machine's full name. Fails if the name does not resolve to `bind`. If `bind` is
 /// `None` or 0.0.0.0, the name must resolve to an address of this machine that is not a loopback
 /// address.
 fn own_name(
@@ -186,7 +208,15 @@ fn own_name(
         None => !address.is_loopback() && own.iter().any(|(_, own)| own == address),
     };
     if found.iter().any(suits) {
-        return Ok(name);
+        // A line of /etc/hosts can begin with a name that is not this machine's own.
+        let is_longer = |full: &String| {
+            full.to_ascii_lowercase().starts_with(&format!("{}.", name.to_ascii_lowercase()))
+        };
+        let leads_here = |full: &String| {
+            resolve(full, "host_type", machine).is_ok_and(|found| found.iter().any(suits))
+        };
+        let full = machine.full_name(&name).filter(is_longer).filter(leads_here);
+        return Ok(full.unwrap_or(name));
     }
     let outward: Vec<_> =
         own.iter().filter(|(_, address)| !address.is_loopback()).cloned().collect();

@@ -80,7 +80,9 @@ impl Config {
     /// # Errors
     /// See [`SetError`].
     pub fn check_set(&self, name: &str, value: &str) -> Result<&'static Key, SetError> {
-        let key = keys::lookup(name).ok_or_else(|| SetError::Unknown(name.to_owned()))?;
+        let key = keys::lookup(&name.trim().to_ascii_lowercase());
+        let key = key.ok_or_else(|| SetError::Unknown(name.to_owned()))?;
+        let value: &str = &key.normal(value);
         match key.scope {
             Scope::Start => Err(SetError::Fixed(key.name)),
             Scope::Cluster if key.kind == Kind::Flag && value != "true" && value != "false" => {

@@ -1,57 +1,87 @@
 //! Parser for `fe.conf`, a file with lines of the form `key = value`.
 
-use super::{ConfigError, Scope, Setting, Settings, keys};
+use super::environment::key_of_script;
+use super::reader::{self, Doubt, Entry};
+use super::{ConfigError, Scope, Setting, Settings, names};
 
-/// Parses the text of a configuration file. Returns the settings, and a warning for each key that
-/// this version does not know or that can only be set for the whole cluster. Files written for
-/// StarRocks contain many unknown keys.
+/// Parses the text of a configuration file, in the forms of [`reader`]. Returns the settings, and a
+/// warning for each key that this version does not know or that can only be set for the whole
+/// cluster. Files written for StarRocks contain many unknown keys.
 ///
-/// Skips empty lines, lines that begin with `#`, and keys in upper case, which belong to the start
-/// scripts. A value may be in double quotes. If a key occurs more than once, the last value counts.
+/// Of the names in upper case that belong to StarRocks' start scripts, `LOG_DIR` and `PID_DIR`
+/// count unless the file also has their keys. If a key occurs twice, the last value counts.
 ///
 /// # Errors
-/// Returns the first line that is not of the form `key = value`.
+/// Returns the first line that is not of the form `key = value`, that can be read in two ways, or
+/// that has a slip in a key which protects something.
 pub fn parse(name: &str, text: &str) -> Result<(Settings, Vec<String>), ConfigError> {
-    let mut settings = Settings::new();
-    let mut warnings = Vec::new();
-    for (number, line) in text.lines().enumerate() {
-        let line = line.trim();
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let source_name = format!("{name}:{}", number + 1);
-        let wrong = |message: String| ConfigError {
-            source_name: source_name.clone(),
-            message,
-            transient: false,
+    let (mut settings, mut of_scripts) = (Settings::new(), Settings::new());
+    let (mut warnings, mut unused) = (Vec::new(), Vec::new());
+    for (number, entry) in reader::entries(text) {
+        let source_name = format!("{name}:{number}");
+        let Entry::Pair(written, value) = entry else {
+            let message = "this line is not of the form key = value; a remark begins with #";
+            return Err(ConfigError { source_name, message: message.to_owned(), transient: false });
         };
-        let (key, value) = line
-            .split_once('=')
-            .map(|(key, value)| (key.trim(), value.trim()))
-            .filter(|(key, _)| is_key(key))
-            .ok_or_else(|| wrong(format!("'{line}' is not of the form key = value")))?;
-        let value = match value.strip_prefix('"') {
-            None => value,
-            Some(rest) => rest
-                .strip_suffix('"')
-                .ok_or_else(|| wrong(format!("the value of {key} has no closing quote")))?,
+        let key = names::key(&written).filter(|key| key.scope != Scope::Cluster);
+        let (key, of_script) = (key.map(|key| key.name), key_of_script(&written));
+        let counts = |doubt: &Doubt| match doubt {
+            Doubt::Remark => false,
+            Doubt::Quote if !is_of_script(&written) => true,
+            _ => key.or(of_script).is_some(),
         };
-        if key.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_') {
-            continue;
+        if let Some(doubt) = value.doubt.filter(counts) {
+            let message = format!("the value of {written} {}", doubt.advice());
+            return Err(ConfigError { source_name, message, transient: false });
         }
-        match keys::lookup(key) {
-            Some(known) if known.scope == Scope::Cluster => warnings.push(format!(
-                "{source_name}: '{key}' is a setting of the whole cluster and ignored here; set it \
-                 with ADMIN SET FRONTEND CONFIG"
-            )),
-            Some(known) => {
-                let value = value.to_owned();
-                settings.insert(known.name.to_owned(), Setting { value, source_name });
+        let setting = Setting { value: value.text, source_name };
+        match (key, of_script) {
+            (Some(key), None) => {
+                let old = settings.insert(key.to_owned(), setting.clone());
+                if let Some(old) = old.filter(|old| old.value != setting.value) {
+                    let (here, there) = (setting.source_name, old.source_name);
+                    warnings.push(format!("{here}: {key} replaces the value in {there}"));
+                }
             }
-            None => warnings.push(format!("{source_name}: unknown key '{key}' is ignored")),
+            (_, Some(key)) => drop(of_scripts.insert(key.to_owned(), setting)),
+            (None, None) => unused.push((written, setting)),
         }
     }
-    Ok((settings, warnings))
+    for (written, setting) in unused {
+        let unknown = || format!("{}: unknown key '{written}' is ignored", setting.source_name);
+        let warning = names::unused(&written, &setting, &settings)?;
+        warnings.extend(warning.or_else(|| (!is_of_script(&written)).then(unknown)));
+    }
+    of_scripts.extend(settings);
+    Ok((of_scripts, warnings))
+}
+
+fn is_of_script(name: &str) -> bool {
+    !name.contains(char::is_lowercase)
+}
+
+/// Parses the argument of `--set`. A shell has read it before, so it has no remarks.
+///
+/// # Errors
+/// If it is not `key=value` with a key that a frontend can have.
+pub fn parse_option(option: &str) -> Result<(String, Setting), ConfigError> {
+    let source_name = "--set:1".to_owned();
+    let wrong =
+        |message| ConfigError { source_name: source_name.clone(), message, transient: false };
+    let pair = option.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
+    let (name, value) =
+        pair.ok_or_else(|| wrong(format!("'{option}' is not of the form key = value")))?;
+    let value = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(value);
+    let setting = Setting { value: value.to_owned(), source_name: source_name.clone() };
+    let key = names::key(name).filter(|key| key.scope != Scope::Cluster).map(|key| key.name);
+    if let Some(key) = key.or(key_of_script(name)) {
+        return Ok((key.to_owned(), setting));
+    }
+    let warning = names::unused(name, &setting, &Settings::new())?.unwrap_or_default();
+    Err(wrong(match warning.split_once(": ") {
+        Some((_, reason)) => reason.replace(" is ignored", ""),
+        None => format!("unknown key '{name}'; docs/configuration.md lists all keys"),
+    }))
 }
 
 /// Replaces each `${NAME}` in the values with the environment variable `NAME`, as StarRocks does.
@@ -83,10 +113,6 @@ pub fn expand(
     Ok(())
 }
 
-fn is_key(text: &str) -> bool {
-    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.')
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -98,6 +124,35 @@ mod tests {
             let error = parse("fe.conf", text).unwrap_err();
             assert_eq!(error.source_name, format!("fe.conf:{line}"), "{error}");
         }
+    }
+
+    #[test]
+    fn a_protecting_key_counts_in_any_case_and_a_slip_in_it_stops() {
+        let (settings, _) = parse("f", "TLS = require\nRoot-Password-File: pw").unwrap();
+        assert_eq!(settings.keys().collect::<Vec<_>>(), ["root_password_file", "tls"]);
+        for (line, right) in [
+            ("root_pasword_file = secret", "root_password_file"),
+            ("root_password = secret", "root_password_file"),
+            ("TSL = require", "tls"),
+            ("metadri = /m", "meta_dir"),
+            ("require_module_signatures = true", "ADMIN SET"),
+        ] {
+            for error in [parse("f", line).unwrap_err(), parse_option(line).unwrap_err()] {
+                let message = error.message;
+                assert!(message.contains(right) && !message.contains("secret"), "{message}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_file_of_starrocks_gives_its_folders_and_ports() {
+        let text = "LOG_DIR = '/l' # logs\nPID_DIR = /p\npid_dir = /q\nDATE = \"$(date +%Y)\"\n\
+                    JAVA_OPTS=\"-Xmx8g \\\n -Da=b\" # heap\nexport JAVA_HOME=/j\nrpc_port = 1\n\
+                    mysql_service_nio_enabled = true\ntmp_dir = /t\naudit_log_dir = /a";
+        let (settings, warnings) = parse("fe.conf", text).unwrap();
+        let values: Vec<_> = settings.values().map(|setting| &setting.value).collect();
+        assert_eq!(values, ["/q", "1", "/l"]);
+        assert_eq!(warnings.len(), 3, "{warnings:?}");
     }
 
     #[test]
@@ -133,7 +188,7 @@ mod tests {
     fn comments_blanks_quotes_and_repetitions_are_as_in_starrocks() {
         let text = "# ports\n\n http_port=8031\nhttp_port = \"8032\"\r\nmeta_dir = a = b";
         let (settings, warnings) = parse("fe.conf", text).unwrap();
-        assert!(warnings.is_empty());
+        assert_eq!(warnings, ["fe.conf:4: http_port replaces the value in fe.conf:3"]);
         assert_eq!(settings["http_port"].value, "8032");
         assert_eq!(settings["http_port"].source_name, "fe.conf:4");
         assert_eq!(settings["meta_dir"].value, "a = b");

@@ -96,12 +96,12 @@ fn mask(bits: u128, width: u8, prefix: u8) -> u128 {
     bits.checked_shr(rest).and_then(|kept| kept.checked_shl(rest)).unwrap_or(0)
 }
 
-/// Parses a list of networks separated by `;`. Ignores empty parts.
+/// Parses a list of networks separated by `;` or commas. Ignores empty parts.
 ///
 /// # Errors
 /// If a part is not a network.
 pub fn list(text: &str) -> Result<Vec<Network>, NotANetwork> {
-    let parts = text.split(';').map(str::trim).filter(|part| !part.is_empty());
+    let parts = text.split([';', ',']).map(str::trim).filter(|part| !part.is_empty());
     parts.map(str::parse).collect()
 }
 

@@ -2,9 +2,36 @@
 
 use std::path::{Path, PathBuf};
 
-use super::Config;
+use super::earlier::{for_shell, has_data};
+use super::{Config, ConfigError, Key, Setting, forms};
+
+/// Checks that the value of a key for a folder or file has nothing left that a shell would remove.
+pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError> {
+    let Setting { value, source_name } = setting;
+    let is_path = key.name.ends_with("_dir") || key.name.ends_with("_file");
+    let Some(advice) = is_path.then(|| forms::path_advice(value)).flatten() else { return Ok(()) };
+    let mut message = format!("{} is '{value}', but {advice}", key.name);
+    if has_data(Path::new(value)) {
+        let folder = for_shell(Path::new(value));
+        message += &format!(
+            ". An earlier release has put data into {folder}: stop the frontend, and move that \
+             folder to the path that you write, or the frontend starts without its data"
+        );
+    }
+    Err(ConfigError { source_name: source_name.clone(), message, transient: false })
+}
 
 impl Config {
+    /// Returns the settings from which this configuration was made.
+    pub(crate) fn settings(&self) -> &super::Settings {
+        &self.settings
+    }
+
+    /// Returns the source of a key's value, such as `fe.conf:3`.
+    pub fn source_of(&self, key: &str) -> &str {
+        self.settings.get(key).map_or("defaults", |setting| &setting.source_name)
+    }
+
     /// Returns the folders and files of the frontend itself, each with its name for messages.
     pub fn own_places(&self) -> Vec<(&'static str, PathBuf)> {
         let set = |path: &Path| Some(path.to_owned()).filter(|path| !path.as_os_str().is_empty());

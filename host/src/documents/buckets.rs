@@ -30,6 +30,32 @@ pub(super) const NO_KEYS: &str = "there are no keys for the store, and AWS_EC2_M
                                   storage_keys_from_metadata forbids asking the metadata service \
                                   of the cloud for them";
 
+/// The variables whose values are URLs.
+const ENDPOINTS: [&str; 13] = [
+    "AWS_ENDPOINT",
+    "AWS_ENDPOINT_URL",
+    "AWS_ENDPOINT_URL_S3",
+    "AWS_ENDPOINT_URL_STS",
+    "AWS_METADATA_ENDPOINT",
+    "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+    "GOOGLE_BASE_URL",
+    "AZURE_ENDPOINT",
+    "AZURE_STORAGE_ENDPOINT",
+    "AZURE_MSI_ENDPOINT",
+    "AZURE_IDENTITY_ENDPOINT",
+    "AZURE_AUTHORITY_HOST",
+    "AZURE_STORAGE_AUTHORITY_HOST",
+];
+/// The variables whose values become parts of headers and host names.
+const IN_HEADERS: [&str; 6] = [
+    "AWS_REGION",
+    "AWS_DEFAULT_REGION",
+    "AWS_ACCESS_KEY_ID",
+    "AWS_SESSION_TOKEN",
+    "AWS_TOKEN",
+    "AZURE_STORAGE_ACCOUNT_NAME",
+];
+
 /// Variables such as `AWS_REGION`, with their values. A later one overrides an earlier one.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Variables(pub Vec<(String, String)>);
@@ -37,6 +63,8 @@ pub(super) struct Variables(pub Vec<(String, String)>);
 /// Returns a builder with those of the variables that concern its store.
 macro_rules! builder {
     ($builder:ty, $prefix:literal, $variables:expr, $bucket:expr, $retries:expr) => {{
+        let refused = |why: String| Error::Generic { store: "settings", source: why.into() };
+        $variables.check($prefix).map_err(refused)?;
         let retry = RetryConfig { max_retries: $retries, ..RetryConfig::default() };
         let connector = Connector { may_ask_metadata: $variables.may_ask_metadata() };
         let builder = <$builder>::new().with_url($bucket).with_retry(retry);
@@ -48,7 +76,37 @@ macro_rules! builder {
     }};
 }
 
+/// Returns whether a text is a URL to which the library can send requests.
+pub(super) fn is_url(text: &str) -> bool {
+    let has_scheme = |url: reqwest::Url| ["http", "https"].contains(&url.scheme());
+    text.contains("://")
+        && reqwest::Url::parse(text).is_ok_and(has_scheme)
+        && text.parse::<axum::http::Uri>().is_ok()
+}
+
+fn is_endpoint(name: &str) -> bool {
+    ENDPOINTS.contains(&name)
+}
+
+/// Checks the value of a variable. The library would panic at one that cannot be in a request.
+pub(super) fn check_variable(name: &str, value: &str) -> Result<(), String> {
+    if is_endpoint(name) && !value.is_empty() && !is_url(value) {
+        return Err(format!("{name} must be a URL that begins with https:// or http://"));
+    }
+    if IN_HEADERS.contains(&name) && !value.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(format!("{name} has a blank or a character that is not ASCII; remove it"));
+    }
+    Ok(())
+}
+
 impl Variables {
+    /// Checks the values in force of the variables that begin with `prefix`, in lower case.
+    pub fn check(&self, prefix: &str) -> Result<(), String> {
+        let names = self.0.iter().map(|(name, _)| name.as_str());
+        let mut own = names.filter(|name| name.to_ascii_lowercase().starts_with(prefix));
+        own.try_for_each(|name| check_variable(name, self.get(&[name]).unwrap_or_default()))
+    }
+
     /// Returns the value of the first of these variables that is set and not empty.
     pub fn get(&self, names: &[&str]) -> Option<&str> {
         let value = |wanted: &&str| self.0.iter().rev().find(|(name, _)| name == *wanted);
@@ -67,7 +125,12 @@ impl Variables {
 
     /// Returns the settings of the client whose variables begin with `prefix`, in lower case.
     fn of_store(&self, prefix: &'static str) -> impl Iterator<Item = (String, &str)> {
-        let all = self.0.iter().map(|(name, value)| (name.to_ascii_lowercase(), &**value));
+        // An empty endpoint is none.
+        let all = self
+            .0
+            .iter()
+            .filter(|(name, _)| !is_endpoint(name) || self.get(&[name.as_str()]).is_some());
+        let all = all.map(|(name, value)| (name.to_ascii_lowercase(), &**value));
         let own = all.filter(move |(name, _)| name.starts_with(prefix));
         [("timeout".to_owned(), REQUEST_TIMEOUT)].into_iter().chain(own)
     }

@@ -8,6 +8,7 @@
 //! A section of the file has the keys for a folder or bucket. If it also names a role, its keys
 //! stay here, and engines get [`temporary`] ones for the folders of one table.
 
+mod file;
 mod policy;
 mod temporary;
 #[cfg(test)]
@@ -23,13 +24,17 @@ use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 
+use self::file::parse;
 use self::temporary::{Issuer, ROLE, Wanted};
-use super::keys::{lines, read_file, unquoted};
+use super::keys::{off_thread, read_file};
 use super::{Location, Stores, limit};
 use crate::config::Config;
 
 /// The setting that tells engines at which path they get new keys before temporary ones expire.
 const RENEWAL: &str = "client.refresh-credentials-endpoint";
+
+/// The configuration key that names the file.
+const KEY: &str = "engine_keys_file";
 
 /// Settings by name, as engines use them.
 type Settings = BTreeMap<String, String>;
@@ -64,6 +69,15 @@ impl EngineKeys {
     /// Creates the keys of the frontend with this configuration.
     pub fn of_frontend(config: &Config) -> Self {
         Self::with_stores(config.engine_keys_file.clone(), Stores::of_frontend(config))
+    }
+
+    /// Reads a file with keys now, and returns warnings about it. Blocks.
+    ///
+    /// # Errors
+    /// If it cannot be used.
+    pub fn check(file: Option<&Path>) -> Result<Vec<String>, String> {
+        let Some(file) = file else { return Ok(Vec::new()) };
+        read_file(KEY, file, parse).map(|(_, warnings)| warnings)
     }
 
     /// Creates keys whose sections with a role and without keys use the identity of `stores`.
@@ -119,7 +133,9 @@ impl EngineKeys {
         {
             return Ok(sections);
         }
-        let sections = Arc::new(read_file("engine_keys_file", file, parse).await?);
+        let file = file.clone();
+        let (sections, _) = off_thread(move || read_file(KEY, &file, parse)).await?;
+        let sections = Arc::new(sections);
         *self.read.lock() = version.map(|version| (version, Arc::clone(&sections)));
         Ok(sections)
     }
@@ -160,49 +176,4 @@ fn choose<'a>(sections: &'a [Section], folders: &[Location], writes: bool) -> Op
     };
     let fitting = sections.iter().filter(fits);
     fitting.max_by_key(|section| (section.writes == writes, section.folder.as_str().len()))
-}
-
-/// Parses sections, which begin with `[read URL]` or `[write URL]`, and their lines `name = value`.
-/// An error does not contain the line, which may be a secret.
-fn parse(text: &str) -> Result<Vec<Section>, String> {
-    let mut sections: Vec<Section> = Vec::new();
-    for (number, line) in lines(text) {
-        if line.starts_with('[') {
-            let section = section(line);
-            sections.push(section.ok_or_else(|| {
-                format!("line {number} is not [read URL] or [write URL] with a folder or bucket")
-            })?);
-            continue;
-        }
-        let pair = line.split_once('=').map(|(name, value)| (name.trim(), unquoted(value.trim())));
-        let Some((name, value)) =
-            pair.filter(|(name, value)| !name.is_empty() && !value.is_empty())
-        else {
-            return Err(format!("line {number} is not name = value"));
-        };
-        let Some(section) = sections.last_mut() else {
-            return Err(format!("line {number} comes before the first [read URL] or [write URL]"));
-        };
-        // With a misspelt role, engines would get the keys that may assume it.
-        if name != ROLE && !name.contains('.') {
-            return Err(format!("line {number} is neither {ROLE} nor a setting with a dot"));
-        }
-        section.settings.insert(name.to_owned(), value.to_owned());
-    }
-    match sections.iter().find(|section| section.settings.is_empty()) {
-        Some(empty) => Err(format!("the section of {} is empty", empty.folder)),
-        None => Ok(sections),
-    }
-}
-
-/// Returns the section that a line begins.
-fn section(line: &str) -> Option<Section> {
-    let (access, folder) = line.strip_prefix('[')?.strip_suffix(']')?.trim().split_once(' ')?;
-    let writes = match access {
-        "read" => false,
-        "write" => true,
-        _ => return None,
-    };
-    let folder = Location::parse(folder.trim()).ok()?;
-    Some(Section { writes, folder, settings: Settings::new() })
 }

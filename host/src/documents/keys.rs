@@ -2,16 +2,20 @@
 //!
 //! They are never in the log, in the state, or in the program's log.
 
+mod file;
+
 use std::path::{Path, PathBuf};
 
-use super::buckets::METADATA_DISABLED;
+use super::buckets::{METADATA_DISABLED, Variables};
+use crate::config::reader::{self, Doubt, Value};
 
 /// The beginnings of the names that concern object stores.
 const PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
-/// Maximum size of the file in bytes.
-const FILE_BYTES_MAX: u64 = 64 << 10;
+/// The content of a file, and warnings about it.
+pub(super) type Parsed<T> = (T, Vec<String>);
 
+#[derive(Clone)]
 pub(super) struct Keys {
     environment: Vec<(String, String)>,
     file: Option<PathBuf>,
@@ -27,75 +31,85 @@ impl Keys {
 
     /// Returns the names and values of the environment, followed by those of the file.
     pub async fn read(&self) -> Result<Vec<(String, String)>, String> {
-        let mut settings = self.environment.clone();
-        if let Some(file) = &self.file {
-            settings.extend(read_file("storage_keys_file", file, parse).await?);
+        let keys = self.clone();
+        let read = match self.file {
+            Some(_) => off_thread(move || keys.load()).await,
+            None => keys.load(),
+        };
+        read.map(|(settings, _)| settings)
+    }
+
+    /// Reads the file, and returns warnings about it and about the environment. Blocks.
+    pub fn check(&self) -> Result<Vec<String>, String> {
+        let (settings, mut warnings) = self.load()?;
+        warnings.extend(Variables(settings).check("").err());
+        Ok(warnings)
+    }
+
+    fn load(&self) -> Result<Parsed<Vec<(String, String)>>, String> {
+        let (mut settings, mut warnings) = (self.environment.clone(), Vec::new());
+        if let Some(path) = &self.file {
+            let profile = self.environment.iter().find(|(name, _)| name == file::PROFILE);
+            let parse = |text: &str| file::parse(text, profile.map(|(_, value)| value.as_str()));
+            let (own, about_file) = read_file("storage_keys_file", path, parse)?;
+            settings.extend(own);
+            warnings = about_file;
         }
         if self.forbids_metadata {
             settings.push((METADATA_DISABLED.to_owned(), "true".to_owned()));
         }
-        Ok(settings)
+        Ok((settings, warnings))
     }
 }
 
-/// Reads and parses a file with keys. An error contains the name of the configuration key `name`
-/// that names the file.
-pub(super) async fn read_file<T>(
+/// Reads a file on a thread that may block.
+pub(super) async fn off_thread<T: Send + 'static>(
+    read: impl FnOnce() -> Result<T, String> + Send + 'static,
+) -> Result<T, String> {
+    tokio::task::spawn_blocking(read).await.map_err(|error| error.to_string())?
+}
+
+/// Reads and parses a file with keys. Errors and warnings contain the configuration key `name` that
+/// names the file. Blocks.
+pub(super) fn read_file<T>(
     name: &str,
     file: &Path,
-    parse: fn(&str) -> Result<T, String>,
-) -> Result<T, String> {
-    let wrong = |why: String| format!("cannot use {name} {}: {why}", file.display());
-    let size = tokio::fs::metadata(file).await.map_err(|error| wrong(error.to_string()))?;
-    if size.len() > FILE_BYTES_MAX {
-        return Err(wrong(format!("it has over {FILE_BYTES_MAX} bytes")));
+    parse: impl FnOnce(&str) -> Result<Parsed<T>, String>,
+) -> Result<Parsed<T>, String> {
+    let named = format!("{name} {}", file.display());
+    let text = reader::read(file).map_err(|error| error.to_string());
+    let parsed = text.and_then(|text| parse(&text));
+    let (content, warnings) = parsed.map_err(|why| format!("cannot use {named}: {why}"))?;
+    Ok((content, warnings.iter().map(|warning| format!("{named}: {warning}")).collect()))
+}
+
+/// Returns the text of the value in line `number`. A secret may begin with a quote or end with a
+/// backslash; any other doubt is an error.
+pub(super) fn taken(
+    number: usize,
+    name: &str,
+    value: Value,
+    warnings: &mut Vec<String>,
+) -> Result<String, String> {
+    let name = name.to_ascii_lowercase();
+    let is_secret = ["secret", "token", "password"].iter().any(|word| name.contains(word))
+        || name.ends_with("key");
+    match value.doubt {
+        None => {}
+        Some(Doubt::Remark) if !is_secret => {}
+        Some(doubt @ (Doubt::Quote | Doubt::Backslash)) if is_secret => {
+            let advice = doubt.advice();
+            warnings.push(format!("the secret in line {number} is taken as it is, but {advice}"));
+        }
+        Some(doubt) => return Err(format!("the value in line {number} {}", doubt.advice())),
     }
-    let text = tokio::fs::read_to_string(file).await.map_err(|error| wrong(error.to_string()))?;
-    parse(&text).map_err(wrong)
-}
-
-/// Returns the lines of a file with keys, with their numbers. Skips empty lines and those that
-/// begin with `#`.
-pub(super) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let lines = (1..).zip(text.lines().map(str::trim));
-    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
-}
-
-/// Returns a value without the quotes around it.
-pub(super) fn unquoted(value: &str) -> &str {
-    let quoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
-    quoted('"').or_else(|| quoted('\'')).unwrap_or(value)
-}
-
-/// Parses lines `NAME=value`. A line may begin with `export`, and the value may be in quotes. An
-/// error does not contain the line, which may be a secret.
-fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
-    let mut settings = Vec::new();
-    for (number, line) in lines(text) {
-        let line = line.strip_prefix("export ").unwrap_or(line);
-        let pair = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
-        let Some((name, value)) =
-            pair.filter(|(name, _)| PREFIXES.iter().any(|p| name.starts_with(p)))
-        else {
-            return Err(format!("line {number} is not AWS_.., GOOGLE_.. or AZURE_..=value"));
-        };
-        settings.push((name.to_owned(), unquoted(value).to_owned()));
-    }
-    Ok(settings)
+    Ok(value.text)
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-
-    #[test]
-    fn a_wrong_line_is_named_without_its_text() {
-        for text in ["AWS_REGION=x\nsecret", "\nPATH=secret"] {
-            let error = parse(text).unwrap_err();
-            assert!(error.contains("line 2") && !error.contains("secret"), "{error}");
-        }
-    }
 
     #[tokio::test]
     async fn the_file_goes_before_the_environment_and_is_read_each_time() {

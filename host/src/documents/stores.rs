@@ -78,6 +78,14 @@ impl Stores {
         Self { keys: Arc::new(keys), open: Arc::default(), own }
     }
 
+    /// Reads the keys now, and returns warnings about them. Blocks.
+    ///
+    /// # Errors
+    /// If their file cannot be used.
+    pub fn check_keys(&self) -> Result<Vec<String>, String> {
+        self.keys.check()
+    }
+
     /// Returns the open clients. Closes them first if the keys have changed.
     async fn open(&self) -> Result<MutexGuard<'_, Open>, StoreError> {
         let mut open = self.open.lock().await;
@@ -383,6 +391,20 @@ mod tests {
         let expired = Error::Unauthenticated { path: "x".to_owned(), source: body.into() };
         let reason = translated(expired).reason;
         assert!(reason.ends_with("Expired.") && !reason.contains("secret"), "{reason}");
+    }
+
+    #[tokio::test]
+    async fn an_endpoint_without_a_scheme_is_an_error() {
+        let keys = [
+            ("AWS_ACCESS_KEY_ID", "a"),
+            ("AWS_SECRET_ACCESS_KEY", "b"),
+            ("AWS_ENDPOINT_URL", "127.0.0.1:1"),
+            ("AWS_EC2_METADATA_DISABLED", "true"),
+        ];
+        let keys = keys.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let location = Location::parse("s3://b/x").expect("the URL is valid");
+        let found = Stores::new(keys.into_iter(), None).get(&location).await;
+        assert!(found.is_err_and(|error| error.reason.contains("AWS_ENDPOINT_URL must be a URL")));
     }
 
     #[tokio::test]

@@ -61,7 +61,7 @@ impl Credentials {
     pub fn new(files: &Files, settings: &TlsSettings, host: &str) -> Result<Self, String> {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let secrets = files.secrets()?.into_iter();
-        let secrets = secrets.map(|secret| SecretKey::derive(secret, &provider));
+        let secrets = secrets.map(|secret| SecretKey::derive(&secret, &provider));
         let secrets = secrets.collect::<Result<_, _>>().map(Secrets);
         let secrets = Arc::new(secrets.map_err(|error| files.wrong(SECRET, error))?);
         let peer_mode = settings.mode(Port::EditLog);

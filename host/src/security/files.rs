@@ -12,6 +12,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
+use crate::config::reader;
+
 /// The CAs whose certificates other frontends may have.
 pub const CA: &str = "ca.crt";
 /// The CAs whose certificates clients may have, if they are others than those of frontends.
@@ -131,12 +133,14 @@ impl Files {
     ///
     /// # Errors
     /// If the file exists and has no secret, too many, or one that could be guessed.
-    pub fn secrets(&self) -> Result<Vec<&str>, String> {
+    pub fn secrets(&self) -> Result<Vec<String>, String> {
         let Some(content) = self.contents.get(SECRET) else { return Ok(Vec::new()) };
-        let text = std::str::from_utf8(content).map_err(|_| self.wrong(SECRET, "it is no text"))?;
-        let lines = text.lines().map(str::trim);
-        let secrets: Vec<_> =
-            lines.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+        let is_secret = |line: &&str| !line.is_empty() && !line.starts_with('#');
+        let text = reader::decode(content);
+        let mut secrets: Vec<_> = reader::lines(&text).map(str::trim).filter(is_secret).collect();
+        if !secrets.iter().copied().all(reader::is_text) {
+            return Err(self.wrong(SECRET, "it is no text"));
+        }
         if secrets.is_empty() || secrets.len() > SECRETS_MAX {
             let reason = format!("it must have 1 to {SECRETS_MAX} secrets, one on each line");
             return Err(self.wrong(SECRET, reason));
@@ -148,7 +152,14 @@ impl Files {
             );
             return Err(self.wrong(SECRET, reason));
         }
-        Ok(secrets)
+        // Frontends of earlier releases take a byte order mark for a part of the first secret.
+        if content.starts_with("\u{feff}".as_bytes()) {
+            let first = text.lines().next().map(str::trim);
+            secrets.extend(
+                first.filter(|line| is_secret(&line.trim_start_matches('\u{feff}').trim())),
+            );
+        }
+        Ok(secrets.into_iter().map(str::to_owned).collect())
     }
 
     /// Describes a file that cannot be used.

@@ -171,6 +171,15 @@ fn a_port_that_requires_tls_needs_its_files() {
 }
 
 #[test]
+fn a_secret_with_a_byte_order_mark_also_counts_as_earlier_releases_read_it() {
+    let (folder, secret) = (tempfile::tempdir().unwrap(), "0123456789abcdef".repeat(2));
+    let marked = format!("\u{feff}{secret}");
+    std::fs::write(folder.path().join("cluster.secret"), format!("{marked}\r\n")).unwrap();
+    let files = super::files::Files::read(folder.path()).unwrap();
+    assert_eq!(files.secrets().unwrap(), [secret, marked]);
+}
+
+#[test]
 fn a_secret_that_could_be_guessed_is_refused_and_not_repeated() {
     let refusal = Certificates::of_secret("hunter2\n").refusal("");
     assert!(refusal.contains("32 characters") && !refusal.contains("hunter2"), "{refusal}");

@@ -5,8 +5,7 @@
 //! frontend. So this gives nobody new rights. The password goes through the log like any other, as
 //! a command of the frontend itself, so it needs a leader and holds on all frontends.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,6 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::backend::interrupted;
 use crate::access;
 use crate::cluster::Cluster;
+use crate::config::reader;
 use crate::types::{AccountCommand, AccountName, Caller, HostCommand};
 
 /// Maximum length of a password in bytes, as in MySQL.
@@ -119,24 +119,19 @@ impl RootPassword {
 }
 
 /// Reads the password in the first line of a file. Warns if other users can read the file.
-fn read(file: &Path) -> io::Result<String> {
-    let opened = File::open(file)?;
-    if opened.metadata()?.permissions().mode() & 0o004 != 0 {
+pub(super) fn read(file: &Path) -> io::Result<String> {
+    if file.metadata()?.permissions().mode() & 0o004 != 0 {
         tracing::warn!("every user of this machine can read the password in {}", file.display());
     }
-    let mut bytes = Vec::new();
-    // The line may end with two characters.
-    opened.take(BYTES_MAX as u64 + 2).read_to_end(&mut bytes)?;
-    let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let line = line.strip_suffix(b"\r").unwrap_or(line);
-    let is_valid = |password: &&str| {
-        !password.is_empty() && password.len() <= BYTES_MAX && !password.contains('\0')
+    let password = reader::first_line(file)?;
+    let reason = if password.len() > BYTES_MAX {
+        format!("the first line must be a password of 1 to {BYTES_MAX} bytes")
+    } else if password.trim() != password {
+        "line 1 begins or ends with a blank, which nobody would type; remove it".to_owned()
+    } else {
+        return Ok(password);
     };
-    let password = str::from_utf8(line).ok().filter(is_valid).ok_or_else(|| {
-        let reason = format!("the first line must be a password of 1 to {BYTES_MAX} bytes");
-        io::Error::new(io::ErrorKind::InvalidData, reason)
-    })?;
-    Ok(password.to_owned())
+    Err(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 #[cfg(test)]
@@ -152,11 +147,11 @@ mod tests {
             read(file.path()).ok()
         };
         let long = "x".repeat(BYTES_MAX);
-        for wrong in ["", "\nsecret\n", "a\0b", &format!("{long}x")] {
+        for wrong in ["", "\nsecret\n", "a\0b", "secret \n", &format!("{long}x")] {
             assert_eq!(read(wrong), None, "{wrong:?}");
         }
         assert!(RootPassword::replacement(Path::new("/no/such/file")).is_err());
-        assert_eq!(read("secret \r\nsecond line").as_deref(), Some("secret "));
+        assert_eq!(read("\u{feff}'a #$\\\r\nsecond line").as_deref(), Some("'a #$\\"));
         assert_eq!(read(&format!("{long}\n")), Some(long));
     }
 }

@@ -30,6 +30,10 @@ impl Machine for Fake {
         Ok(self.name.to_owned())
     }
 
+    fn full_name(&self, _: &str) -> Option<String> {
+        Some("fe1.example".to_owned())
+    }
+
     fn resolve(&self, _: &str) -> io::Result<Vec<IpAddr>> {
         match self.resolves {
             [] => Err(io::Error::other("no such name")),
@@ -137,6 +141,14 @@ fn a_machines_name_must_stand_for_an_address_that_others_reach() {
     assert!(refusal.message.contains("not to 10.1.3.11 (eth0)"), "{}", refusal.message);
     let contradiction = AddressSettings { frontend_address: Some("10.1.3.11"), ..by_name() };
     assert_eq!(choose(&contradiction, &FAKE).unwrap_err().key, "host_type");
+}
+
+#[test]
+fn a_machine_with_a_short_name_is_known_by_its_full_one() {
+    let by_name = AddressSettings { by_name: true, ..AddressSettings::default() };
+    for (name, known) in [("fe1", "fe1.example"), ("other", "other")] {
+        assert_eq!(bind_and_host(&by_name, &Fake { name, ..FAKE }), pair("10.1.3.11", known));
+    }
 }
 
 #[test]

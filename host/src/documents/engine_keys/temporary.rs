@@ -28,15 +28,15 @@ use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind, Stor
 /// The setting with the ARN of the role whose rights the keys get.
 pub const ROLE: &str = "assume-role";
 /// The setting with the URL of the service. For the default, see [`Wanted::service`].
-const SERVICE: &str = "sts.endpoint";
+pub const SERVICE: &str = "sts.endpoint";
 /// The setting with the text that the role demands from those who assume it.
-const EXTERNAL_ID: &str = "sts.external-id";
+pub const EXTERNAL_ID: &str = "sts.external-id";
 /// The setting with the ARN of the key with which the bucket encrypts files.
-const KMS_KEY: &str = "kms.key-arn";
-const REGION: &str = "client.region";
-const KEY_ID: &str = "s3.access-key-id";
-const SECRET: &str = "s3.secret-access-key";
-const TOKEN: &str = "s3.session-token";
+pub const KMS_KEY: &str = "kms.key-arn";
+pub const REGION: &str = "client.region";
+pub const KEY_ID: &str = "s3.access-key-id";
+pub const SECRET: &str = "s3.secret-access-key";
+pub const TOKEN: &str = "s3.session-token";
 const EXPIRY: &str = "s3.session-token-expires-at-ms";
 
 /// Time for which keys are valid. Every role allows an hour.

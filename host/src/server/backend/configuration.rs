@@ -45,7 +45,7 @@ impl Services {
         let config = self.cluster.config().get();
         let check = |property: Property| {
             let key = config.check_set(&property.key, &property.value).map_err(refused)?;
-            Ok((key.name.to_owned(), property.value))
+            Ok((key.name.to_owned(), key.normal(&property.value)))
         };
         let checked = properties.into_iter().map(check).collect::<Result<Vec<_>, Failure>>()?;
         let mut names = BTreeSet::new();

@@ -1,0 +1,166 @@
+//! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use futures_util::{StreamExt, stream};
+use quorate::config::Config;
+use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
+use serde_json::json;
+
+use super::client::{Client, rows};
+use super::login::LoginArguments;
+use super::{Exit, exit, start, table};
+
+/// Time limit for a statement.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Number of warehouses that are checked at the same time.
+const PROBES_AT_ONCE: usize = 8;
+
+#[derive(Args)]
+#[group(id = "doctor")]
+pub struct Arguments {
+    #[command(flatten)]
+    start: start::Arguments,
+    /// Folder or bucket in which to write, read and delete a small object; may be repeated
+    /// (default: the warehouses of the cluster)
+    #[arg(long, value_name = "URL")]
+    warehouse: Vec<String>,
+    /// gRPC addresses (host:rpc_port) of frontends to ask for clocks and warehouses, separated by
+    /// commas (default: this frontend, if it runs)
+    #[arg(long, value_delimiter = ',', env = "QUORATE_ENDPOINTS")]
+    endpoints: Vec<String>,
+    /// Print the findings as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    login: LoginArguments,
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    let (findings, code) = match start::settings(&arguments.start) {
+        Ok((config, warnings)) => (findings(&arguments, &config, warnings).await?, exit::FAILED),
+        Err(Exit { code, error }) => {
+            (vec![Verdict::Failed.of("configuration", format!("{error:#}"))], code)
+        }
+    };
+    let failed = findings.iter().filter(|one| one.verdict == Verdict::Failed).count();
+    let word = |one: &Finding| format!("{:?}", one.verdict).to_lowercase();
+    if arguments.json {
+        let object = |one: &Finding| json!({"check": one.check, "status": word(one), "message": one.message});
+        let all: Vec<_> = findings.iter().map(object).collect();
+        table::print(&json!({"ok": failed == 0, "findings": all}).to_string())?;
+    } else {
+        for one in &findings {
+            table::print(&format!("{:<8} {:<14} {}", word(one), one.check, one.message))?;
+        }
+    }
+    match failed {
+        0 => Ok(()),
+        _ => Err(Exit::new(code, anyhow!("{failed} of {} checks failed", findings.len()))),
+    }
+}
+
+async fn findings(
+    arguments: &Arguments,
+    config: &Config,
+    warnings: Vec<String>,
+) -> Result<Vec<Finding>, Exit> {
+    let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
+    found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
+    found.extend(examine(config));
+    let (mut warehouses, mut is_listed) = (arguments.warehouse.clone(), false);
+    let endpoints = endpoints(arguments, config);
+    if endpoints.is_empty() {
+        let text = "no frontend runs here; to compare clocks and find warehouses, name one with --endpoints";
+        found.push(Verdict::Skipped.of("cluster", text));
+    } else {
+        let connector = arguments.login.connector().await?;
+        for address in &endpoints {
+            let asked = async {
+                let mut client = connector.connect(address).await.map_err(|exit| exit.error)?;
+                found.push(clock(&mut client, address, config).await?);
+                if !is_listed {
+                    found.extend(frontends(&mut client).await?);
+                    if warehouses.is_empty() {
+                        warehouses = listed_warehouses(&mut client).await?;
+                    }
+                    is_listed = true;
+                }
+                anyhow::Ok(())
+            };
+            let asked = asked.await;
+            if let Err(error) = asked {
+                let text =
+                    format!("cannot ask {address}: {error:#}; check --endpoints and the login");
+                found.push(Verdict::Warning.of("cluster", text));
+            }
+        }
+    }
+    if warehouses.is_empty() {
+        found.push(Verdict::Skipped.of("warehouse", "none is known; name one with --warehouse"));
+    }
+    let probes = stream::iter(&warehouses).map(|url| check_warehouse(config, url));
+    found.extend(probes.buffered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
+    Ok(found)
+}
+
+/// Returns the frontends to ask: those that the operator names, or else this one if it runs.
+fn endpoints(arguments: &Arguments, config: &Config) -> Vec<String> {
+    let runs = quorate::server::user(&config.meta_dir).is_ok_and(|user| user.is_some());
+    if !arguments.endpoints.is_empty() || !runs {
+        return arguments.endpoints.clone();
+    }
+    let (host, port) = (&config.frontend_address, config.rpc_port);
+    let has_tls = arguments.login.ca_file.is_some() || arguments.login.cert_file.is_some();
+    let ip = match config.bind_address {
+        // A certificate names the registered host.
+        _ if has_tls && !host.contains(':') => return vec![format!("{host}:{port}")],
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => IpAddr::V4(Ipv4Addr::LOCALHOST),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => IpAddr::V6(Ipv6Addr::LOCALHOST),
+        own => own,
+    };
+    vec![SocketAddr::new(ip, port).to_string()]
+}
+
+/// Compares the clock of this machine with that of a frontend, which tells whole seconds.
+async fn clock(client: &mut Client, address: &str, config: &Config) -> anyhow::Result<Finding> {
+    let now = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let before = now();
+    let answer = rows(client, "SELECT UNIX_TIMESTAMP() AS Seconds", TIMEOUT).await?;
+    let seconds = answer.rows.first().and_then(|row| table::cell(&answer, row, "Seconds"));
+    let there = Duration::from_secs(seconds.context("it sent no time")?.parse()?);
+    let behind = before.saturating_sub(there.saturating_add(Duration::from_secs(1)));
+    let apart = there.saturating_sub(now()).max(behind);
+    Ok(if apart > config.max_clock_delta {
+        let text =
+            format!("it differs from that of {address} by {apart:.0?}; synchronise both with NTP");
+        Verdict::Failed.of("clock", text)
+    } else {
+        Verdict::Ok.of("clock", format!("it agrees with that of {address}"))
+    })
+}
+
+/// Returns the problems that the cluster knows, which include the clocks of all frontends.
+async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
+    let shown = rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
+    let problems = shown.rows.iter().filter_map(|row| {
+        let problem = table::cell(&shown, row, "ErrMsg").filter(|text| !text.is_empty())?;
+        let name = table::cell(&shown, row, "Name").unwrap_or_default();
+        Some(Verdict::Warning.of("cluster", format!("{name}: {problem}; run this command there")))
+    });
+    let problems: Vec<_> = problems.collect();
+    if problems.is_empty() {
+        return Ok(vec![
+            Verdict::Ok.of("cluster", "no frontend has a problem, and their clocks agree"),
+        ]);
+    }
+    Ok(problems)
+}
+
+async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Vec<String>> {
+    let found = rows(client, "SELECT DISTINCT Location FROM quorate.warehouses", TIMEOUT).await?;
+    Ok(found.rows.iter().filter_map(|row| table::cell(&found, row, "Location")).collect())
+}

@@ -1,0 +1,128 @@
+//! Parses the file with keys for engines. No message contains a value, which may be a secret.
+
+use super::temporary::{EXTERNAL_ID, KEY_ID, KMS_KEY, REGION, ROLE, SECRET, SERVICE, TOKEN};
+use super::{Section, Settings};
+use crate::config::reader::{self, Entry};
+use crate::documents::Location;
+use crate::documents::buckets::is_url;
+use crate::documents::keys::{Parsed, taken};
+
+const ENDPOINT: &str = "s3.endpoint";
+
+/// The settings that decide which keys engines get, and who is asked for them.
+const PROTECTING: [&str; 9] =
+    [ROLE, KEY_ID, SECRET, TOKEN, REGION, SERVICE, EXTERNAL_ID, KMS_KEY, ENDPOINT];
+
+/// The names that AWS has for some of them.
+const OF_AWS: [(&str, &str); 7] = [
+    ("aws_access_key_id", KEY_ID),
+    ("aws_secret_access_key", SECRET),
+    ("aws_session_token", TOKEN),
+    ("aws_region", REGION),
+    ("region", REGION),
+    ("aws_endpoint_url", ENDPOINT),
+    ("endpoint_url", ENDPOINT),
+];
+
+/// Parses sections, which begin with `[read URL]` or `[write URL]`, and their lines `name = value`.
+pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
+    let (mut sections, mut warnings) = (Vec::<Section>::new(), Vec::new());
+    for (number, entry) in reader::entries(text) {
+        let (written, value) = match entry {
+            Entry::Section(title) => {
+                sections.push(section(&title).ok_or_else(|| {
+                    format!(
+                        "line {number} is not [read URL] or [write URL] with a folder or bucket"
+                    )
+                })?);
+                continue;
+            }
+            Entry::Pair(written, value) if !value.text.is_empty() => (written, value),
+            _ => return Err(format!("line {number} is not name = value")),
+        };
+        let Some(section) = sections.last_mut() else {
+            return Err(format!("line {number} comes before the first [read URL] or [write URL]"));
+        };
+        let name = name(&written, &value.text).map_err(|why| format!("line {number} {why}"))?;
+        let value = taken(number, &name, value, &mut warnings)?;
+        if name == SERVICE && !is_url(&value) {
+            return Err(format!("line {number}: {name} must begin with https:// or http://"));
+        }
+        section.settings.insert(name, value);
+    }
+    match sections.iter().find(|section| section.settings.is_empty()) {
+        Some(empty) => Err(format!("the section of {} is empty", empty.folder)),
+        None => Ok((sections, warnings)),
+    }
+}
+
+/// Returns the name under which a setting is used.
+fn name(written: &str, value: &str) -> Result<String, String> {
+    let lower = written.to_lowercase();
+    let of_aws = OF_AWS.into_iter().find(|(other, _)| *other == lower).map(|(_, name)| name);
+    if let Some(name) = of_aws.or(PROTECTING.into_iter().find(|name| *name == lower)) {
+        return Ok(name.to_owned());
+    }
+    // With a misspelt role, engines would get the keys that may assume it.
+    let letters = reader::letters(written);
+    let names_role = ["assum", "rolearn"].iter().any(|part| letters.contains(part))
+        || (value.starts_with("arn:") && value.contains(":role/"));
+    if !written.contains('.') {
+        return Err(format!("is neither {ROLE} nor a setting with a dot"));
+    }
+    if names_role {
+        return Err(format!(
+            "is about a role, but engines would get the lasting keys; write {ROLE} = ARN, and \
+             {EXTERNAL_ID} if the role demands one"
+        ));
+    }
+    // Other stores have the same settings under prefixes of their own.
+    let is_of_store = |right: &&str| right.split('.').next() == lower.split('.').next();
+    if let Some(right) = reader::nearest(written, PROTECTING.into_iter().filter(is_of_store)) {
+        return Err(format!("has an unknown name; did you mean {right}?"));
+    }
+    // Longer names can contain those of tags, accounts and headers, whose case may count.
+    let is_plain = written.matches('.').count() == 1 && !lower.starts_with("header.");
+    Ok(if is_plain || !written.contains(char::is_lowercase) { lower } else { written.to_owned() })
+}
+
+/// Returns the section with this title.
+fn section(title: &str) -> Option<Section> {
+    let (access, folder) = title.split_once(char::is_whitespace)?;
+    let writes = match access.to_ascii_lowercase().as_str() {
+        "read" => false,
+        "write" => true,
+        _ => return None,
+    };
+    let folder = Location::parse(folder.trim().trim_matches(['"', '\''])).ok()?;
+    Some(Section { writes, folder, settings: Settings::new() })
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn names_are_taken_in_any_case_and_values_without_remarks() {
+        let text = "\u{feff}; keys\r[WRITE s3://b] # all\rexport S3.ACCESS-KEY-ID = 'a'\r\
+                    aws_secret_access_key = b#c # rotated\rs3.write.tags.Team = d";
+        let (sections, _) = parse(text).unwrap();
+        let found: Vec<_> = sections[0].settings.iter().map(|(n, v)| (&**n, &**v)).collect();
+        assert_eq!(found, [(KEY_ID, "a"), (SECRET, "b#c"), ("s3.write.tags.Team", "d")]);
+        assert!(sections[0].writes);
+    }
+
+    #[test]
+    fn no_slip_in_the_role_hands_out_lasting_keys() {
+        for name in
+            ["s3.assume-role", "client.assume-role.arn", "s3.role-arn", "s3.rol", "role_arn"]
+        {
+            let error = parse(&format!("[read s3://b]\n{name} = arn:aws:iam::1:role/r")).err();
+            assert!(
+                error.is_some_and(|why| why.contains("line 2") && why.contains(ROLE)),
+                "{name}"
+            );
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! The checks of `quorate doctor` that need no other frontend. They work beside a running frontend,
+//! and leave nothing behind.
+
+mod machine;
+mod ports;
+mod warehouse;
+
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use rustix::fs::{Access, access};
+
+use super::{preflight, user};
+use crate::config::{Config, Port, TlsMode, has_data};
+use crate::security::{NODE, SECRET, Tls};
+
+pub use warehouse::check_warehouse;
+
+/// Number of days before the end of a certificate from which it should be replaced.
+const RENEWAL_DAYS: i64 = 30;
+
+/// The weight of a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verdict {
+    /// All is well.
+    Ok,
+    /// The check could not be made.
+    Skipped,
+    /// The frontend works, but an operator should look.
+    Warning,
+    /// The frontend does not start, or fails its clients.
+    Failed,
+}
+
+/// The result of one check.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    /// The name of the check.
+    pub check: &'static str,
+    /// The weight.
+    pub verdict: Verdict,
+    /// The facts, followed by the remedy unless all is well.
+    pub message: String,
+}
+
+impl Verdict {
+    /// Returns a finding of this weight.
+    pub fn of(self, check: &'static str, message: impl Into<String>) -> Finding {
+        Finding { check, verdict: self, message: message.into() }
+    }
+}
+
+/// Checks the files, ports and machine of a frontend. Blocks.
+pub fn examine(config: &Config) -> Vec<Finding> {
+    let mut found = files(config);
+    found.extend(secrets(config));
+    found.extend(certificates(config));
+    found.extend(folders(config));
+    found.push(ports::address(config));
+    found.extend(ports::check(config, user(&config.meta_dir).ok().flatten()));
+    found.extend(machine::check(config));
+    found
+}
+
+/// Makes the checks of a start.
+fn files(config: &Config) -> Vec<Finding> {
+    let (mut found, places) = (Vec::new(), config.own_places());
+    for (key, result) in preflight::checks(config) {
+        match result {
+            Err(error) => found.push(Verdict::Failed.of("files", error.to_string())),
+            Ok(warnings) if warnings.is_empty() => {
+                let named = places.iter().find(|(name, _)| *name == key);
+                let usable = named.map(|(_, path)| format!("{key} {} is usable", path.display()));
+                found.extend(usable.map(|text| Verdict::Ok.of("files", text)));
+            }
+            Ok(warnings) => {
+                found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("files", text)));
+            }
+        }
+    }
+    found
+}
+
+/// Checks the modes of the files with secrets.
+fn secrets(config: &Config) -> Vec<Finding> {
+    let named = [&config.root_password_file, &config.storage_keys_file, &config.engine_keys_file];
+    let of_tls = config.tls.dir.iter();
+    let of_tls = of_tls.flat_map(|dir| [NODE.1, "server.key", SECRET].map(|name| dir.join(name)));
+    let all = named.into_iter().flatten().cloned().chain(of_tls);
+    let open = all.filter(|path| path.metadata().is_ok_and(|found| found.mode() & 0o006 != 0));
+    let advice = open.map(|path| {
+        format!(
+            "every user of this machine has access to a secret; run chmod o= {}",
+            path.display()
+        )
+    });
+    advice.map(|text| Verdict::Warning.of("modes", text)).collect()
+}
+
+fn certificates(config: &Config) -> Vec<Finding> {
+    let Ok(tls) = Tls::new(config) else { return Vec::new() };
+    let mut found = Vec::new();
+    if tls.mode(Port::EditLog) != TlsMode::Require && !config.bind_address.is_loopback() {
+        let text = "edit_log_port recognises other frontends by their addresses only; allow nobody \
+                    else to reach it, or set tls_dir";
+        found.push(Verdict::Warning.of("certificates", text));
+    }
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let days = tls.status().expires.map(|end| (end - now.cast_signed()).div_euclid(24 * 3600));
+    found.extend(days.map(|days| {
+        let (verdict, text) = match days {
+            ..0 => (Verdict::Failed, "a certificate has expired; replace its files".to_owned()),
+            0..RENEWAL_DAYS => (
+                Verdict::Warning,
+                format!("a certificate expires in {days} days; replace its files"),
+            ),
+            _ => (Verdict::Ok, format!("valid for {days} more days")),
+        };
+        verdict.of("certificates", text)
+    }));
+    found
+}
+
+/// Returns the path if it exists, or else the nearest folder above it.
+fn existing(path: &Path) -> &Path {
+    path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."))
+}
+
+/// Checks that the frontend can write its folders.
+fn folders(config: &Config) -> Vec<Finding> {
+    let (meta_dir, mut found) = (&config.meta_dir, Vec::new());
+    let all = [
+        ("meta_dir", meta_dir),
+        ("sys_log_dir", &config.sys_log_dir),
+        ("pid_dir", &config.pid_dir),
+    ];
+    for (key, path) in all.into_iter().filter(|(_, path)| !path.as_os_str().is_empty()) {
+        let there = existing(path);
+        if !there.is_dir() || access(there, Access::WRITE_OK | Access::EXEC_OK).is_err() {
+            let text = format!(
+                "{key}: {} is no folder that this user can write; run this command as the user of \
+                 the frontend, or give the folder to that user",
+                there.display()
+            );
+            found.push(Verdict::Failed.of("folders", text));
+        }
+    }
+    let shown = meta_dir.display();
+    let owner = meta_dir.metadata().map(|found| found.uid()).ok();
+    let inside = walkdir::WalkDir::new(meta_dir).into_iter();
+    let inside = inside.filter_entry(|entry| entry.file_name() != "lost+found");
+    let mut owners = inside.flatten().filter_map(|entry| entry.metadata().ok());
+    // A volume may belong to root, and the files in it to the user of the frontend.
+    if let Some(owner) = owner.filter(|owner| *owner != 0 && owners.any(|one| one.uid() != *owner))
+    {
+        let text = format!("files in {shown} belong to another user; run chown -R {owner} {shown}");
+        found.push(Verdict::Warning.of("owners", text));
+    }
+    let names = std::fs::read_dir(meta_dir).into_iter().flatten().flatten();
+    let mut names = names.map(|entry| entry.file_name());
+    let is_foreign = !meta_dir.join("format").exists()
+        && names.any(|name| !["lock", "format.new", "lost+found"].iter().any(|own| name == *own));
+    found.push(match (has_data(meta_dir), is_foreign) {
+        (_, true) => Verdict::Failed.of(
+            "folders",
+            format!("{shown} has files of another program; choose an empty meta_dir"),
+        ),
+        (true, _) => Verdict::Ok.of("folders", format!("{shown} has the data of a frontend")),
+        _ => Verdict::Ok
+            .of("folders", format!("{shown} has no data: a start founds or joins a cluster")),
+    });
+    found
+}

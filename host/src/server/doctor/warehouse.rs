@@ -1,0 +1,63 @@
+//! Checks that the keys of a frontend open a warehouse.
+
+use std::path::Path;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::timeout;
+
+use super::{Finding, Verdict};
+use crate::config::Config;
+use crate::documents::{DocumentStore, Location, Scheme, StoreError, StoreErrorKind, Stores};
+
+/// Time limit for writing and reading the probe, and again for deleting it.
+const PATIENCE: Duration = Duration::from_secs(15);
+const CONTENT: Bytes = Bytes::from_static(b"Written by quorate doctor; may be deleted.\n");
+
+/// Writes, reads and deletes a small object in a warehouse, with the keys of a frontend.
+pub async fn check_warehouse(config: &Config, url: &str) -> Finding {
+    match probe(&Stores::of_frontend(config), url).await {
+        Ok(()) => {
+            Verdict::Ok.of("warehouse", format!("{url} can be written, read and deleted from"))
+        }
+        Err(reason) => Verdict::Failed.of("warehouse", format!("{url}: {reason}")),
+    }
+}
+
+async fn probe(stores: &Stores, url: &str) -> Result<(), String> {
+    let folder = Location::parse(url).map_err(|failure| failure.message)?;
+    if folder.scheme() == Scheme::File && !Path::new(folder.path()).is_dir() {
+        return Err("there is no such folder on this machine; create or mount it".to_owned());
+    }
+    stores.check_folder(&folder).await.map_err(|error| error.reason)?;
+    let name = format!("{}/.quorate-doctor-{:016x}", folder.as_str(), rand::random::<u64>());
+    let object = Location::parse(&name).map_err(|failure| failure.message)?;
+    let late = || "the store does not answer; check its endpoint and the network".to_owned();
+    let used = timeout(PATIENCE, write_and_read(stores, &object)).await;
+    // A write without an answer may have taken effect.
+    let deleted = timeout(PATIENCE, stores.delete(&object)).await;
+    used.map_err(|_| late())??;
+    let deleted = deleted.map_err(|_| late())?;
+    deleted.map_err(|error| refusal(&format!("delete {name}"), &error))
+}
+
+async fn write_and_read(stores: &Stores, object: &Location) -> Result<(), String> {
+    stores.create(object, CONTENT).await.map_err(|error| refusal("write", &error))?;
+    let found = stores.get(object).await.map_err(|error| refusal("read", &error))?;
+    if found != Some(CONTENT) {
+        return Err("the store does not return what was written; use another store".to_owned());
+    }
+    match stores.create(object, CONTENT).await {
+        Err(error) if error.kind == StoreErrorKind::Exists => Ok(()),
+        Err(error) => Err(refusal("write", &error)),
+        Ok(()) => {
+            Err("the store ignores If-None-Match; use a release with conditional writes".to_owned())
+        }
+    }
+}
+
+fn refusal(action: &str, error: &StoreError) -> String {
+    format!(
+        "cannot {action}: {error}; check the endpoint, the keys (storage_keys_file) and their rights"
+    )
+}

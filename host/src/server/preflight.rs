@@ -1,0 +1,89 @@
+//! Reads each file that a configuration names, so that a mistake in one stops the start and does
+//! not reach the clients. Creates nothing. All functions block.
+
+use std::path::Path;
+
+use super::root_password;
+use crate::config::reader::{self, Entry};
+use crate::config::{Config, ConfigError, has_data, text};
+use crate::documents::{EngineKeys, Stores};
+use crate::security::Tls;
+
+/// Checks the files of a configuration. Returns warnings about them.
+///
+/// # Errors
+/// The first file that cannot be used.
+pub fn check_files(config: &Config) -> Result<Vec<String>, ConfigError> {
+    let all = checks(config).into_iter().map(|(_, result)| result);
+    Ok(all.collect::<Result<Vec<_>, _>>()?.concat())
+}
+
+/// The warnings about a file, or the reason why it cannot be used.
+type Checked = Result<Vec<String>, ConfigError>;
+
+/// Returns the result for each key that names files.
+pub(super) fn checks(config: &Config) -> Vec<(&'static str, Checked)> {
+    let of_key = |key: &'static str, result: Result<Vec<String>, String>| {
+        let source_name = config.source_of(key).to_owned();
+        (key, result.map_err(|message| ConfigError { source_name, message, transient: false }))
+    };
+    vec![
+        of_key("root_password_file", first_password(config)),
+        of_key("storage_keys_file", Stores::of_frontend(config).check_keys()),
+        of_key("engine_keys_file", EngineKeys::check(config.engine_keys_file.as_deref())),
+        ("tls_dir", Tls::new(config).map(|_| Vec::new())),
+    ]
+}
+
+/// Checks the first password of `root`. After the first start the file may be gone.
+fn first_password(config: &Config) -> Result<Vec<String>, String> {
+    let Some(file) = &config.root_password_file else { return Ok(Vec::new()) };
+    let named = format!("root_password_file {}", file.display());
+    match root_password::read(file) {
+        Ok(password) if password.contains(" #") || password.starts_with(['"', '\'']) => {
+            Ok(vec![format!("{named}: all of line 1 is the password, with any quotes and #")])
+        }
+        Ok(_) => Ok(Vec::new()),
+        Err(error) if has_data(&config.meta_dir) => Ok(vec![format!(
+            "cannot use {named}: {error}. If root has a password, remove the key; if not, clients \
+             wait until the file is right"
+        )]),
+        Err(error) => Err(format!("cannot use {named}: {error}")),
+    }
+}
+
+/// Lets a frontend keep the short name that `host_type = FQDN` has given it up to release 0.2, if
+/// it has joined under that name or has a certificate for that name only. Returns a warning if it
+/// does. Any other frontend registers its full name, as after each change of its address.
+pub fn keep_short_name(config: &mut Config) -> Option<String> {
+    let settings = config.settings();
+    let is_chosen = matches!(text(settings, "frontend_address"), "" | "0.0.0.0")
+        && text(settings, "host_type").eq_ignore_ascii_case("FQDN");
+    if !is_chosen || !has_data(&config.meta_dir) {
+        return None;
+    }
+    let (full, mut short) = (config.frontend_address.clone(), config.clone());
+    short.frontend_address = full.split_once('.')?.0.to_owned();
+    let node = stored(&config.meta_dir.join("identity"), "node");
+    let joined = node.and_then(|node| stored(&config.meta_dir.join("members"), &node));
+    let joined = joined.as_deref().and_then(|address| address.rsplit_once(':'));
+    let has_joined =
+        joined.is_some_and(|(host, _)| host.eq_ignore_ascii_case(&short.frontend_address));
+    let needs_short = || Tls::new(config).is_err() && Tls::new(&short).is_ok();
+    if !(has_joined || needs_short()) {
+        return None;
+    }
+    *config = short;
+    let short = &config.frontend_address;
+    Some(format!(
+        "this frontend keeps its short name {short}; to change it, set frontend_address = {full}"
+    ))
+}
+
+/// Returns a value of a text file in the data directory, without taking its lock.
+fn stored(file: &Path, key: &str) -> Option<String> {
+    reader::entries(&reader::read(file).ok()?).into_iter().find_map(|(_, entry)| match entry {
+        Entry::Pair(name, value) if name == key => Some(value.text),
+        _ => None,
+    })
+}

@@ -1,0 +1,99 @@
+//! Files as people save them, the checks of a start, and `quorate doctor`, on real processes.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::Command;
+
+use quorate_tests::{Daemon, Ended, binary};
+
+fn write(dir: &Path, name: &str, content: impl AsRef<[u8]>) -> String {
+    fs::write(dir.join(name), content).expect("a test may write files");
+    dir.join(name).display().to_string()
+}
+
+#[test]
+fn a_file_from_windows_counts_and_its_warnings_reach_who_starts_a_daemon() {
+    let dir = crate::folder();
+    let text = "\u{feff}QE_MAX_CONNECTION = '77' # few\r\nquery_mem_limt = 2G\r\n";
+    let wide: Vec<_> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let conf = write(dir.path(), "fe.conf", wide);
+    let daemon = Daemon::new(dir.path());
+    daemon.start(&["--conf", &conf]).expect(0, &["fe.conf:2", "did you mean query_mem_limit?"]);
+    let client = daemon.mariadb();
+    client.ok("ADMIN SET FRONTEND CONFIG ('QUERY_MEM_LIMIT' = '64M')");
+    for (key, value) in [("qe_max_connection", "77"), ("query_mem_limit", "67108864")] {
+        let shown = client.ok(&format!("ADMIN SHOW FRONTEND CONFIG LIKE '{key}'"));
+        assert_eq!(shown.column("Value"), [value]);
+    }
+}
+
+#[test]
+fn a_start_checks_each_file_before_it_creates_anything() {
+    let dir = crate::folder();
+    let home = dir.path().join("fe");
+    let daemon = Daemon::new(&home);
+    for (key, content, reason) in [
+        ("root_password_file", "", "line 1 is empty"),
+        ("root_password_file", "secret \n", "blank"),
+        ("storage_keys_file", "\nAWS_ENDPOINT_URL=127.0.0.1:1", "line 2"),
+        ("engine_keys_file", "[write s3://b]\ns3.assume-role = arn:x", "lasting keys"),
+    ] {
+        let set = format!("{key}={}", write(dir.path(), "file", content));
+        daemon.start(&["--set", &set]).expect(2, &[key, reason]);
+        daemon.start(&["--set", &format!("{set}.absent")]).expect(2, &[key, "No such file"]);
+        assert!(!daemon.meta_dir().exists() && !home.join("fe.out").exists());
+    }
+}
+
+#[test]
+fn data_under_a_misread_name_gets_no_empty_cluster_beside_it() {
+    for (line, misread) in [
+        ("meta_dir = data  # on the fast disk", "data  # on the fast disk"),
+        ("meta_dir = 'data'", "'data'"),
+        ("META_DIR = data", "meta"),
+        ("# ours\rmeta_dir = data\r", "meta"),
+        ("meta_dir = ~/data", "~/data"),
+    ] {
+        let dir = crate::folder();
+        fs::create_dir_all(dir.path().join(misread)).expect("a test may create folders");
+        write(&dir.path().join(misread), "identity", "");
+        let conf = write(dir.path(), "fe.conf", line);
+        // The address ends the start if the check is ever lost.
+        let mut start = Command::new(binary());
+        start.args(["start", "--conf", &conf, "--set", "priority_networks=192.0.2.255/32"]);
+        Ended::of(start.current_dir(dir.path()))
+            .expect(2, &["fe.conf:", "earlier release", "move"]);
+        assert!(!dir.path().join("data").exists());
+    }
+}
+
+#[test]
+fn the_doctor_works_before_and_beside_a_frontend_and_leaves_nothing() {
+    let dir = crate::folder();
+    let lake = dir.path().join("lake");
+    fs::create_dir(&lake).expect("a test may create folders");
+    let url = format!("file://{}", lake.display());
+    let daemon = Daemon::new(&dir.path().join("fe"));
+    let doctor = |more: &[&str]| Ended::of(&mut daemon.command("doctor", more));
+    // A busy machine may fail the check of fsyncs, so the exit code is not asserted here.
+    let before = doctor(&["--warehouse", &url]).out;
+    assert!(before.contains("is free") && before.contains("can be written, read"), "{before}");
+    assert!(!daemon.meta_dir().exists());
+    assert_eq!(fs::read_dir(&lake).expect("the folder exists").count(), 0);
+
+    let taken = TcpListener::bind(("127.0.0.1", daemon.http_port())).expect("the port is free");
+    doctor(&["--json"]).expect(1, &[r#""ok":false"#, "choose another port"]);
+    drop(taken);
+    doctor(&["--set", "tsl=require"]).expect(2, &["did you mean tls?"]);
+
+    daemon.started(&[]);
+    daemon.mariadb().ok(&format!(
+        "CREATE EXTERNAL CATALOG lake PROPERTIES \
+         ('type' = 'iceberg', 'iceberg.catalog.warehouse' = '{url}')"
+    ));
+    let beside = doctor(&[]).out;
+    for text in ["held by this frontend", "it agrees with", "can be written, read"] {
+        assert!(beside.contains(text), "{beside}");
+    }
+}
