@@ -11,7 +11,7 @@ proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-.PHONY: help setup build test-build production package test-package run demo test test-component test-defects test-engines fuzz test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+.PHONY: help setup build test-build production package test-package image test-chart run demo test test-component test-defects test-engines fuzz test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
 
 help:             ## what there is
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
@@ -40,6 +40,19 @@ package: production  ## the same as a Debian package and as a tarball, in target
 test-package: production  ## installs, starts, upgrades and removes the Debian package; needs root
 	@xtask/setup.sh package
 	@xtask/test-package.sh $(target)/package/production/quorate
+
+image: production ## the program as a container image: target/package/image, and image.tar
+	$(call say,making the image)
+	@xtask/setup.sh image
+	@xtask/image.sh $(target)/package/production/quorate $(target)/package/image
+
+test-chart:       ## the Helm chart on a real API server of Kubernetes, and the Compose file
+ifeq ($(shell command -v micromamba),)
+	@echo 'test-chart did not run: it needs micromamba, which installs Helm and Kubernetes'
+else
+	@tools=$$(xtask/setup.sh kubernetes) && python=$$(xtask/setup.sh python) && \
+		PATH=$$tools:$$PATH "$$python" -B tests/chart/test_chart.py $(args)
+endif
 
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over
 	@$(quorate) dev --frontends 3 $(args)

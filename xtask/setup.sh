@@ -5,8 +5,12 @@
 #   guest      a Rust compiler with the wasm32-unknown-unknown target
 #   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
 #   package    tools that make Debian packages
+#   image      umoci, which makes container images without a daemon, and CA certificates
+#   kubernetes helm, kubectl, kube-apiserver, kube-controller-manager, etcd and docker-compose, from
+#              conda-forge. Needs micromamba. Prints the folder of the programs
 #   c          the linker lld, which builds of modules in C need besides clang
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
+#   python     Python 3.10 or later. Prints its name
 #   ruff       the linter for Python. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
@@ -321,6 +325,27 @@ setup_engines() {
     printf '%s\n' "$folder"
 }
 
+# Installs Helm and the control plane of Kubernetes into a folder that all clones share.
+setup_kubernetes() {
+    local kubernetes=1.34.3 helm=4.2.0 etcd=3.4.16 compose=5.5.1 folder
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/kubernetes-$kubernetes-$helm-$etcd-$compose
+    mkdir -p "${folder%/*}"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        command -v micromamba >/dev/null || die "Kubernetes needs micromamba, which is missing"
+        say "installing Kubernetes $kubernetes and Helm $helm (about a minute)"
+        rm -rf "$folder"
+        micromamba create --yes --quiet --prefix "$folder" --override-channels -c conda-forge \
+            "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" \
+            "kubernetes-helm=$helm" "etcd=$etcd" "docker-compose=$compose" >&2 ||
+            die "micromamba could not install Kubernetes and Helm"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder/bin"
+}
+
 # Installs rustberg into a folder that all clones share.
 setup_rustberg() {
     local version=0.3.0 folder
@@ -350,6 +375,9 @@ for part in "${parts[@]}"; do
     component) setup_component ;;
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
     package) install_packages binutils dpkg-dev ;;
+    image) install_packages umoci jq binutils ca-certificates ;;
+    kubernetes) setup_kubernetes ;;
+    python) setup_python ;;
     ruff) setup_ruff ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
@@ -358,6 +386,6 @@ for part in "${parts[@]}"; do
     lake) setup_lake ;;
     azurite) setup_azurite ;;
     rustberg) setup_rustberg ;;
-    *) die "unknown part '$part'; the parts are: host guest c component client package ruff promtool etcd zookeeper lake azurite rustberg" ;;
+    *) die "unknown part '$part'; the head of this script lists the parts" ;;
     esac
 done

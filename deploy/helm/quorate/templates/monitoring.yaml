@@ -1,0 +1,55 @@
+{{- with .Values.metrics.serviceMonitor }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- include "quorate.metadata" (list $ "") | nindent 2 }}
+    {{- with .labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "quorate.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: peers
+  endpoints:
+    - port: http
+      path: /metrics
+      interval: {{ .interval }}
+      # The alerts take a job for a cluster, and releases in two namespaces can have the same name.
+      relabelings:
+        - action: replace
+          targetLabel: job
+          replacement: {{ $.Release.Namespace }}/{{ include "quorate.name" $ }}
+      {{- with .tokenSecret }}
+      authorization:
+        credentials: {name: {{ quote . }}, key: token}
+      {{- end }}
+      {{- if $.Values.tls.existingSecret }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "quorate.host" $ }}
+        {{- with $.Values.tls.caKey }}
+        ca:
+          secret: {name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote . }}}
+        {{- end }}
+      {{- end }}
+{{- end }}
+{{- end }}
+{{- with .Values.metrics.prometheusRule }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "quorate.metadata" (list $ "") | nindent 2 }}
+    {{- with .labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  {{- $rules := $.Files.Get "files/alerts.yml" | fromYaml }}
+  groups:
+    {{- required "files/alerts.yml must be a link to conf/alerts.yml, or a copy" $rules.groups | toYaml | nindent 4 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,36 @@
+{{- $name := include "quorate.name" . }}
+{{- range $end, $secret := dict "-root" .Values.rootPassword "-cluster" .Values.clusterSecret }}
+{{- if not $secret.existingSecret }}
+{{- $kept := lookup "v1" "Secret" $.Release.Namespace (print $name $end) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "quorate.metadata" (list $ $end) | nindent 2 }}
+  annotations:
+    # The volumes outlive the release, and their data needs this secret.
+    helm.sh/resource-policy: keep
+# `helm template` generates another value each time. It must not replace the one in use.
+immutable: true
+data:
+  {{ $secret.key | quote }}: {{ dig "data" $secret.key (randAlphaNum 40 | b64enc) $kept | quote }}
+{{- end }}
+{{- end }}
+{{- if or .Values.storageKeys.values .Values.engineKeys.text }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "quorate.metadata" (list . "-keys") | nindent 2 }}
+data:
+  {{- with .Values.storageKeys.values }}
+  {{- $lines := "" }}
+  {{- range $key, $value := . }}
+  {{- $lines = printf "%s%s=%s\n" $lines $key (include "quorate.text" $value) }}
+  {{- end }}
+  storage.keys: {{ b64enc $lines | quote }}
+  {{- end }}
+  {{- with .Values.engineKeys.text }}
+  engine.keys: {{ b64enc . | quote }}
+  {{- end }}
+{{- end }}
