@@ -50,8 +50,7 @@ test-chart:       ## the Helm chart on a real API server of Kubernetes, and the 
 ifeq ($(shell command -v micromamba),)
 	@echo 'test-chart did not run: it needs micromamba, which installs Helm and Kubernetes'
 else
-	@tools=$$(xtask/setup.sh kubernetes) && python=$$(xtask/setup.sh python) && \
-		PATH=$$tools:$$PATH "$$python" -B tests/chart/test_chart.py $(args)
+	@python=$$(xtask/setup.sh python) && xtask/api-server.sh "$$python" -B tests/chart/test_chart.py $(args)
 endif
 
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over

@@ -3,8 +3,9 @@
 #
 # Usage: xtask/api-server.sh COMMAND...
 #
-# The variable KUBECONFIG gives the command the login of an administrator, and PATH has helm and
-# kubectl. No controller, scheduler or kubelet runs. The servers and their data end with the command.
+# The variables KUBECONFIG and QUORATE_TEST_KUBECONFIG name the login of an administrator, and PATH
+# has helm and kubectl. No controller, scheduler or kubelet runs. The servers and their data end
+# with the command.
 set -euo pipefail
 
 die() {
@@ -19,6 +20,7 @@ start_seconds=180
 tools=$("$(dirname "$0")/setup.sh" kubernetes)
 work=$(mktemp -d)
 export PATH=$tools:$PATH KUBECONFIG=$work/kubeconfig KUBECACHEDIR=$work/cache
+export QUORATE_TEST_KUBECONFIG=$KUBECONFIG
 servers=()
 stop() {
     # Nothing is kept, and a graceful end of the API server can take a minute.

@@ -49,6 +49,7 @@ user=$(sed -n 's/^USER //p' <<<"$settings")
 volume=$(sed -n 's/^VOLUME //p' <<<"$settings")
 version=$("$program" --version | cut -d ' ' -f 2)
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
+created=$(date -u -d "@$epoch" +%FT%TZ)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
@@ -118,8 +119,7 @@ add_licences() {
 
 # Applies the last stage of the Dockerfile to an image.
 configure() {
-    local image=$1 word value part created
-    created=$(date -u -d "@$epoch" +%FT%TZ)
+    local image=$1 word value part
     local options=(--created "$created" --config.label "org.opencontainers.image.version=$version")
     while read -r word value; do
         case $word in
@@ -157,7 +157,8 @@ archive -C "$root" --owner="${user%:*}" --group="${user#*:}" -rf "$work/layer.ta
 layout=$work/layout
 umoci init --layout "$layout"
 umoci new --image "$layout:quorate"
-umoci raw add-layer --no-history --image "$layout:quorate" "$work/layer.tar"
+umoci raw add-layer --image "$layout:quorate" --history.created "$created" \
+    --history.created_by xtask/image.sh "$work/layer.tar"
 configure "$layout:quorate"
 umoci gc --layout "$layout"
 chmod -R u=rwX,go=rX "$layout"
