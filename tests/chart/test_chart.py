@@ -214,6 +214,8 @@ class Chart(unittest.TestCase):
     def test_values_that_endanger_the_majority_are_refused(self):
         self.install(replicas=7)
         self.refuses("initial members always vote", replicas=2)
+        self.refuses("at most 7 followers", replicas=8)
+        self.refuses("scale to 3 before", replicas=7, joinAs="observer")
         self.refuses("scale to 4 first", replicas=3)
         self.refuses("was founded by", replicas=7, initialMembers=5)
         self.refuses("was founded by", replicas=7, clusterDomain="other.test")
@@ -226,6 +228,7 @@ class Chart(unittest.TestCase):
     def test_slips_are_refused(self):
         self.refuses("replicaCount", replicaCount=5)
         self.refuses("initialMembers", initialMembers=2)
+        self.refuses("stopDelaySeconds", stopDelaySeconds=61)
         self.refuses("cannot name pods", fullnameOverride="a" * 53)
         self.refuses("the chart sets this key", config={"root_password_file": ""})
         self.refuses("sys_log_level", config={"sys_log_level": "info\ntls = off"})

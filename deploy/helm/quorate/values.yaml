@@ -15,7 +15,7 @@ image:
 replicas: 3
 # Number of pods that found the cluster and always vote: 1, 3, 5 or 7. It cannot be changed later.
 initialMembers: 3
-# Role of the pods beyond those: follower (votes while it runs) or observer (never votes).
+# Role of the pods beyond those: follower (votes while it runs; 7 pods at most) or observer.
 joinAs: follower
 
 # The names of the pods are registered in the cluster, so these two cannot be changed later.
@@ -77,6 +77,7 @@ backups:
 config: {}
 
 # Time for which a stopping pod is not ready and still serves, so that clients move to the others.
+# At most 60.
 stopDelaySeconds: 5
 
 # Runs no frontends. The pods only wait with their volumes, for commands such as `quorate recover`.

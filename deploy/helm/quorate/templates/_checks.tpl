@@ -11,6 +11,9 @@
 {{- if lt $replicas (int .Values.initialMembers) -}}
   {{- fail (printf "replicas is %d, but the %d initial members always vote, and the majority needs them. For a new cluster of one pod, set initialMembers=1 too" $replicas (int .Values.initialMembers)) -}}
 {{- end -}}
+{{- if and (eq .Values.joinAs "follower") (gt $replicas 7) -}}
+  {{- fail "a cluster has at most 7 followers: set joinAs=observer for more pods" -}}
+{{- end -}}
 
 {{/* The claim of the first pod outlives the release, and so still tells what its volume expects. */}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
@@ -36,6 +39,9 @@
 {{- $role := dig "metadata" "annotations" "quorate/join-as" "" $installed -}}
 {{- if and (eq $role "follower") (le (mul 2 $replicas) $running) (lt (add1 $replicas) $running) -}}
   {{- fail (printf "%d of %d followers are no majority: scale to %d first" $replicas $running (add1 (div $running 2))) -}}
+{{- end -}}
+{{- if and $role (ne $role .Values.joinAs) (gt $running (int .Values.initialMembers)) -}}
+  {{- fail (printf "pods keep the role in which they joined: scale to %d before you change joinAs" (int .Values.initialMembers)) -}}
 {{- end -}}
 
 {{- if and .Values.storageKeys.values .Values.storageKeys.existingSecret -}}
