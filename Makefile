@@ -135,6 +135,10 @@ prove-modules: test-build  ## activations and migrations under write load, accou
 prove-lake: test-build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
 	$(proof) lake $(args)
 
+.PHONY: prove-kubernetes
+prove-kubernetes: $(if $(PROGRAM),,build)  ## the chart's pods restart, lose volumes and scale under Iceberg writes; needs root
+	@tests/kubernetes/prove.sh $(or $(PROGRAM),$(quorate)) $(args)
+
 security_tests = access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls
 prove-security: test-build  ## the tests that attack every port; those from another machine need root
 	@cargo nextest run --locked --workspace --no-fail-fast \

@@ -15,6 +15,7 @@
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
+#   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed, under a minute). Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
@@ -383,6 +384,7 @@ for part in "${parts[@]}"; do
     engines) setup_engines ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
+    pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
     azurite) setup_azurite ;;
     rustberg) setup_rustberg ;;
