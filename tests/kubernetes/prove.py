@@ -46,7 +46,9 @@ LOG_LINES = 12
 
 
 def output(*command, **options):
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, **options).stdout
+    ended = subprocess.run(command, capture_output=True, text=True, **options)
+    assert ended.returncode == 0, f"{command[0]} has failed: {ended.stderr}"
+    return ended.stdout
 
 
 def unpack_image(program, folder):
@@ -118,10 +120,11 @@ class Proof:
             return "the pods are not all ready"
         pods = self.cluster.current()
         hosts = [pod.host for pod in pods]
-        for pod in pods:
-            rows = self.frontends(pod)
+        views = {pod: self.frontends(pod) for pod in pods}
+        for pod, rows in views.items():
             self.cluster_id = self.cluster_id or rows[0]["ClusterId"]
             assert rows[0]["ClusterId"] == self.cluster_id, f"{pod.name} is in another cluster"
+        for pod, rows in views.items():
             voters = sorted(row["IP"] for row in rows if row["IsHelper"] == "true")
             alive = sorted(row["IP"] for row in rows if row["Alive"] == "true")
             leaders = [row for row in rows if row["Role"] == "LEADER"]
