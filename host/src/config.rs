@@ -10,6 +10,7 @@
 //! configurations still reach the same state.
 
 mod address;
+mod backups;
 mod dynamic;
 mod earlier;
 mod environment;
@@ -34,6 +35,7 @@ use address::{AddressSettings, Machine, ThisMachine};
 use clap::ValueEnum;
 use tracing_subscriber::EnvFilter;
 
+pub use backups::BackupConfig;
 pub use dynamic::{DynamicConfig, SetError};
 pub use earlier::{check_meta_dir, earlier_meta_dir, has_data};
 pub use environment::{check_environment, from_environment, from_scripts};
@@ -160,6 +162,8 @@ pub struct Config {
     pub pid_dir: PathBuf,
     /// Rules for snapshots and for purging the log.
     pub snapshots: SnapshotConfig,
+    /// The schedule of backups.
+    pub backups: BackupConfig,
     /// Free disk space in bytes below which writes are refused. Default 512 MiB.
     pub min_free_disk_bytes: u64,
     /// The size in bytes of the reserved file (ballast) in the data directory. It is deleted when
@@ -308,6 +312,7 @@ impl Config {
                 keep_entries: get("log_retention_entries").parsed("a number")?,
                 keep_bytes: get("log_retention_bytes").parsed("a number of bytes")?,
             },
+            backups: BackupConfig::parse(settings)?,
             min_free_disk_bytes: get("min_free_disk_bytes").parsed("a number of bytes")?,
             ballast_bytes: get("ballast_bytes").parsed("a number of bytes")?,
             max_clock_delta: Duration::from_millis(

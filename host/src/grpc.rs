@@ -36,7 +36,8 @@ use crate::proto::client::{
 };
 use crate::session::credentials::Client;
 use crate::session::{
-    self, AllOf, FrontendServices, MODULE_BYTES_MAX, Messages, incoming, permit, while_allowed,
+    self, AllOf, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, permit,
+    while_allowed,
 };
 use login::Entrance;
 use memory::{Sent, Undecoded};
@@ -52,9 +53,6 @@ const OPEN_MESSAGE_BYTES_MAX: usize = 8 << 10;
 const ANSWER_BYTES_FREE: usize = 4 << 10;
 /// The privileges for a subscription, which shows the rows of all modules.
 const SUBSCRIBE: AllOf = &[SystemPrivilege::Repository];
-/// The privileges for a backup. It also contains the hashes of all passwords, so its reader must be
-/// an administrator of accounts.
-const SAVE: AllOf = &[SystemPrivilege::Repository, SystemPrivilege::Grant];
 /// The privileges for the installation of a module.
 const INSTALL: AllOf = &[SystemPrivilege::Plugin];
 /// The timeout of a module installation, from the beginning of the call.

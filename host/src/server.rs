@@ -9,6 +9,7 @@ mod accounts;
 mod apply;
 pub mod assemble;
 mod backend;
+mod backups;
 mod client_runtime;
 pub mod doctor;
 mod earlier_names;

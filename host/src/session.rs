@@ -32,6 +32,7 @@
 mod answer;
 mod audit;
 mod backend;
+mod backups;
 pub mod credentials;
 mod diagnostics;
 mod execute;
@@ -66,6 +67,7 @@ use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
+pub use backups::{BackupStatus, SAVE};
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};

@@ -5,6 +5,8 @@ mod access;
 mod accounts;
 mod alerts;
 mod backup;
+mod backup_places;
+mod backup_schedule;
 mod bench;
 mod catalog;
 mod catalog_limits;

@@ -226,7 +226,10 @@ fn proc_and_http_show_what_there_is_and_refuse_what_is_not() {
         assert!(error.contains("1064"), "{path}: {error}");
     }
     let root = client.ok("SHOW PROC '/'");
-    assert_eq!(root.column("name"), ["backends", "brokers", "compute_nodes", "dbs", "frontends"]);
+    assert_eq!(
+        root.column("name"),
+        ["backends", "backups", "brokers", "compute_nodes", "dbs", "frontends"]
+    );
     assert_eq!(client.ok("SHOW PROC '/backends'").rows().len(), 0);
     let databases = client.ok("SHOW PROC '/dbs'");
     assert_eq!(databases.cell(("DbName", "d"), "TableNum"), Some("1"));

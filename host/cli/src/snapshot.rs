@@ -1,27 +1,33 @@
 //! `quorate snapshot`: snapshots and backups.
 
-use std::fs::{File, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+mod save;
+
+use std::fs::File;
+use std::io::{IsTerminal, Write};
+use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::{Args, Subcommand};
-use quorate::maintenance::backup::{ArchiveManifest, read_archive};
+use quorate::documents::Stores;
+use quorate::maintenance::backup::{
+    Checked, Place, TransferError, Transfers, check_stream, is_data_directory,
+};
 use quorate::maintenance::restore;
 use quorate::maintenance::{RestoreOptions, verify_directory};
-use quorate::proto::client::SaveSnapshotRequest;
+use quorate::types::format_time;
+use tokio::runtime::Handle;
+use tokio_util::sync::CancellationToken;
 
-use super::client::{Client, execute, message};
-use super::login::LoginArguments;
+use super::client::{Client, Endpoints, execute};
 use super::recover::{print, refusal, tell};
 use super::{Exit, table};
 
 /// Time limit for taking a snapshot.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// Maximum time between two messages of a backup. After it, the command fails.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
+/// The names of standard input.
+const STANDARD_INPUT: [&str; 2] = ["-", "/dev/stdin"];
 
 #[derive(Args)]
 pub struct Arguments {
@@ -32,16 +38,36 @@ pub struct Arguments {
 /// The frontend that a command connects to.
 #[derive(Args)]
 struct Server {
-    /// gRPC address (host:rpc_port) of the frontend
-    #[arg(long, default_value = "127.0.0.1:9020")]
-    server: String,
+    /// gRPC address (host:rpc_port) of one frontend, to use instead of --endpoints
+    #[arg(long)]
+    server: Option<String>,
     #[command(flatten)]
-    login: LoginArguments,
+    frontends: Endpoints,
 }
 
 impl Server {
     async fn connect(&self) -> Result<Client, Exit> {
-        self.login.connector().await?.connect(&self.server).await
+        let mut frontends = self.frontends.clone();
+        if let Some(server) = &self.server {
+            frontends.endpoints = vec![server.clone()];
+        }
+        frontends.connect().await
+    }
+}
+
+/// The keys of the object store with the backup.
+#[derive(Args)]
+struct Keys {
+    /// File with keys of the object store, as in the configuration key storage_keys_file; the
+    /// default are the variables AWS_.., GOOGLE_.. and AZURE_..
+    #[arg(long, value_name = "FILE")]
+    keys_file: Option<PathBuf>,
+}
+
+impl Keys {
+    fn transfers(self) -> Transfers {
+        let stores = Stores::of_process(self.keys_file);
+        Transfers { stores, runtime: Handle::current(), stop: CancellationToken::new() }
     }
 }
 
@@ -49,29 +75,36 @@ impl Server {
 enum Verb {
     /// Take a snapshot on a frontend, so that it can purge older log entries
     Create(Server),
-    /// Save a backup of a running frontend to a file
+    /// Save a backup of a running frontend to a file, a pipe or an object store
     Save {
-        /// Backup file to write; it must not exist
+        /// File or URL (s3://, gs://, az://, abfss://, file://) that does not exist yet, a named
+        /// pipe, or - for standard output
         file: PathBuf,
         #[command(flatten)]
         server: Server,
         /// Save even if no leader can confirm that all acknowledged writes are included
         #[arg(long)]
         stale: bool,
+        #[command(flatten)]
+        keys: Keys,
     },
     /// Check a backup file, or the data directory of a stopped frontend
     Verify {
-        /// Backup file or data directory
+        /// Backup (file, URL, or - for standard input), folder with backups, or data directory
         path: PathBuf,
+        #[command(flatten)]
+        keys: Keys,
     },
     /// Check a backup file or data directory and print a summary
     Inspect {
-        /// Backup file or data directory
+        /// Backup (file, URL, or - for standard input), folder with backups, or data directory
         path: PathBuf,
+        #[command(flatten)]
+        keys: Keys,
     },
     /// Restore a backup into a new data directory, as a new generation of the cluster
     Restore {
-        /// Backup file
+        /// Backup (file, URL, or - for standard input), or a folder for its newest backup
         file: PathBuf,
         /// Data directory to create; it must be absent or empty
         #[arg(long)]
@@ -86,24 +119,48 @@ enum Verb {
         /// Last LSN to restore (default: the last one in the backup)
         #[arg(long)]
         lsn: Option<u64>,
+        #[command(flatten)]
+        keys: Keys,
     },
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     match arguments.verb {
         Verb::Create(server) => create(&server).await,
-        Verb::Save { file, server, stale } => save(&file, &server, stale).await,
-        Verb::Verify { path } => blocking(move || verify(&path)).await,
-        Verb::Inspect { path } => blocking(move || inspect(&path)).await,
-        Verb::Restore { file, meta_dir, host, edit_log_port, lsn } => {
-            let options = RestoreOptions { file, meta_dir, host, edit_log_port, lsn };
-            blocking(move || restored(&options)).await
+        Verb::Save { file, server, stale, keys } => {
+            save::save(&file, &server, stale, keys.transfers()).await
+        }
+        Verb::Verify { path, keys } => {
+            let transfers = keys.transfers();
+            blocking(move || verify(&path, &transfers)).await
+        }
+        Verb::Inspect { path, keys } => {
+            let transfers = keys.transfers();
+            blocking(move || inspect(&path, &transfers)).await
+        }
+        Verb::Restore { file, meta_dir, host, edit_log_port, lsn, keys } => {
+            let mut options = RestoreOptions { file, meta_dir, host, edit_log_port, lsn };
+            let transfers = keys.transfers();
+            blocking(move || {
+                let _copy = fetch(&mut options, &transfers)?;
+                restored(&options)
+            })
+            .await
         }
     }
 }
 
-async fn blocking(work: impl FnOnce() -> Result<(), Exit> + Send + 'static) -> Result<(), Exit> {
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Exit> + Send + 'static,
+) -> Result<T, Exit> {
     tokio::task::spawn_blocking(work).await?
+}
+
+fn failure(error: TransferError) -> Exit {
+    match error {
+        TransferError::Failed(_) => error.into(),
+        TransferError::Archive(_) | TransferError::Unsuitable(_) => Exit::usage(error),
+    }
 }
 
 async fn create(server: &Server) -> Result<(), Exit> {
@@ -113,100 +170,109 @@ async fn create(server: &Server) -> Result<(), Exit> {
     Ok(())
 }
 
-async fn save(path: &Path, server: &Server, stale: bool) -> Result<(), Exit> {
-    if path.exists() {
-        return Err(Exit::usage(anyhow!("{} exists; choose a new file name", path.display())));
-    }
-    let mut client = server.connect().await?;
-    let mut name = path.as_os_str().to_owned();
-    name.push(".part");
-    let part = PathBuf::from(name);
-    let writing = || format!("cannot write {}", part.display());
-    let mut file = create_private(&part).with_context(writing).map_err(Exit::usage)?;
-    let done = receive(&mut client, &mut file, stale).await;
-    let synced = done.and_then(|lsns| {
-        file.sync_all().with_context(writing)?;
-        Ok(lsns)
-    });
-    let (snapshot, last) = match synced {
-        Ok(lsns) => lsns,
-        Err(error) => {
-            // Ignore an error of the removal, because the first error is more useful.
-            let _ = std::fs::remove_file(&part);
-            return Err(error.into());
+/// The thing that an argument names.
+enum Source {
+    Input,
+    Backup(Place),
+    /// A folder on a disk that is no folder with backups.
+    Directory(PathBuf),
+}
+
+impl Source {
+    /// Finds the source. Tells the user which backup of a folder it has chosen.
+    fn find(path: &Path, transfers: &Transfers) -> Result<Self, Exit> {
+        if STANDARD_INPUT.iter().any(|name| path.as_os_str() == *name) {
+            if std::io::stdin().is_terminal() {
+                return Err(Exit::usage(anyhow!("standard input is a terminal, not a backup")));
+            }
+            return Ok(Self::Input);
         }
-    };
-    // Read the file back from disk and check it before it gets its final name.
-    let (checked, target) = (part.clone(), path.to_owned());
-    blocking(move || {
-        read_archive(&checked).map_err(refusal)?;
-        std::fs::rename(&checked, &target)
-            .with_context(|| format!("cannot create {}", target.display()))?;
-        let folder = target.parent().filter(|parent| !parent.as_os_str().is_empty());
-        let synced = File::open(folder.unwrap_or(Path::new("."))).and_then(|dir| dir.sync_all());
-        synced.with_context(|| format!("cannot sync the folder of {}", target.display()))?;
-        Ok(())
-    })
-    .await?;
-    table::print(&format!("saved {}: LSN {snapshot} to {last} can be restored", path.display()))?;
-    Ok(())
-}
-
-/// Creates a file that only its owner can read. A backup has data with which others could test
-/// passwords. Replaces the rest of an interrupted backup.
-fn create_private(path: &Path) -> std::io::Result<File> {
-    match std::fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
-        _ => {}
+        let place = Place::parse(path).map_err(failure)?;
+        let found = match &place {
+            Place::Disk(path) if is_data_directory(path) => None,
+            _ => transfers.find(&place).map_err(failure)?,
+        };
+        match (found, place) {
+            (Some(found), place) => {
+                if found != place {
+                    table::print_error(&format!("the newest backup in {place} is {found}"));
+                }
+                Ok(Self::Backup(found))
+            }
+            (None, Place::Disk(path)) => Ok(Self::Directory(path)),
+            (None, place) => Err(no_backup(&place.to_string())),
+        }
     }
-    OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)
-}
 
-/// Writes the backup to `file`. Returns the first and the last LSN that can be restored from it.
-async fn receive(client: &mut Client, file: &mut File, stale: bool) -> anyhow::Result<(u64, u64)> {
-    let stream = client.save_snapshot(SaveSnapshotRequest { stale }).await;
-    let mut stream = stream.map_err(|status| anyhow!(message(&status)))?.into_inner();
-    let progress = table::progress_bar("{bar:40} {bytes}/{total_bytes} {eta}");
-    let mut lsns = (0, 0);
-    loop {
-        let next = tokio::time::timeout(IDLE_TIMEOUT, stream.message()).await;
-        let next = next.map_err(|_| anyhow!("the frontend has stopped sending data"))?;
-        let next = next.map_err(|status| anyhow!(message(&status)))?;
-        let Some(response) = next else { break };
-        file.write_all(&response.part).context("cannot write the file")?;
-        progress.inc(response.part.len() as u64);
-        progress.set_length(response.size_estimate.max(progress.position()));
-        lsns = (response.snapshot_lsn, response.last_lsn);
+    fn name(&self) -> String {
+        match self {
+            Self::Input => "standard input".to_owned(),
+            Self::Backup(place) => place.to_string(),
+            Self::Directory(path) => path.display().to_string(),
+        }
     }
-    progress.finish_and_clear();
-    Ok(lsns)
+
+    /// Checks the backup, and passes its bytes to `copy`.
+    fn check(&self, transfers: &Transfers, copy: &mut dyn Write) -> Result<Checked, Exit> {
+        match self {
+            Self::Input => check_stream(&self.name(), std::io::stdin(), copy).map_err(failure),
+            Self::Backup(place) => transfers.check(place, copy).map_err(failure),
+            Self::Directory(_) => Err(no_backup(&self.name())),
+        }
+    }
 }
 
-fn verify(path: &Path) -> Result<(), Exit> {
-    if path.is_dir() {
+fn no_backup(name: &str) -> Exit {
+    Exit::usage(anyhow!("{name} is neither a backup nor a folder with backups (*.qbk)"))
+}
+
+/// Makes `options` name a file, because a restore reads the backup several times. Copies a backup
+/// from a pipe or a store to a file without a name, which exists as long as the result.
+fn fetch(options: &mut RestoreOptions, transfers: &Transfers) -> Result<Option<File>, Exit> {
+    let source = Source::find(&options.file, transfers)?;
+    if let Source::Backup(Place::Disk(path)) = &source
+        && (path.is_file() || !path.exists())
+    {
+        options.file.clone_from(path);
+        return Ok(None);
+    }
+    // In a container, the volume of the data directory may be the only place that can be written.
+    let near = options.meta_dir.ancestors().find(|folder| folder.is_dir());
+    let copy = tempfile::tempfile_in(near.unwrap_or(Path::new(".")));
+    let copy = copy.or_else(|_| tempfile::tempfile());
+    let mut copy = copy.context("cannot create a temporary file in --meta-dir or TMPDIR")?;
+    source.check(transfers, &mut copy)?;
+    options.file = format!("/proc/self/fd/{}", copy.as_raw_fd()).into();
+    Ok(Some(copy))
+}
+
+fn verify(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
+    let source = Source::find(path, transfers)?;
+    if let Source::Directory(path) = &source {
         print(&[verify_directory(path).map_err(refusal)?])?;
     } else {
-        read_archive(path).map_err(refusal)?;
+        source.check(transfers, &mut std::io::sink())?;
     }
-    table::print(&format!("{} is intact", path.display()))?;
+    table::print(&format!("{} is intact", source.name()))?;
     Ok(())
 }
 
-fn inspect(path: &Path) -> Result<(), Exit> {
-    if path.is_dir() {
+fn inspect(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
+    let source = Source::find(path, transfers)?;
+    if let Source::Directory(path) = &source {
         return print(&[verify_directory(path).map_err(refusal)?]);
     }
-    let manifest = read_archive(path).map_err(refusal)?;
-    let size = std::fs::metadata(path).map_or(0, |data| data.len());
-    for (name, value) in facts(&manifest, size) {
+    for (name, value) in facts(&source.check(transfers, &mut std::io::sink())?) {
         table::print(&format!("{name:<14} {value}"))?;
     }
     Ok(())
 }
 
-fn facts(manifest: &ArchiveManifest, size: u64) -> Vec<(&'static str, String)> {
+fn facts(Checked { manifest, bytes }: &Checked) -> Vec<(&'static str, String)> {
     let snapshot = &manifest.snapshot;
     let (cluster, generation) = snapshot.cluster.unwrap_or_default();
+    let built = format_time(snapshot.created_us.cast_signed());
+    let taken = manifest.taken_us().map_or_else(|| format!("{built} or later"), format_time);
     vec![
         ("cluster", cluster.to_string()),
         ("generation", generation.to_string()),
@@ -217,11 +283,12 @@ fn facts(manifest: &ArchiveManifest, size: u64) -> Vec<(&'static str, String)> {
         ("last digest", manifest.digest.to_string()),
         ("module", manifest.module.clone()),
         ("frontend", manifest.frontend.clone()),
-        ("version", manifest.version.clone()),
-        ("taken", quorate::types::format_time(snapshot.created_us.cast_signed())),
+        ("version", manifest.release().to_owned()),
+        ("taken", taken),
+        ("snapshot built", built),
         ("files", snapshot.files.len().to_string()),
         ("state bytes", snapshot.size().to_string()),
-        ("file bytes", size.to_string()),
+        ("file bytes", bytes.to_string()),
     ]
 }
 

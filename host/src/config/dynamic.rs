@@ -148,6 +148,7 @@ impl Config {
         (self.qe_max_connection, self.query_mem_limit) = (qe_max_connection, query_mem_limit);
         self.sys_log_level = sys_log_level;
         self.snapshots = changed.snapshots;
+        self.backups = changed.backups;
         self.min_free_disk_bytes = changed.min_free_disk_bytes;
         self.max_clock_delta = changed.max_clock_delta;
     }
@@ -223,7 +224,11 @@ mod tests {
     fn every_key_that_may_change_while_running_does() {
         for key in KEYS.iter().filter(|key| key.scope == Scope::Running) {
             let live = DynamicConfig::new(own(&[]));
-            let value = if key.name == "sys_log_level" { "debug" } else { "1234567" };
+            let value = match key.name {
+                "sys_log_level" => "debug",
+                "backup_location" => "file:///backups",
+                _ => "1234567",
+            };
             assert_eq!(set(&live, &[(key.name, value)]), []);
             let (before, after) = (own(&[]), live.get());
             assert_eq!(after.shown(key), value);

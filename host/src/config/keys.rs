@@ -152,6 +152,9 @@ pub const KEYS: &[Key] = &[
     running(Long, "snapshot_max_bytes_per_second", "67108864", "limit for sending one snapshot"),
     running(Long, "log_retention_entries", "100000", "number of applied log entries to keep"),
     running(Long, "log_retention_bytes", "536870912", "size of the log above which it is purged"),
+    running(Text, "backup_location", "", "URL of the folder for scheduled backups; empty: none"),
+    running(Int, "backup_interval_seconds", "3600", "seconds between scheduled backups; 0: none"),
+    running(Int, "backup_keep", "48", "number of scheduled backups to keep; 0: all"),
     running(Long, "min_free_disk_bytes", "536870912", "free space below which writes are refused"),
     start(Long, "ballast_bytes", "67108864", "size of the reserved file for an almost full disk"),
     Key {

@@ -7,6 +7,8 @@
 
 mod process;
 
+mod backups;
+
 use std::fmt::{Display, Write};
 use std::time::Duration;
 
@@ -230,6 +232,7 @@ impl Facts {
         text.value(name, &[("part", "catalog")], u8::from(waiting.module));
         of_stages(&self.frontend.stages, text);
         of_documents(&self.frontend.documents, text);
+        backups::of_backups(&self.frontend.backups, text);
         of_tls(&self.frontend.tls, text);
     }
 }

@@ -18,12 +18,19 @@
 //! - A state can be restored at every LSN from that of the snapshot to that of the last entry.
 
 mod layout;
+mod names;
 mod read;
 mod save;
+mod transfer;
 
 pub use layout::{ArchiveManifest, BLOCK_BYTES_MAX};
+pub use names::{Name, Series, Stored};
 pub use read::{ArchiveError, read_archive};
 pub use save::{Backups, SAVES_MAX, Saving};
+pub use transfer::{
+    Checked, NextPart, Place, TransferError, Transfers, check_parts, check_stream,
+    is_data_directory,
+};
 
 pub(crate) use layout::Chunk;
 pub(in crate::maintenance) use read::walk;

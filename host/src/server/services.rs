@@ -12,6 +12,7 @@ use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
 use super::backend::interrupted;
+use super::backups::Record;
 use super::readiness::Readiness;
 use crate::cluster::Health;
 use crate::cluster::health::report::LatestReport;
@@ -28,6 +29,7 @@ use crate::session::{FrontendServices, FrontendStatus, Messages, Sessions};
 use crate::storage::Log;
 use crate::types::Caller;
 
+pub(super) use backup::begin_saving;
 pub(super) use subscribe::Subscriptions;
 
 /// The services of a running frontend.
@@ -78,6 +80,7 @@ impl FrontendServices for LocalServices {
             rejected: cluster.machine().rejected().borrow().clone(),
             report: self.report.borrow().clone(),
             documents: self.health.documents().counts(),
+            backups: Record::of(&cluster.machine().view()).status(&self.config().backups),
             tls: self.tls.status(),
             level: cluster.machine().view().level(),
             waiting: crate::cluster::upgrade::Waiting::of(&cluster.machine().view()),

@@ -168,6 +168,7 @@ impl Frontend {
         let (readiness, draining) = (Readiness::new(&health, &protected), CancellationToken::new());
         let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
         let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
+        super::backups::schedule(&mut tasks, &cluster, &backups);
         let services: Arc<dyn FrontendServices> = Arc::new(LocalServices {
             sessions: Arc::clone(&sessions),
             health: health.clone(),

@@ -206,6 +206,8 @@ pub struct FrontendStatus {
     pub report: Option<Arc<HealthReport>>,
     /// Counters of documents since the start.
     pub documents: DocumentCounts,
+    /// The status of scheduled backups.
+    pub backups: super::BackupStatus,
     /// The state of certificates.
     pub tls: TlsStatus,
     /// The level in force.

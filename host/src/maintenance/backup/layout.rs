@@ -41,12 +41,30 @@ pub struct ArchiveManifest {
     pub module: String,
     /// The name of the frontend that made the backup.
     pub frontend: String,
-    /// The version of the program that made the backup.
+    /// The version of the program that made the backup, and the time: see
+    /// [`release`](Self::release) and [`taken_us`](Self::taken_us). Both share one text, so that
+    /// earlier releases can read the manifest.
     pub version: String,
 }
 codec!(struct ArchiveManifest {
     snapshot, last as RaftType, digest, module, frontend, version,
 });
+
+/// Separates the version of the program from the time in [`ArchiveManifest::version`].
+pub const TAKEN: &str = " taken_us=";
+
+impl ArchiveManifest {
+    /// Returns the version of the program that made the backup.
+    pub fn release(&self) -> &str {
+        self.version.split(TAKEN).next().unwrap_or_default()
+    }
+
+    /// Returns the time at which the backup was begun, in microseconds since 1970. Backups of
+    /// releases up to 0.2.0 do not have it.
+    pub fn taken_us(&self) -> Option<i64> {
+        self.version.split_once(TAKEN)?.1.parse().ok()
+    }
+}
 
 /// A part of one file of the snapshot.
 pub struct Chunk {

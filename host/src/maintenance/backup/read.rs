@@ -113,9 +113,24 @@ pub fn walk(
 pub fn walk_in<E: From<ArchiveError>>(
     layout: &Layout,
     path: &Path,
+    each: impl FnMut(Part<'_>) -> Result<(), E>,
+) -> Result<ArchiveManifest, E> {
+    let unreadable = |source| ArchiveError::Unreadable { path: path.to_owned(), source };
+    walk_from(layout, path, &mut File::open(path).map_err(unreadable)?, each)
+}
+
+/// Does the same as [`read_archive`] for a stream. `name` is for messages.
+pub fn read_from(name: &Path, source: &mut dyn Read) -> Result<ArchiveManifest, ArchiveError> {
+    walk_from(&PRESENT, name, source, |_| Ok(()))
+}
+
+fn walk_from<E: From<ArchiveError>>(
+    layout: &Layout,
+    path: &Path,
+    source: &mut dyn Read,
     mut each: impl FnMut(Part<'_>) -> Result<(), E>,
 ) -> Result<ArchiveManifest, E> {
-    let mut blocks = Blocks::open(path)?;
+    let mut blocks = Blocks::open(path, source)?;
     let (kind, payload) = blocks.next()?;
     if kind != Kind::Manifest {
         return Err(blocks.damaged("it does not begin with a manifest").into());
@@ -178,9 +193,9 @@ pub fn walk_in<E: From<ArchiveError>>(
 }
 
 /// A reader for the blocks of a backup, which checks each one.
-struct Blocks {
+struct Blocks<'a> {
     path: PathBuf,
-    file: BufReader<File>,
+    file: BufReader<&'a mut dyn Read>,
     hasher: blake3::Hasher,
     blocks: u32,
     bytes: u64,
@@ -189,11 +204,10 @@ struct Blocks {
     what: &'static str,
 }
 
-impl Blocks {
-    fn open(path: &Path) -> Result<Self, ArchiveError> {
+impl<'a> Blocks<'a> {
+    fn open(path: &Path, source: &'a mut dyn Read) -> Result<Self, ArchiveError> {
         let unreadable = |source| ArchiveError::Unreadable { path: path.to_owned(), source };
-        let mut file =
-            BufReader::with_capacity(BUFFER_BYTES, File::open(path).map_err(unreadable)?);
+        let mut file = BufReader::with_capacity(BUFFER_BYTES, source);
         let mut head = [0; MAGIC.len() + 1];
         match file.read_exact(&mut head) {
             Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {

@@ -11,7 +11,7 @@ use quorate_wire::Codec;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::maintenance::backup::layout::{
-    ArchiveManifest, Chunk, Kind, Trailer, block, header, pack_entries,
+    ArchiveManifest, Chunk, Kind, TAKEN, Trailer, block, header, pack_entries,
 };
 use crate::maintenance::error::MaintenanceError;
 use crate::state_machine::Machine;
@@ -47,11 +47,12 @@ impl Backups {
     }
 
     /// Returns whether there is a snapshot, which a backup needs.
-    pub fn can_begin(&self) -> bool {
+    pub fn can_begin(&self, now_us: i64) -> bool {
         self.snapshots.newest().is_some()
     }
 
-    /// Begins a backup from the newest snapshot to the last applied entry.
+    /// Begins a backup from the newest snapshot to the last applied entry. `now_us` is the wall
+    /// clock in microseconds since 1970.
     ///
     /// # Errors
     /// If too many backups are being made, or there is no snapshot.
@@ -72,7 +73,7 @@ impl Backups {
             digest: view.digest(),
             module,
             frontend: self.frontend.clone(),
-            version: self.version.clone(),
+            version: format!("{}{TAKEN}{now_us}", self.version),
         };
         let next = manifest.snapshot.last.index + 1;
         Ok(Saving {

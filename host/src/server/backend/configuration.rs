@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use quorate_sql::{Property, ShowFilter};
+use quorate_sql::{Property, ShowFilter, SystemPrivilege};
 use quorate_wire::{Column, Failure, Reply, Rows, Value, errors};
+use tokio::time::timeout_at;
 
 use super::Services;
 use crate::config::{Config, KEYS, Scope, SetError};
-use crate::server::tuning;
-use crate::session::{Answer, StatementContext};
+use crate::server::{backups, tuning};
+use crate::session::{Answer, SAVE, StatementContext};
 use crate::state_machine::MachineView;
 use crate::types::HostCommand;
 
@@ -52,9 +53,32 @@ impl Services {
         if let Some((twice, _)) = checked.iter().find(|(key, _)| !names.insert(key)) {
             return Err(failed(format!("'{twice}' is set twice")));
         }
+        self.check_backups(context, &checked).await?;
         let set = self.set_settings(context.clone(), checked).await?;
         tuning::overlay(self.cluster.config(), &self.cluster.machine().view());
         Ok(set)
+    }
+
+    /// Checks changes of the schedule of backups. They decide who can read all data and which
+    /// backups are deleted, so they need the privileges for a backup.
+    async fn check_backups(
+        &self,
+        context: &StatementContext,
+        settings: &[(String, String)],
+    ) -> Result<(), Failure> {
+        if !settings.iter().any(|(key, _)| key.starts_with("backup_")) {
+            return Ok(());
+        }
+        self.check_privilege(context, &[SystemPrivilege::Operate]).await?;
+        for privilege in SAVE {
+            self.check_privilege(context, std::slice::from_ref(privilege)).await?;
+        }
+        let location =
+            settings.iter().find(|(key, url)| key == "backup_location" && !url.is_empty());
+        let Some((_, url)) = location else { return Ok(()) };
+        let config = self.cluster.config().get();
+        let checked = timeout_at(context.deadline, backups::check_location(&config, url)).await;
+        checked.unwrap_or_else(|_| Err(format!("{url} does not answer in time"))).map_err(failed)
     }
 
     /// Writes replicated settings with one log entry.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `/` | the names of the entries below |
 //! | `/frontends` | the rows of `SHOW FRONTENDS` |
+//! | `/backups` | the scheduled backups, and the failure since the last one |
 //! | `/backends`, `/compute_nodes`, `/brokers` | an empty list with StarRocks' columns |
 //! | `/dbs`, `/dbs/<db>`, `/dbs/<db>/<table>` and below | databases and tables of the module |
 //!
@@ -11,6 +12,7 @@
 //! unknown, so `DbId` is NULL. A path may name a table by its id. Tables have no separate indexes,
 //! so each one lists one index with the id -1, which means "no index" in StarRocks.
 
+mod backups;
 mod schema;
 
 use quorate_sql::quote_ident;
@@ -19,6 +21,7 @@ use quorate_wire::{Column, Failure, Rows, Value, errors};
 use self::schema::Schema;
 use super::relations::Snapshot;
 use super::{Services, blocking};
+use crate::server::backups::Record;
 use crate::session::{Answer, Request, StatementContext};
 
 /// Entries of the root that are always empty lists, with StarRocks' columns.
@@ -44,6 +47,7 @@ const EMPTY: [(&str, &str); 3] = [
 enum Place<'a> {
     Root,
     Frontends,
+    Backups,
     /// A list that is always empty.
     Empty(&'static str),
     Databases,
@@ -67,6 +71,11 @@ impl Services {
         let place = find(path)?;
         match place {
             Place::Frontends => return self.show_frontends(context).await,
+            Place::Backups => {
+                self.barrier.wait(&context).await?;
+                let record = Record::of(&self.cluster.machine().view());
+                return Ok(self.here(backups::rows(&record, self.cluster.clock_us() / 1_000_000)));
+            }
             Place::Empty(columns) => return Ok(self.here(rows(columns, Vec::new()))),
             _ => self.barrier.wait(&context).await?,
         }
@@ -86,7 +95,7 @@ impl Services {
             | Place::IndexSchema(database, table) => {
                 (Some(database.to_owned()), Some(table.to_owned()))
             }
-            Place::Frontends | Place::Empty(_) => return Err(unknown()),
+            Place::Frontends | Place::Backups | Place::Empty(_) => return Err(unknown()),
         };
         let schema = schema.ok_or_else(unknown)?;
         let lsn = schema.lsn();
@@ -149,6 +158,7 @@ fn find(path: &str) -> Result<Place<'_>, Failure> {
     match *names {
         [] => Ok(Place::Root),
         ["frontends", ..] => file(Place::Frontends, 1),
+        ["backups", ..] => file(Place::Backups, 1),
         ["dbs"] => Ok(Place::Databases),
         ["dbs", database] => Ok(Place::Database(database)),
         ["dbs", database, table] => Ok(Place::Table(database, table)),
@@ -171,7 +181,7 @@ fn find(path: &str) -> Result<Place<'_>, Failure> {
 
 fn root(has_databases: bool) -> Rows {
     let mut names: Vec<_> = EMPTY.iter().map(|(name, _)| *name).collect();
-    names.push("frontends");
+    names.extend(["backups", "frontends"]);
     if has_databases {
         names.push("dbs");
     }

@@ -26,13 +26,25 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// this frontend has applied that LSN.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Starts an archive of the applied state. Takes a snapshot first if there is none. Unless `stale`
-/// is set, the archive includes everything that was acknowledged before the call.
+/// Streams the archive that [`begin_saving`] starts.
 pub async fn begin(
     cluster: &Cluster,
     backups: &Backups,
     stale: bool,
 ) -> Result<Messages<SaveSnapshotResponse>, Failure> {
+    let saving = begin_saving(cluster, backups, stale).await?;
+    let (parts, stream) = channel(PARTS_MAX);
+    tokio::spawn(send(saving, parts));
+    Ok(ReceiverStream::new(stream).boxed())
+}
+
+/// Starts an archive of the applied state. Takes a snapshot first if there is none. Unless `stale`
+/// is set, the archive includes everything that was acknowledged before the call.
+pub async fn begin_saving(
+    cluster: &Cluster,
+    backups: &Backups,
+    stale: bool,
+) -> Result<Saving, Failure> {
     cluster.machine().usable()?;
     if !stale {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
@@ -48,11 +60,8 @@ pub async fn begin(
         let taken = cluster.node().take_snapshot().await;
         taken.map_err(|error| Failure::of(errors::OTHER, error.to_string()))?;
     }
-    let backups = backups.clone();
-    let saving = blocking(move || backups.begin().map_err(failed)).await?;
-    let (parts, stream) = channel(PARTS_MAX);
-    tokio::spawn(send(saving, parts));
-    Ok(ReceiverStream::new(stream).boxed())
+    let (backups, now_us) = (backups.clone(), cluster.clock_us());
+    blocking(move || backups.begin(now_us).map_err(failed)).await
 }
 
 async fn send(mut saving: Saving, parts: Sender<Result<SaveSnapshotResponse, Failure>>) {

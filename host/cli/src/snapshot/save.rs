@@ -1,0 +1,138 @@
+//! `quorate snapshot save`: writes a backup to a file, a pipe or an object store.
+
+use std::fs::{File, OpenOptions};
+use std::io::{IsTerminal, Write};
+use std::os::fd::AsFd;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use quorate::maintenance::backup::{
+    Checked, NextPart, Place, TransferError, Transfers, check_parts,
+};
+use quorate::proto::client::SaveSnapshotRequest;
+
+use super::{Server, blocking, failure};
+use crate::client::{Client, message};
+use crate::signals::StopSignals;
+use crate::{Exit, table};
+
+/// Maximum time between two messages of a backup. After it, the command fails.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
+/// The names of standard output.
+const STANDARD_OUTPUT: [&str; 4] = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
+
+pub async fn save(
+    target: &Path,
+    server: &Server,
+    stale: bool,
+    transfers: Transfers,
+) -> Result<(), Exit> {
+    let place = Place::parse(target).map_err(failure)?;
+    let path = match &place {
+        Place::Disk(path) => Some(path.clone()),
+        Place::Bucket(_) => None,
+    };
+    let pipe = blocking(move || path.map_or(Ok(None), |path| pipe(&path))).await?;
+    if let Some(pipe) = pipe {
+        let client = server.connect().await?;
+        let write = move || to_pipe(pipe, parts(client, stale, &transfers)?).map_err(failure);
+        table::print_error(&saved("the backup", &blocking(write).await?));
+        return Ok(());
+    }
+    let is_bucket = matches!(&place, Place::Bucket(location) if location.path().is_empty());
+    if is_bucket || target.as_os_str().as_encoded_bytes().ends_with(b"/") {
+        return Err(Exit::usage(anyhow!(
+            "{place} is a folder; add a file name, such as first.qbk"
+        )));
+    }
+    let (name, stop) = (place.to_string(), transfers.stop.clone());
+    let (early, wanted) = (transfers.clone(), place.clone());
+    blocking(move || early.check_vacant(&wanted).map_err(failure)).await?;
+    let client = server.connect().await?;
+
+    // After a signal, the transfer removes what it has written. A second signal does not wait.
+    let mut signals = StopSignals::new()?;
+    let signalled = async {
+        signals.next().await;
+        stop.cancel();
+        signals.next().await;
+    };
+    let write = move || transfers.save(&place, parts(client, stale, &transfers)?).map_err(failure);
+    let checked = tokio::select! {
+        checked = blocking(write) => checked?,
+        () = signalled => return Err(anyhow!("the backup was interrupted").into()),
+    };
+    table::print(&saved(&name, &checked))?;
+    Ok(())
+}
+
+fn saved(name: &str, Checked { manifest, .. }: &Checked) -> String {
+    let (first, last) = (manifest.snapshot.last.index, manifest.last.index);
+    format!("saved {name}: LSN {first} to {last} can be restored, from {}", manifest.frontend)
+}
+
+/// Opens a path if it is standard output, a pipe or a device. Waits for the reader of a named pipe.
+fn pipe(path: &Path) -> Result<Option<File>, Exit> {
+    let kind = path.metadata().map(|data| data.file_type());
+    let opened = if STANDARD_OUTPUT.iter().any(|name| path.as_os_str() == *name) {
+        std::io::stdout().as_fd().try_clone_to_owned().map(File::from)
+    } else if kind.is_ok_and(|kind| kind.is_fifo() || kind.is_char_device()) {
+        OpenOptions::new().write(true).open(path)
+    } else {
+        return Ok(None);
+    };
+    let file = opened.with_context(|| format!("cannot write {}", path.display()));
+    let file = file.map_err(Exit::usage)?;
+    if file.is_terminal() {
+        let error = anyhow!("a backup is not written to a terminal; use a pipe, or name a file");
+        return Err(Exit::usage(error));
+    }
+    Ok(Some(file))
+}
+
+/// Writes a backup and checks it on the way. The error is no `io::Error`, because a closed pipe
+/// would then count as success.
+fn to_pipe(mut pipe: File, mut next: impl FnMut() -> NextPart) -> Result<Checked, TransferError> {
+    let cut = |error: std::io::Error| {
+        TransferError::Failed(format!("the backup is incomplete: cannot write it: {error}"))
+    };
+    let checked = check_parts("the backup", || {
+        let part = next()?;
+        pipe.write_all(part.as_deref().unwrap_or_default()).map_err(cut)?;
+        Ok(part)
+    })?;
+    if pipe.metadata().is_ok_and(|data| data.is_file()) {
+        pipe.sync_all().map_err(cut)?;
+    }
+    Ok(checked)
+}
+
+/// Asks the frontend for a backup. Returns a function that waits for the next part. Both block.
+fn parts(
+    mut client: Client,
+    stale: bool,
+    transfers: &Transfers,
+) -> Result<impl FnMut() -> NextPart + use<>, Exit> {
+    let (runtime, stop) = (transfers.runtime.clone(), transfers.stop.clone());
+    let stream = runtime.block_on(client.save_snapshot(SaveSnapshotRequest { stale }));
+    let mut stream = stream.map_err(|status| anyhow!(message(&status)))?.into_inner();
+    let progress = table::progress_bar("{bar:40} {bytes}/{total_bytes} {eta}");
+    Ok(move || -> NextPart {
+        // The client keeps the connection open.
+        let _ = &client;
+        let failed = |reason: &str| TransferError::Failed(reason.to_owned());
+        let next = async { tokio::time::timeout(IDLE_TIMEOUT, stream.message()).await };
+        let next = runtime.block_on(stop.run_until_cancelled(next));
+        let next = next.ok_or_else(|| failed("the backup was interrupted"))?;
+        let next = next.map_err(|_| failed("the frontend has stopped sending data"))?;
+        let Some(response) = next.map_err(|status| failed(&message(&status)))? else {
+            progress.finish_and_clear();
+            return Ok(None);
+        };
+        progress.inc(response.part.len() as u64);
+        progress.set_length(response.size_estimate.max(progress.position()));
+        Ok(Some(response.part))
+    })
+}

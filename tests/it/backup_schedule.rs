@@ -1,0 +1,134 @@
+//! The cluster takes backups on a schedule and keeps the newest ones.
+
+use std::fs;
+
+use quorate_tests::lake::{self, BUCKET, Python, S3};
+use quorate_tests::{Cluster, Ended, Frontend, eventually};
+
+use crate::backup_places::script;
+
+const LAST_SUCCESS: &str = "quorate_backup_last_success_timestamp_seconds";
+
+fn set(key: &str, value: impl std::fmt::Display) -> String {
+    format!("ADMIN SET FRONTEND CONFIG ('{key}' = '{value}')")
+}
+
+/// Returns the locations of the backups that a frontend shows, the newest first.
+fn saved(frontend: &Frontend) -> Vec<String> {
+    let Ok(shown) = frontend.mariadb().run("SHOW PROC '/backups'") else { return Vec::new() };
+    let rows = shown.rows();
+    rows.iter().map(|row| row[0].to_owned()).filter(|first| first.ends_with(".qbk")).collect()
+}
+
+#[test]
+fn a_new_leader_continues_the_schedule_of_a_killed_one() {
+    let (server, dir) = (S3::start(&Python::new()), crate::folder());
+    let mut cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend| {
+        for (name, value) in server.environment() {
+            frontend.set_environment(&name, &value);
+        }
+    });
+    let [leader, follower, _] = cluster.leader_and_followers();
+    let (client, folder) = (cluster.frontends[follower].mariadb(), format!("s3://{BUCKET}/saved"));
+    assert_eq!(cluster.frontends[follower].metric("quorate_backup_interval_seconds"), Some(0.0));
+    client.error(&set("backup_location", "s3://missing/saved"), "ERROR");
+    client.ok(&set("backup_location", &folder));
+    let first = eventually("a backup is taken", || saved(&cluster.frontends[follower]).pop());
+    let time = cluster.frontends[follower].metric(LAST_SUCCESS);
+    assert!(time > Some(0.0));
+
+    cluster.frontends[leader].kill();
+    let survivor = &cluster.frontends[follower];
+    eventually("a new leader writes", || client.run("CREATE DATABASE IF NOT EXISTS later").ok());
+    let run = |text: &str| Ended::of(&mut script(survivor, &server.environment(), text));
+    run(&format!("$Q snapshot verify {folder}")).expect(0, &[&format!("{first} is intact")]);
+    assert_eq!((saved(survivor), survivor.metric(LAST_SUCCESS)), (vec![first.clone()], time));
+
+    client.ok(&format!("{}; {}", set("backup_keep", 2), set("backup_interval_seconds", 1)));
+    eventually("the first backup is replaced", || {
+        let now = saved(survivor);
+        (now.len() == 2 && !now.contains(&first)).then_some(())
+    });
+    run(&format!("$Q snapshot verify {first}")).expect(2, &["neither a backup"]);
+}
+
+#[test]
+fn only_own_backups_are_deleted_and_none_while_the_folder_fails() {
+    let dir = crate::folder();
+    let (disk, away) = (dir.path().join("disk"), dir.path().join("away"));
+    let folder = disk.join("saved");
+    fs::create_dir_all(&folder).expect("a test may create folders");
+    let foreign = ["mine.qbk", "notes", "quorate-1-1-00000001-20200101T000000Z-1.qbk"];
+    for name in foreign {
+        fs::write(folder.join(name), "x").expect("a test may write files");
+    }
+    let cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
+        frontend.configure("backup_location", format!("file://{}", folder.display()));
+        frontend.configure("backup_interval_seconds", 1);
+        frontend.configure("backup_keep", 2);
+    });
+    let frontend = &cluster.frontends[0];
+    let first = eventually("a backup is taken", || saved(frontend).pop());
+    eventually("two later backups are left", || {
+        let (now, files) = (saved(frontend), fs::read_dir(&folder).ok()?.count());
+        (now.len() == 2 && !now.contains(&first) && files == foreign.len() + 2).then_some(())
+    });
+    assert!(foreign.iter().all(|name| folder.join(name).exists()));
+
+    fs::rename(&disk, &away).expect("a test may move folders");
+    let shown = || frontend.mariadb().ok("SHOW PROC '/backups'").text;
+    eventually("the failure is shown", || shown().contains("cannot create it").then_some(()));
+    assert!(frontend.metric("quorate_backup_failures_total") >= Some(1.0));
+    frontend.mariadb().ok("CREATE DATABASE meanwhile");
+    let before = saved(frontend);
+    assert!(before.len() >= 2, "{before:?}");
+    fs::rename(&away, &disk).expect("a test may move folders");
+    eventually("backups go on", || (saved(frontend)[0] != before[0]).then_some(()));
+}
+
+#[test]
+fn a_location_that_is_wrong_or_unsafe_is_refused() {
+    let (cluster, dir) = (Cluster::start(1), crate::folder());
+    let (frontend, warehouse) = (&cluster.frontends[0], dir.path().join("lake"));
+    lake::create(&cluster, &warehouse);
+    std::os::unix::fs::symlink(&warehouse, dir.path().join("link")).expect("a test may link");
+    let url = |path: std::path::PathBuf| format!("file://{}", path.display());
+    for (location, why) in [
+        ("backups".to_owned(), "the URL of a folder"),
+        ("file:///a/../b".to_owned(), "'..'"),
+        (url(warehouse.join("saved")), "in the warehouse"),
+        (url(dir.path().join("link/saved")), "in the warehouse"),
+        (url(frontend.meta_dir().join("saved")), "meta_dir"),
+        (url(dir.path().join("unmounted/saved")), "cannot create it"),
+    ] {
+        let message = frontend.mariadb().error(&set("backup_location", &location), "ERROR");
+        assert!(message.contains(why), "{location}: {message}");
+    }
+    assert!(!warehouse.join("saved").exists() && saved(frontend).is_empty());
+}
+
+#[test]
+fn the_schedule_needs_the_privileges_for_a_backup_which_the_user_of_the_docs_has() {
+    let (mut cluster, dir) = (Cluster::start(1), crate::folder());
+    cluster.close("a password of root");
+    let frontend = &cluster.frontends[0];
+    let docs = include_str!("../../docs/backups.md");
+    let statements = docs.split("```sql\n").find(|block| block.starts_with("CREATE USER backup"));
+    let statements = statements.and_then(|block| block.split("```").next());
+    let root = frontend.mariadb();
+    root.ok(&statements.expect("the docs create the user").replace('…', "a long password"));
+    root.ok("CREATE USER ops IDENTIFIED BY 'a long password'; GRANT OPERATE ON SYSTEM TO USER ops");
+
+    let location = set("backup_location", format!("file://{}/saved", dir.path().display()));
+    for statement in [&location, &set("backup_keep", 1), &set("backup_interval_seconds", 0)] {
+        let message = root.login("ops", "a long password").error(statement, "ERROR");
+        assert!(message.contains("REPOSITORY"), "{message}");
+    }
+    assert!(!dir.path().join("saved").exists());
+
+    root.login("backup", "a long password").ok(&format!("{location}; SHOW PROC '/backups'"));
+    eventually("a backup is taken", || saved(frontend).pop());
+    let text = "$Q snapshot create --user backup; $Q snapshot save - --user backup > /dev/null";
+    let password = [("QUORATE_PASSWORD".to_owned(), "a long password".to_owned())];
+    Ended::of(&mut script(frontend, &password, text)).expect(0, &["can be restored"]);
+}
