@@ -16,6 +16,7 @@
 //! | [`Announcement`](membership::announce::Announcement) | registers this frontend's address, ports and version |
 //! | [`RemovalWatch`](membership::standing::RemovalWatch) | detects that this frontend was dropped |
 //! | [`keep_membership`](membership::keeper::keep_membership) | leader: changes Raft's membership until it matches the registry |
+//! | [`tend_further`](membership::initial::further::tend_further) | takes a vote again that a stop gave back; leader: drops absent frontends |
 //! | [`Subscription`](membership::subscription::Subscription) | observer: receives the committed log from another frontend |
 //! | [`watch_commits`](health::commits::watch_commits) | records the commit time of LSNs, to measure lag |
 //! | [`report_health`](health::report::report_health) | leader: asks all frontends for their status, for monitoring |
@@ -56,6 +57,7 @@ use futures_util::FutureExt;
 use quorate_wire::{Failure, errors};
 use tokio::task::JoinError;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 pub use environment::{Clock, Environment, Resolver};
 pub use health::Health;
@@ -65,9 +67,11 @@ pub use membership::Operations;
 use crate::config::DynamicConfig;
 use crate::raft::{self, ExecutionMode, Node, ProposeError};
 use crate::state_machine::{ConfirmError, Machine};
-use crate::storage::Identity;
+use crate::storage::{Identity, Note};
 use crate::types::{Action, Caller, Frontend, HostCommand, Lsn, Outcome, Rejection};
 use connections::Connections;
+use membership::dispute::Dispute;
+use membership::initial::Turns;
 
 /// Time limit for a command that this frontend itself proposes: from a background task, or because
 /// another frontend asked for it. After a timeout, a background task reads the state and decides
@@ -102,6 +106,10 @@ struct Inner {
     environment: Environment,
     started_us: u64,
     start_number: u64,
+    dispute: Dispute,
+    turns: Turns,
+    /// Cancelled when a leader has called, or the others were asked and have not objected.
+    checked: CancellationToken,
 }
 
 impl Cluster {
@@ -118,6 +126,9 @@ impl Cluster {
             started_us: environment.now_us(),
             start_number: rand::random_range(1..=u64::MAX),
             connections: Connections::default(),
+            dispute: Dispute::default(),
+            turns: Turns::default(),
+            checked: CancellationToken::new(),
             identity,
             frontend,
             machine,
@@ -172,6 +183,30 @@ impl Cluster {
     /// for example on a copied data directory.
     pub(in crate::cluster) fn start_number(&self) -> u64 {
         self.inner.start_number
+    }
+
+    fn dispute(&self) -> &Dispute {
+        &self.inner.dispute
+    }
+
+    fn turns(&self) -> &Turns {
+        &self.inner.turns
+    }
+
+    /// Waits until a leader has called this frontend, or the others were asked once and none has
+    /// said that it no longer belongs to the cluster.
+    pub async fn until_checked(&self) {
+        self.inner.checked.cancelled().await;
+    }
+
+    /// Writes or removes a note for the next start. Logs a failure and returns false.
+    async fn note(&self, note: Note, text: Option<String>) -> bool {
+        let notes = self.inner.environment.notes.clone();
+        let written = self.blocking(move || notes.set(note, text)).await;
+        if let Ok(Err(error)) = &written {
+            tracing::warn!("cannot write the file '{}': {error}", note.file());
+        }
+        matches!(written, Ok(Ok(())))
     }
 
     /// Returns whether this frontend leads with a majority, or had contact with a leader within the

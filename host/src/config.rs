@@ -18,6 +18,7 @@ mod file;
 mod forms;
 mod keys;
 mod logs;
+mod members;
 mod names;
 pub mod networks;
 mod places;
@@ -42,6 +43,7 @@ pub use environment::{check_environment, from_environment, from_scripts};
 pub use file::{expand, parse, parse_option};
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use logs::LogSettings;
+pub use members::MemberSettings;
 pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
 
@@ -101,6 +103,8 @@ pub struct Config {
     /// Networks from which frontends may connect with an address other than their registered one,
     /// for example behind NAT or in containers. Default: none.
     pub peer_networks: Vec<Network>,
+    /// The initial members, and the rules for further frontends. Default: none.
+    pub members: MemberSettings,
     /// Host names that HTTP requests may use for this frontend, in addition to the registered
     /// names.
     pub http_hosts: Vec<String>,
@@ -271,6 +275,7 @@ impl Config {
             frontend_address: chosen.host,
             trusted: Trusted::new(get("trusted_networks").networks()?, chosen.own),
             peer_networks: get("peer_networks").networks()?,
+            members: MemberSettings::read(settings)?,
             http_hosts: get("http_hosts").list(),
             public_metrics: get("public_metrics").parsed("true or false")?,
             stop_delay: StopDelay::parse(&get("stop_delay_seconds"), bind_address)?,

@@ -144,6 +144,8 @@ pub enum Defect {
     UncheckedLog,
     /// A clean-up of a warehouse deletes the files of dropped tables that can be recovered.
     EarlyPurge,
+    /// An initial member that does not answer counts as empty.
+    SilentIsEmpty,
 }
 
 thread_local! {

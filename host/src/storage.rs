@@ -30,7 +30,7 @@ pub mod space;
 pub mod state;
 
 pub use directory::{
-    DataDirectory, DirectoryError, HeldDirectory, Identity, PidFile, QuarantineMove,
+    DataDirectory, DirectoryError, HeldDirectory, Identity, Note, Notes, PidFile, QuarantineMove,
 };
 pub use disk_error::{DiskError, StorageErrorKind};
 pub use log::{Log, LogError, LogOptions, RocksLogDevice};

@@ -32,6 +32,7 @@ mod format2;
 mod greedy;
 mod hot_swap;
 mod identity;
+mod initial_members;
 mod join_token;
 mod joining;
 mod lake;

@@ -157,7 +157,7 @@ async fn the_place_of_a_new_frontend_is_kept_for_its_address() {
     let dir = crate::folder();
     let frontend = alone(dir.path());
     // An address from the discard-only block (RFC 6666), so nothing is ever sent there.
-    frontend.mariadb().ok("ALTER SYSTEM ADD FOLLOWER '[100::9]:9010'");
+    frontend.mariadb().ok("ALTER SYSTEM ADD FOLLOWER '[100::9]:9010' FORCE");
     let mut cluster = ClusterClient::new(channel(&frontend));
     let status = cluster.join(join("100::9", 9010)).await.expect_err("refused");
     assert_eq!(status.code(), Code::Unauthenticated, "{status}");

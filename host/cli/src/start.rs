@@ -222,7 +222,7 @@ pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
         let (value, source_name) = ("true".to_owned(), "--logconsole".to_owned());
         settings.insert("sys_log_to_console".to_owned(), Setting { value, source_name });
     }
-    let mut config = Config::from_settings(&settings).map_err(|error| {
+    let mut config = quorate::server::configure(&settings).map_err(|error| {
         Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
     })?;
     warnings.extend(quorate::server::keep_short_name(&mut config));

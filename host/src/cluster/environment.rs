@@ -17,6 +17,7 @@ use crate::config::DynamicConfig;
 use crate::faults;
 use crate::raft::ExecutionMode;
 use crate::security::Names;
+use crate::storage::Notes;
 use crate::types::wall_clock_us;
 
 /// File with the id of the machine's current boot. All programs on the machine, also in containers,
@@ -52,6 +53,8 @@ pub struct Environment {
     pub resolver: Resolver,
     /// The configuration in force.
     pub config: DynamicConfig,
+    /// The notes that the frontend leaves for its next start.
+    pub notes: Notes,
     /// Decides if blocking work, such as applying entries, runs on threads of its own. In the
     /// simulation it does not.
     pub execution_mode: ExecutionMode,
@@ -67,6 +70,7 @@ impl Environment {
             clock: Arc::new(move || wall_clock_us().saturating_add(offset_us)),
             entropy: Arc::new(rand::random),
             resolver: Arc::new(move |host| ask_system(names.clone(), host).boxed()),
+            notes: Notes::Folder(config.get().meta_dir.clone()),
             config,
             execution_mode: ExecutionMode::Thread,
         }
@@ -77,8 +81,8 @@ impl Environment {
         let (machine_id, host_name) = (String::new(), String::new());
         let resolver = Arc::new(|_| std::future::ready(BTreeSet::new()).boxed());
         let (clock, entropy) = (Arc::new(|| 0), Arc::new(rand::random));
-        let execution_mode = ExecutionMode::Thread;
-        Self { machine_id, host_name, clock, entropy, resolver, config, execution_mode }
+        let (notes, execution_mode) = (Notes::default(), ExecutionMode::Thread);
+        Self { machine_id, host_name, clock, entropy, resolver, config, notes, execution_mode }
     }
 
     /// Returns the wall clock in microseconds since 1970, or 0 if it is unknown.

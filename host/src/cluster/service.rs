@@ -14,6 +14,7 @@ use crate::cluster::health::status::Offset;
 use crate::cluster::membership::admission::Newcomer;
 use crate::cluster::membership::announce::is_reachable;
 use crate::cluster::membership::confirm;
+use crate::cluster::membership::initial::{survey, welcome};
 use crate::cluster::membership::peer_access::PeerCaller;
 use crate::cluster::membership::standing;
 use crate::cluster::membership::start_check::start_number_at;
@@ -22,8 +23,8 @@ use crate::proto::cluster::cluster_server::{Cluster as Service, ClusterServer};
 use crate::proto::cluster::{
     AnnounceRequest, AnnounceResponse, Folders, JoinRequest, JoinResponse, KillRequest,
     KillResponse, Member, Membership, ReadMarkerRequest, ReadMarkerResponse, StatusRequest,
-    StatusResponse, TransferLeaderRequest, TransferLeaderResponse, Unregistered,
-    join_response::Answer,
+    StatusResponse, SurveyRequest, SurveyResponse, TransferLeaderRequest, TransferLeaderResponse,
+    Unregistered, join_response::Answer,
 };
 use crate::state_machine::is_address;
 use crate::types::{
@@ -39,7 +40,7 @@ const READ_PATIENCE: Duration = Duration::from_secs(4);
 
 /// Maximum size of a request, in bytes. Everybody can send requests, and each contains only a few
 /// numbers and names.
-const REQUEST_BYTES_MAX: usize = 8 << 10;
+pub(super) const REQUEST_BYTES_MAX: usize = 8 << 10;
 
 /// Returns the service for `edit_log_port`. `kill` ends client connections of this frontend.
 pub fn service(
@@ -155,14 +156,15 @@ impl Answering {
         }
         Ok(())
     }
-}
 
-#[tonic::async_trait]
-impl Service for Answering {
-    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        let clock_us = self.cluster().clock_us();
-        let caller = caller(&request);
-        let request = request.into_inner();
+    /// Answers a request to join that arrived at the time `clock_us`. `caller` must call from the
+    /// registered host. Sets `is_denied` if the join token is wrong.
+    async fn enter(
+        &self,
+        request: JoinRequest,
+        (caller, clock_us): (Option<PeerCaller>, i64),
+        is_denied: &mut bool,
+    ) -> Result<Response<JoinResponse>, Status> {
         let port = |port: u32| {
             u16::try_from(port)
                 .map_err(|_| Status::invalid_argument(format!("{port} is not a valid port")))
@@ -228,7 +230,8 @@ impl Service for Answering {
             }
         };
         let entered = self.cluster().propose(HostCommand::Alter(entry)).await;
-        let entered = entered.map_err(|failure| match errors::ACCESS_DENIED.is(&failure) {
+        *is_denied = entered.as_ref().is_err_and(|failure| errors::ACCESS_DENIED.is(failure));
+        let entered = entered.map_err(|failure| match *is_denied {
             // Only an operator can help.
             true => Status::failed_precondition(failure.message),
             false => Status::unavailable(failure.message),
@@ -253,6 +256,44 @@ impl Service for Answering {
             members: self.cluster().machine().view().frontends().into_iter().map(member).collect(),
         }));
         Ok(Response::new(JoinResponse { answer }))
+    }
+}
+
+#[tonic::async_trait]
+impl Service for Answering {
+    async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
+        let clock_us = self.cluster().clock_us();
+        let caller = caller(&request);
+        let (mut request, mut is_denied) = (request.into_inner(), false);
+        if request.initial_members.is_empty() || !self.cluster().config().get().members.is_set() {
+            return self.enter(request, (caller, clock_us), &mut is_denied).await;
+        }
+        if let Some(caller) = caller {
+            caller.check_entitled(&request.host)?;
+        }
+        let port = u16::try_from(request.edit_log_port)
+            .map_err(|_| Status::invalid_argument("edit_log_port is not a valid port"))?;
+        let address = Address { host: request.host.clone(), port };
+        request.join_token = welcome::token(request.join_nonce);
+        self.operations.welcome(&address, &request, false).await?;
+        let entered = self.enter(request.clone(), (None, clock_us), &mut is_denied).await;
+        if !is_denied {
+            return entered;
+        }
+        self.operations.welcome(&address, &request, true).await?;
+        self.enter(request, (None, clock_us), &mut is_denied).await
+    }
+
+    async fn survey(
+        &self,
+        request: Request<SurveyRequest>,
+    ) -> Result<Response<SurveyResponse>, Status> {
+        if caller(&request).is_some_and(|caller| !caller.is_proven()) {
+            return Err(Status::unauthenticated(
+                "it belongs to a cluster, and needs cluster.secret or a certificate to say more",
+            ));
+        }
+        Ok(Response::new(survey::answer(self.cluster(), request.into_inner())))
     }
 
     async fn status(

@@ -28,7 +28,8 @@ impl Entered {
 
 impl Drop for Entered {
     fn drop(&mut self) {
-        if let Some(directory) = self.0.take() {
+        // Without its file `format`, a directory with data that was set aside would look foreign.
+        if let Some(directory) = self.0.take().filter(|directory| !directory.has_former()) {
             directory.abandon();
         }
     }

@@ -41,9 +41,12 @@ impl From<&Expulsion> for RequiredAction {
         match why {
             Expulsion::Dropped { .. } | Expulsion::Generation { .. } => Self::Expelled,
             Expulsion::Lost { .. } => Self::Damage,
+            Expulsion::Unfinished => Self::Failed,
             // The data may be right, and the frontend may have been started with wrong addresses or
             // another data directory than intended.
-            Expulsion::Cluster { .. } | Expulsion::Copied { .. } => Self::Usage,
+            Expulsion::Cluster { .. } | Expulsion::Copied { .. } | Expulsion::Disputed { .. } => {
+                Self::Usage
+            }
         }
     }
 }
@@ -155,6 +158,7 @@ impl StartError {
             | Self::Join(
                 JoinError::Address(_)
                 | JoinError::Itself(_)
+                | JoinError::Called { .. }
                 | JoinError::Foreign(_)
                 | JoinError::Inadmissible { .. }
                 | JoinError::Refused { .. },

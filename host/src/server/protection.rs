@@ -24,9 +24,32 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Returns a token that is cancelled when statements of clients may be served. Before that, a task
-/// sets the password of `root` if this start must, or else waits until the state is recent.
+/// Returns a token that is cancelled when statements of clients may be served. With
+/// `initial_members` that also needs the first module, before which a founding may be given up.
 pub(super) fn begin(
+    password: Option<RootPassword>,
+    cluster: &Cluster,
+    tasks: &mut Tasks,
+) -> CancellationToken {
+    let protected = protect(password, cluster, tasks);
+    if !cluster.config().get().members.is_set() {
+        return protected;
+    }
+    let (machine, founded) = (cluster.machine().clone(), CancellationToken::new());
+    let done = founded.clone();
+    tasks.add_loop("first-module", async move {
+        protected.cancelled().await;
+        while machine.view().active().is_none() {
+            sleep(PAUSE).await;
+        }
+        done.cancel();
+    });
+    founded
+}
+
+/// Returns a token that is cancelled when the state knows whether `root` has a password. Before
+/// that, a task sets the password if this start must, or else waits until the state is recent.
+fn protect(
     password: Option<RootPassword>,
     cluster: &Cluster,
     tasks: &mut Tasks,

@@ -21,6 +21,7 @@ use super::client_runtime::ClientRuntime;
 use super::enter::{Entered, pid_file, refuse_second, warn_of_exposure};
 use super::flush::{flush_state, recover_state};
 use super::handover::hand_over;
+use super::identity::Arrival;
 use super::listeners::Listeners;
 use super::protection::{self, serve_protected};
 use super::readiness::Readiness;
@@ -29,15 +30,16 @@ use super::services::{LocalServices, Subscriptions};
 use super::space::{Disk, DiskSpace};
 use super::tasks::{RunningTasks, Tasks};
 use super::{RequiredAction, SetLogLevel, StartError, engine};
-use crate::cluster::membership::bootstrap::{self, Entrant};
+use crate::cluster::membership::initial::further::give_back_vote;
 use crate::cluster::membership::peer_access::PeerAccess;
+use crate::cluster::membership::redial::Redial;
 use crate::cluster::membership::standing::Expelled;
 use crate::cluster::{Cluster, Environment, Health, VERSION};
 use crate::config::{Config, DynamicConfig, ElectionProfile, Port};
 use crate::documents::Stores;
 use crate::incoming::{ConnectionLimits, Origin, accept};
 use crate::maintenance::backup::Backups;
-use crate::raft::{self, Dial, NodeOptions, Profile, SecureTcp, Timing};
+use crate::raft::{self, NodeOptions, Profile, SecureTcp, Timing};
 use crate::security::Tls;
 use crate::session::{Audit, FrontendServices};
 use crate::state_machine::read_mark;
@@ -106,10 +108,9 @@ impl Frontend {
         let config = &options.config;
         let registered = registered(config);
         let environment = Environment::here(DynamicConfig::new(config.clone()));
-        bootstrap::check(&options.helpers, &registered, &environment).await?;
         refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
-        let dial = SecureTcp(Arc::clone(&tls));
+        let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
         let clients = ClientRuntime::start()?;
         let limits = ConnectionLimits::of_process(clients.handle());
         let listeners = Listeners::bind(config).await?;
@@ -119,8 +120,9 @@ impl Frontend {
         Disk::new(config).check_start(config)?;
         let pid_file = pid_file(config)?;
         let entered = Entered::new(DataDirectory::open(&config.meta_dir)?);
-        let entering = (&dial as &dyn Dial, entered.directory());
-        let identity = identity(entering, &options, &registered, &environment, &stop).await?;
+        let port = (&listeners.edit_log, &limits, &tls);
+        let arrival = Arrival::new(&options, (&registered, &environment), &dial, port);
+        let (identity, helpers) = arrival.identity(entered.directory(), &stop).await?;
         let directory = entered.keep();
 
         probes.step("opening the databases");
@@ -146,7 +148,7 @@ impl Frontend {
             disk: Arc::new(disk),
             check_folders: Some(CheckFolders { copies, modules }),
             members: directory.members()?,
-            helpers: options.helpers.clone(),
+            helpers,
             first_module,
             builtin: Some(ModuleDigest::of(&options.default_module)),
             set_log_level: options.set_log_level.clone(),
@@ -215,6 +217,7 @@ impl Frontend {
     /// Waits until the state contains an active module. That takes a moment on a new frontend: a
     /// founder installs the first module, and other frontends receive the state.
     pub async fn usable(&self) {
+        self.cluster.until_checked().await;
         let mut applied = self.cluster.machine().subscribe();
         while self.cluster.machine().view().active().is_none() {
             if applied.changed().await.is_err() {
@@ -263,6 +266,7 @@ impl Frontend {
         self.leave();
         let leaving = hand_over(&self.health, "this frontend stops");
         hurry.run_until_cancelled(leaving).await;
+        give_back_vote(&self.health).await;
         self.draining.cancel();
         self.wait_for_statements(hurry).await;
         // The shutdown also transfers leadership, if that has not happened yet.
@@ -436,39 +440,4 @@ async fn first_module(options: &StartOptions) -> Result<Bytes, StartError> {
             .map(Bytes::from)
             .map_err(|source| StartError::ModuleFile { path: path.clone(), source }),
     }
-}
-
-/// Returns the identity in the data directory, unless a helper objects to it. If there is none,
-/// founds or joins a cluster and stores the new identity.
-async fn identity(
-    (dial, directory): (&dyn Dial, &DataDirectory),
-    options: &StartOptions,
-    registered: &Registered,
-    environment: &Environment,
-    stop: &CancellationToken,
-) -> Result<Identity, StartError> {
-    if let Some(identity) = directory.identity()? {
-        bootstrap::confirm(dial, &options.helpers, registered, &identity, environment).await?;
-        return Ok(identity);
-    }
-    let identity = if options.helpers.is_empty() {
-        engine::check(&options.config, FrontendKind::Follower)?;
-        bootstrap::founder(rand::random())
-    } else {
-        let tell = |waiting: &str| {
-            tracing::info!("{waiting}");
-            options.progress.send_replace(waiting.to_owned());
-        };
-        let nonce = directory.join_nonce(rand::random())?;
-        let documents = Arc::new(Stores::of_frontend(&options.config));
-        let token = options.join_token.clone();
-        let entrant = Entrant { nonce, token, documents: Some(documents) };
-        let helpers = &options.helpers;
-        let joined =
-            bootstrap::join(dial, helpers, registered, environment, &tell, entrant, stop).await?;
-        directory.set_members(&joined.members)?;
-        joined.identity
-    };
-    directory.set_identity(&identity)?;
-    Ok(identity)
 }

@@ -30,6 +30,7 @@ use crate::cluster::health::digest_barriers::confirm_digest_barriers;
 use crate::cluster::health::report::{HealthReport, report_health};
 use crate::cluster::membership::announce::{AddressRecord, Announcement};
 use crate::cluster::membership::founding::Founding;
+use crate::cluster::membership::initial::further::tend_further;
 use crate::cluster::membership::keeper::keep_membership;
 use crate::cluster::membership::standing::{Expulsion, RemovalWatch};
 use crate::cluster::membership::subscription::Subscription;
@@ -95,6 +96,7 @@ impl Tasks {
             RemovalWatch { cluster: cluster.clone(), helpers, record, expelled: parts.expelled };
         tasks.add_loop("removal", removal.run());
         tasks.add_loop("membership", keep_membership(health.clone()));
+        tasks.add_loop("further", tend_further(health.clone()));
         tasks.add_loop("commits", watch_commits(cluster.clone(), parts.timeline));
         tasks.add_loop("health-report", report_health(health.clone(), parts.report));
         tasks.add_loop("digests", check_digests(health.clone()));

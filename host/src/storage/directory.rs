@@ -8,6 +8,8 @@
 //! members     the cluster's frontends when this one joined; used until the state contains them
 //! fence       last durable log entry and vote; shows whether the log has lost data. Created before
 //!             `identity`, which is refused if both log and fence are gone
+//! host, disputed, resting, obsolete   notes for the next start (`notes.rs`); may be absent
+//! former-<n>/ the data of an earlier identity, kept for inspection
 //! ballast     reserved space, released when the disk is almost full; may be absent
 //! log/        the log database
 //! state/      the state databases, and a file with the number of the one in use
@@ -30,6 +32,7 @@ mod error;
 mod held;
 mod lines;
 mod lock;
+mod notes;
 mod owner;
 #[cfg(test)]
 mod tests;
@@ -48,6 +51,7 @@ pub use error::DirectoryError;
 pub use held::HeldDirectory;
 pub(super) use lines::Lines;
 pub use lock::PidFile;
+pub use notes::{Note, Notes};
 pub use owner::{Handover, create_folder, open_log};
 
 /// The format version that this version of Quorate writes and reads. The next one must be 3.

@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::cluster::changes::next_entry;
 use crate::cluster::{Cluster, LEADER_SILENT};
 use crate::proto::cluster::AnnounceRequest;
+use crate::storage::Note;
 use crate::types::{Address, Frontend, HostCommand, MembershipChange, MoveSource, NodeId};
 
 /// Pause between two attempts to register the address, and minimum pause between two readings of
@@ -137,11 +138,17 @@ impl Announcement {
     async fn watch_address(&self) {
         let machine = self.cluster.machine();
         let mut applied = machine.subscribe();
+        let mut noted = self.cluster.environment().notes.get(Note::Host).ok().flatten();
         loop {
             applied.borrow_and_update();
             let registered = machine.view().frontend(self.cluster.identity().node).map(Address::of);
             if let Some(registered) = registered {
                 self.record.note(&registered.to_string(), &self.cluster);
+                // The next start chooses its address before it can read the registry.
+                if noted.as_ref() != Some(&registered.host) {
+                    noted = Some(registered.host);
+                    self.cluster.note(Note::Host, noted.clone()).await;
+                }
             }
             next_entry(&mut applied, INTERVAL).await;
         }

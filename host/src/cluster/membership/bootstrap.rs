@@ -5,6 +5,7 @@
 //! can be interrupted at any step and resumed.
 
 use std::error::Error as _;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +27,8 @@ use crate::types::{Address, ClusterId, Frontend, FrontendKind, Generation, Level
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
 /// A helper that does not answer in this time is skipped.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same for a leader that registers this frontend, and must look up its name for that.
+const WELCOME_TIMEOUT: Duration = Duration::from_secs(15);
 /// A helper that does not confirm an identity in this time is skipped.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time limit for resolving the names of all helpers in the check of their addresses. A name that
@@ -57,7 +60,7 @@ pub enum JoinError {
     /// The address of a helper is malformed.
     #[error("helper's format seems was wrong [{0}], eg. host:port,host:port")]
     Address(String),
-    /// A helper is this frontend itself.
+    /// The only helper of a first start is this frontend itself.
     #[error(
         "Do not specify the helper node to FE itself. Please specify it to the existing running \
          Leader or Follower FE (helper {0} is this frontend)"
@@ -103,32 +106,57 @@ pub enum JoinError {
         /// The helper's reason.
         reason: String,
     },
+    /// This frontend would found a cluster, but is the member of one.
+    #[error(
+        "the data directory (meta_dir) is empty, but cluster {cluster} calls this frontend as its \
+         member, so it founds no new one. Check that meta_dir is right and mounted. If the data is \
+         lost, run ALTER SYSTEM DROP FOLLOWER \"{address}\" and ALTER SYSTEM ADD FOLLOWER \
+         \"{address}\" on another frontend, and start this one with --helper (QUORATE_HELPER)"
+    )]
+    Called {
+        /// The cluster that calls.
+        cluster: ClusterId,
+        /// The address of this frontend.
+        address: String,
+    },
     /// The start was cancelled.
     #[error("stopped before this frontend had joined the cluster")]
     Stopped,
 }
 
-/// Checks the addresses of the helpers before they are asked.
+/// Returns the addresses at which to ask the helpers. Leaves out this frontend, as written or as
+/// resolved. A name with several addresses stands for each of them.
 ///
 /// # Errors
-/// The first address that is malformed or belongs to this frontend, as written or as resolved.
-pub async fn check(
+/// The first address that is malformed.
+pub async fn usable(
     helpers: &[String],
     frontend: &Frontend,
     environment: &Environment,
-) -> Result<(), JoinError> {
+) -> Result<Vec<String>, JoinError> {
+    let mut usable = Vec::new();
+    if helpers.is_empty() {
+        return Ok(usable);
+    }
     let deadline = Instant::now() + RESOLVE_TIMEOUT;
     let own = environment.look_up(&frontend.host, deadline).await;
     for helper in helpers {
         let address: Address = helper.parse().map_err(|_| JoinError::Address(helper.clone()))?;
-        let same = address.is_of(frontend)
-            || (address.port == frontend.edit_log_port
-                && !environment.look_up(&address.host, deadline).await.is_disjoint(&own));
-        if same {
-            return Err(JoinError::Itself(helper.clone()));
+        let (found, port) = (environment.look_up(&address.host, deadline).await, address.port);
+        let is_own = |ip: &IpAddr| port == frontend.edit_log_port && own.contains(ip);
+        let others = found.iter().filter(|ip| !is_own(ip) && !ip.is_loopback());
+        let others: Vec<_> =
+            others.map(|ip| Address { host: ip.to_string(), port }.to_string()).collect();
+        if address.is_of(frontend) || (others.is_empty() && found.iter().any(is_own)) {
+            continue;
         }
+        if found.len() > 1 {
+            usable.extend(others);
+        }
+        // A certificate may have only the name, and the name may get other addresses.
+        usable.push(helper.clone());
     }
-    Ok(())
+    Ok(usable)
 }
 
 /// The data by which a cluster recognises a frontend that joins.
@@ -217,7 +245,7 @@ pub async fn join(
     }
 }
 
-fn request(frontend: &Frontend, environment: &Environment) -> JoinRequest {
+pub(super) fn request(frontend: &Frontend, environment: &Environment) -> JoinRequest {
     JoinRequest {
         host: frontend.host.clone(),
         edit_log_port: u32::from(frontend.edit_log_port),
@@ -232,11 +260,13 @@ fn request(frontend: &Frontend, environment: &Environment) -> JoinRequest {
         join_token: String::new(),
         known: None,
         sees_folders: false,
+        initial_members: String::new(),
+        as_observer: false,
     }
 }
 
 /// The result of asking a helper.
-enum Asked {
+pub(super) enum Asked {
     Member(Membership),
     Unregistered,
     /// This frontend must first check that it sees the folders with these markers.
@@ -253,7 +283,7 @@ enum Asked {
 
 /// Asks a helper for an identity. Refuses it if this frontend does not see all folders on disks in
 /// which the cluster keeps documents.
-async fn enter(
+pub(super) async fn enter(
     dial: &dyn Dial,
     helper: &str,
     request: &JoinRequest,
@@ -281,7 +311,8 @@ async fn ask(
     };
     let clock_us = environment.now_us();
     let request = JoinRequest { clock_us, ..request.clone() };
-    let status = match timeout(JOIN_TIMEOUT, ClusterClient::new(wire).join(request)).await {
+    let limit = if request.initial_members.is_empty() { JOIN_TIMEOUT } else { WELCOME_TIMEOUT };
+    let status = match timeout(limit, ClusterClient::new(wire).join(request)).await {
         Ok(Ok(response)) => {
             return match response.into_inner().answer {
                 Some(Answer::Member(member)) => Asked::Member(member),
@@ -292,7 +323,7 @@ async fn ask(
         }
         Ok(Err(status)) => status,
         Err(_elapsed) => {
-            return Asked::Silent(format!("no answer within {} s", JOIN_TIMEOUT.as_secs()));
+            return Asked::Silent(format!("no answer within {} s", limit.as_secs()));
         }
     };
     if let Some(problem) = problem_of(&status) {
@@ -358,7 +389,7 @@ pub struct Joined {
     pub members: Vec<(NodeId, String)>,
 }
 
-fn joined(helper: &str, member: Membership) -> Result<Joined, JoinError> {
+pub(super) fn joined(helper: &str, member: Membership) -> Result<Joined, JoinError> {
     let kind = match member.kind.as_str() {
         "FOLLOWER" => FrontendKind::Follower,
         "OBSERVER" => FrontendKind::Observer,
@@ -381,7 +412,6 @@ fn joined(helper: &str, member: Membership) -> Result<Joined, JoinError> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::net::IpAddr;
     use std::sync::Arc;
 
     use futures_util::FutureExt;
@@ -395,23 +425,28 @@ mod tests {
             Config::from_settings(&Settings::new()).unwrap(),
         ));
         here.resolver = Arc::new(|host| {
-            let known = (host == "localhost").then_some(IpAddr::from([127, 0, 0, 1]));
-            std::future::ready(known.into_iter().collect()).boxed()
+            let known = match host.as_str() {
+                "localhost" => vec![[127_u8, 0, 0, 1]],
+                "all" => vec![[10, 0, 0, 1], [10, 0, 0, 2], [10, 0, 0, 3]],
+                _ => Vec::new(),
+            };
+            std::future::ready(known.into_iter().map(IpAddr::from).collect()).boxed()
         });
-        let own = Frontend::new(FrontendKind::Follower, "Fe1.example", 9010);
-        for (helper, text) in [
-            ("fe1.example:9010", "Do not specify the helper node to FE itself"),
-            ("fe2.example", "helper's format seems was wrong [fe2.example], eg. host:port"),
+        let left = async |helpers: &str, host: &str| {
+            let helpers: Vec<_> = helpers.split(',').map(str::to_owned).collect();
+            let own = Frontend::new(FrontendKind::Follower, host, 9010);
+            usable(&helpers, &own, &here).await.map(|left| left.join(","))
+        };
+        let error = left("fe2.example", "fe1").await.unwrap_err().to_string();
+        assert!(error.contains("helper's format seems was wrong [fe2.example]"), "{error}");
+        let others = "localhost:9011,127.0.0.2:9010,[::1]:9010,fe2.invalid:9010";
+        for (helpers, host, expected) in [
+            ("fe2:9010,fe1:9010", "Fe1", "fe2:9010"),
+            ("localhost:9010", "127.0.0.1", ""),
+            (others, "127.0.0.1", others),
+            ("all:9010", "10.0.0.2", "10.0.0.1:9010,10.0.0.3:9010,all:9010"),
         ] {
-            let helpers = ["127.0.0.1:9011".to_owned(), helper.to_owned()];
-            let error = check(&helpers, &own, &here).await.unwrap_err().to_string();
-            assert!(error.contains(text), "{error}");
-        }
-        let local = Frontend::new(FrontendKind::Follower, "127.0.0.1", 9010);
-        let itself = check(&["localhost:9010".to_owned()], &local, &here).await;
-        assert!(matches!(itself, Err(JoinError::Itself(_))), "{itself:?}");
-        for other in ["localhost:9011", "127.0.0.2:9010", "[::1]:9010", "fe2.invalid:9010"] {
-            assert!(check(&[other.to_owned()], &local, &here).await.is_ok(), "{other}");
+            assert_eq!(left(helpers, host).await.unwrap(), expected);
         }
     }
 

@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::membership::bootstrap::FOUNDER;
+use crate::cluster::membership::initial::unfinished::do_all_vote;
 use crate::cluster::modules::install;
 use crate::cluster::{COMMAND_TIMEOUT, Cluster, upgrade};
 use crate::storage::Identity;
@@ -18,8 +19,8 @@ use crate::types::{ActivationRequest, Caller, HostCommand, ModuleCommand, Module
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The background task that founds the cluster. It runs on the founder only, because the programs
-/// of other frontends may contain another first module. After a restart it skips the steps that
-/// were done before.
+/// of other frontends may contain another first module. With `initial_members`, whoever leads
+/// continues, because the founder may have lost its disk. Steps that were done before are skipped.
 pub struct Founding {
     /// The frontend's handle to the cluster.
     pub cluster: Cluster,
@@ -31,13 +32,14 @@ impl Founding {
     /// Returns when the cluster is founded, or after an error that another attempt would not solve,
     /// which it logs. Returns at once on other frontends.
     pub async fn run(self) {
-        if self.cluster.identity().node != FOUNDER {
+        let is_founder = self.cluster.identity().node == FOUNDER;
+        if !is_founder && !self.cluster.config().get().members.is_set() {
             return;
         }
         let node = self.cluster.node();
         let address = self.cluster.frontend().address();
         let initialized = match node.is_initialized().await {
-            Ok(false) => node.initialize(&address).await,
+            Ok(false) if is_founder => node.initialize(&address).await,
             known => known.map(drop),
         };
         if let Err(error) = initialized {
@@ -55,8 +57,8 @@ impl Founding {
                 _ if !is_current => Ok(()),
                 (false, _) => self.register().await,
                 (true, false) => match self.raise_level().await {
-                    Ok(()) => self.activate_module().await,
-                    failed => failed,
+                    Ok(()) if do_all_vote(&self.cluster) => self.activate_module().await,
+                    other => other,
                 },
             };
             match step {
@@ -99,9 +101,14 @@ impl Founding {
             let (file, deadline) = (self.module.clone(), Instant::now() + COMMAND_TIMEOUT);
             install::install(&self.cluster, &Caller::HOST, file, None, deadline).await?;
         }
-        let activate = HostCommand::ModuleCommand(ModuleCommand::Activate(ActivationRequest::new(
-            digest, None,
-        )));
+        let order = ActivationRequest::new(digest, None);
+        // A voter that has not loaded the module may be down, and each refusal takes a log entry.
+        let waits =
+            self.cluster.machine().view().plan(&order).is_ok_and(|plan| !plan.missing.is_empty());
+        if waits && self.cluster.config().get().members.is_set() {
+            return Ok(());
+        }
+        let activate = HostCommand::ModuleCommand(ModuleCommand::Activate(order));
         self.cluster.propose(activate).await.map(drop)
     }
 }

@@ -34,9 +34,10 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::{Request, Status};
 
 use crate::cluster::Cluster;
+use crate::cluster::membership::dispute::note_call;
 use crate::config::Config;
 use crate::incoming::Caller;
-use crate::raft::{PeerService, RouteCheck};
+use crate::raft::{PeerService, ROUTE_KEY, RouteCheck};
 use crate::security::PeerCertificate;
 use crate::types::{Address, NodeId};
 
@@ -113,6 +114,12 @@ impl PeerAccess {
         InterceptedService::new(service, move |request: Request<()>| {
             let caller = access.caller(&request)?;
             let sender = access.shared.route.sender_of(request.metadata());
+            if sender.is_none()
+                && let Some(route) = request.metadata().get(ROUTE_KEY)
+                && let Ok(route) = route.to_str()
+            {
+                note_call(&access.shared.cluster, route, caller.certificate.is_some());
+            }
             if caller.may_speak_for(sender) || access.admits_provisionally(&caller, sender) {
                 return Ok(request);
             }
@@ -246,6 +253,27 @@ impl PeerCaller {
             access.shared.unknown_called.notify_one();
         }
         is_known
+    }
+
+    /// Returns whether the caller has the secret or a certificate, or runs on this machine.
+    pub fn is_proven(&self) -> bool {
+        self.certificate.is_some() || self.ip.is_loopback()
+    }
+
+    /// Checks that the caller may join as `host` although nobody has registered it.
+    ///
+    /// # Errors
+    /// `UNAUTHENTICATED` without a proof for that host, unless the whole cluster is on loopback.
+    pub fn check_entitled(&self, host: &str) -> Result<(), Status> {
+        if self.certificate.is_some() {
+            return self.check_at(host);
+        }
+        if self.ip.is_loopback() && self.access.shared.cluster.config().get().members.is_local() {
+            return Ok(());
+        }
+        Err(Status::unauthenticated(
+            "it admits only frontends with cluster.secret or a certificate",
+        ))
     }
 
     fn id(&self) -> CallerId {

@@ -15,12 +15,14 @@ use tonic::{Code, Status};
 
 use crate::cluster::health::status::STATUS_TIMEOUT;
 use crate::cluster::membership::announce::AddressRecord;
+use crate::cluster::membership::dispute::until_disputed;
+use crate::cluster::membership::initial::unfinished::until_given_up;
 use crate::cluster::membership::start_check;
 use crate::cluster::{Cluster, LEADER_SILENT};
 use crate::proto::cluster::MembershipStatus;
 use crate::raft::LostEntries;
 use crate::state_machine::MachineView;
-use crate::storage::Identity;
+use crate::storage::{Identity, Note};
 use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
 
 /// Metadata key in the refusal of a call that was meant for another frontend. The value is
@@ -41,7 +43,8 @@ pub enum Expulsion {
     #[error(
         "frontend {node} was dropped from the cluster, and its id is never used again. To use this \
          machine again, empty its data directory (meta_dir), run ALTER SYSTEM ADD FOLLOWER or \
-         OBSERVER \"{address}\" on another frontend, and start it with --helper"
+         OBSERVER \"{address}\" on another frontend, and start it with --helper. With \
+         initial_members, starting it again is enough"
     )]
     Dropped {
         /// The id of this frontend.
@@ -54,7 +57,7 @@ pub enum Expulsion {
         "the data directory is of generation {own} of the cluster, but the cluster was recovered \
          or restored without this frontend and has generation {newer} now. Empty the data \
          directory (meta_dir), run ALTER SYSTEM ADD FOLLOWER or OBSERVER \"{address}\" on another \
-         frontend, and start this one with --helper"
+         frontend, and start this one with --helper. With initial_members, emptying it is enough"
     )]
     Generation {
         /// The generation in the data directory.
@@ -73,6 +76,27 @@ pub enum Expulsion {
         /// The cluster in the data directory.
         own: ClusterId,
     },
+    /// The frontend has founded a cluster, but is the member of another one.
+    #[error(
+        "this frontend has founded a new cluster, but cluster {other} calls it as its member, so \
+         it has probably lost its data. To return it to that cluster, move the content of meta_dir \
+         elsewhere (it has what clients wrote meanwhile), run ALTER SYSTEM DROP FOLLOWER \
+         \"{address}\" and ALTER SYSTEM ADD FOLLOWER \"{address}\" on another frontend, and start \
+         this one with --helper (QUORATE_HELPER). To keep the new cluster instead, drop this \
+         frontend from the other one and delete the file 'disputed' in meta_dir"
+    )]
+    Disputed {
+        /// The id of the other cluster.
+        other: String,
+        /// The address of this frontend.
+        address: String,
+    },
+    /// The initial members cannot complete the founding of their cluster.
+    #[error(
+        "an initial member has lost its data before the cluster served any client, and no leader \
+         can be elected. Start this frontend again; the initial members then found it anew"
+    )]
+    Unfinished,
     /// The log lacks entries that the frontend had acknowledged.
     #[error(
         "frontend {node} runs on an older copy of its data directory (meta_dir): {lost}. It must \
@@ -134,11 +158,22 @@ impl RemovalWatch {
     /// returns.
     pub async fn run(self) {
         let expulsion = tokio::select! {
+            other = until_disputed(&self.cluster) => {
+                let address = self.cluster.frontend().address();
+                Expulsion::Disputed { other: other.to_string(), address }
+            }
+            () = until_given_up(&self.cluster) => Expulsion::Unfinished,
             expulsion = self.expulsion() => expulsion,
             lost = self.cluster.node().until_lost() => {
                 start_check::lost_entries(&self.cluster, lost)
             }
         };
+        if matches!(expulsion, Expulsion::Dropped { .. })
+            && self.cluster.config().get().members.is_set()
+        {
+            // The next start then joins anew, even if the others answer it too late.
+            self.cluster.note(Note::Obsolete, Some("true".to_owned())).await;
+        }
         self.expelled.send_replace(Some(expulsion));
     }
 
@@ -172,6 +207,7 @@ impl RemovalWatch {
                 ask_at = Instant::now() + pause;
                 pause = (pause * 2).min(ASK_INTERVAL_MAX);
             }
+            self.cluster.inner.checked.cancel();
             let _ = timeout_at(ask_at, applied.changed()).await;
             sleep(LOOK_INTERVAL).await;
         }

@@ -11,6 +11,7 @@ use sha2::{Digest, Sha256};
 
 use super::Services;
 use super::aliases;
+use crate::cluster::membership::initial::further::keep_role;
 use crate::session::{Answer, Consistency, StatementContext};
 use crate::state_machine::{ALLOW_COLOCATED, MachineView};
 use crate::types::{
@@ -41,6 +42,16 @@ impl Services {
         if let Some((new, other)) = wrong.alias {
             let message = format!("FE with the same host: {new} already exists, as {other}");
             return Err(refused(message));
+        }
+        let own = self.cluster.config().get().bind_address;
+        // A frontend that is registered with another address may be behind a proxy.
+        let is_local = own.is_loopback() && self.cluster.frontend().host == own.to_string();
+        if let Some(remote) = wrong.remote.filter(|_| is_local && !force) {
+            return Err(refused(format!(
+                "this frontend listens only on {own}, where {remote} cannot reach it: set \
+                 priority_networks in its fe.conf to the network of both, and restart it. FORCE \
+                 skips this check"
+            )));
         }
         let kind = registered(kind);
         let frontend = |address: Address| Frontend::new(kind, address.host, address.port);
@@ -86,8 +97,11 @@ impl Services {
     ) -> Result<Answer, Failure> {
         let (kind, address) = (registered(kind), parse(address)?);
         drop(self.newest(context.clone()).await?);
-        let change = MembershipChange::ChangeRole { address, kind, seen: Lsn(0), force };
-        self.alter(&context, change, FrontendKind::Follower).await
+        let change =
+            MembershipChange::ChangeRole { address: address.clone(), kind, seen: Lsn(0), force };
+        let answer = self.alter(&context, change, FrontendKind::Follower).await?;
+        keep_role(&self.cluster, &address, kind).await?;
+        Ok(answer)
     }
 
     /// Changes the address of a frontend. `from` and `to` are hosts, or `host:port` if several
@@ -220,6 +234,8 @@ fn place(text: &str) -> Result<(String, Option<u16>), Failure> {
 struct WrongHosts {
     /// The first host name that does not resolve.
     unknown: Option<String>,
+    /// The first host that has addresses, but no loopback address.
+    remote: Option<String>,
     /// The first host that is another name for the machine of a frontend, and that frontend.
     alias: Option<(String, Address)>,
 }
@@ -242,7 +258,11 @@ impl Services {
         let unknown = newcomers.iter().find(|site| site.found.is_empty());
         let may_share = view.setting(ALLOW_COLOCATED) == Some("true");
         let alias = aliases::alias(newcomers, registered, may_share);
+        let remote = newcomers.iter().find(|site| {
+            !site.found.is_empty() && !site.found.iter().any(|address| address.is_loopback())
+        });
         WrongHosts {
+            remote: remote.map(|site| site.address.host.clone()),
             unknown: unknown.map(|site| site.address.host.clone()),
             alias: alias.map(|(new, other)| (new.address.host.clone(), other.address.clone())),
         }

@@ -1,0 +1,273 @@
+//! Determines the identity of a frontend at its start: reads it from the data directory, joins a
+//! cluster, or founds one.
+
+use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
+use std::os::fd::AsFd;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::{StartError, StartOptions, engine};
+use crate::cluster::Environment;
+use crate::cluster::membership::bootstrap::{self, Entrant, JoinError, Joined};
+use crate::cluster::membership::initial::entry::Entry;
+use crate::cluster::membership::initial::survey;
+use crate::cluster::membership::lobby::{LISTEN_TIME, Lobby};
+use crate::cluster::membership::standing::Expulsion;
+use crate::config::{self, Config, ConfigError, Port, Setting, Settings, TlsMode, networks};
+use crate::documents::Stores;
+use crate::incoming::{ConnectionLimits, Origin, accept};
+use crate::raft::{self, Dial};
+use crate::security::Tls;
+use crate::storage::{DataDirectory, Identity, Note, Notes};
+use crate::types::{Frontend, FrontendKind};
+
+/// Pause between two looks for calls while a founder listens.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The parts of a start that determine the identity.
+pub(super) struct Arrival<'a> {
+    options: &'a StartOptions,
+    frontend: &'a Frontend,
+    environment: &'a Environment,
+    dial: &'a dyn Dial,
+    port: PeerPort<'a>,
+}
+
+/// The bound `edit_log_port`, which nobody serves yet, with its limits and its TLS.
+type PeerPort<'a> = (&'a TcpListener, &'a Arc<ConnectionLimits>, &'a Arc<Tls>);
+
+impl<'a> Arrival<'a> {
+    pub fn new(
+        options: &'a StartOptions,
+        (frontend, environment): (&'a Frontend, &'a Environment),
+        dial: &'a dyn Dial,
+        port: PeerPort<'a>,
+    ) -> Self {
+        Self { options, frontend, environment, dial, port }
+    }
+
+    /// Returns the identity, and the addresses of other frontends to ask while this one runs.
+    pub async fn identity(
+        self,
+        directory: &DataDirectory,
+        stop: &CancellationToken,
+    ) -> Result<(Identity, Vec<String>), StartError> {
+        let Self { options, frontend, environment, dial, .. } = self;
+        let members = &options.config.members;
+        self.check_proof()?;
+        let helpers = bootstrap::usable(&options.helpers, frontend, environment).await?;
+        let contacts = [helpers.clone(), members.others(frontend)].concat();
+        if let Some(other) = environment.notes.get(Note::Disputed)? {
+            return Err(Expulsion::Disputed { other, address: frontend.address() }.into());
+        }
+        if environment.notes.get(Note::Obsolete)?.is_some() {
+            set_aside(directory)?;
+        }
+        if let Some(identity) = directory.identity()? {
+            if !members.is_set() {
+                bootstrap::confirm(dial, &helpers, frontend, &identity, environment).await?;
+                return Ok((identity, contacts));
+            }
+            if !survey::is_dropped(dial, &contacts, &identity).await {
+                return Ok((identity, contacts));
+            }
+            set_aside(directory)?;
+        }
+        let entered = stop.run_until_cancelled(self.enter(directory, &helpers, stop)).await;
+        let identity = match entered.ok_or(JoinError::Stopped)?? {
+            Some(joined) => {
+                directory.set_members(&joined.members)?;
+                joined.identity
+            }
+            None => bootstrap::founder(rand::random()),
+        };
+        directory.set_identity(&identity)?;
+        Ok((identity, contacts))
+    }
+
+    /// Joins a cluster. Returns `None` if this frontend must found one.
+    async fn enter(
+        &self,
+        directory: &DataDirectory,
+        helpers: &[String],
+        stop: &CancellationToken,
+    ) -> Result<Option<Joined>, StartError> {
+        let Self { options, frontend, environment, dial, .. } = *self;
+        let (config, members) = (&options.config, &options.config.members);
+        if !members.is_set() && helpers.is_empty() {
+            if let Some(itself) = options.helpers.first() {
+                return Err(JoinError::Itself(itself.clone()).into());
+            }
+            engine::check(config, FrontendKind::Follower)?;
+            return self.listen().await.map(|()| None);
+        }
+        let tell = |waiting: &str| {
+            tracing::info!("{waiting}");
+            options.progress.send_replace(waiting.to_owned());
+        };
+        let nonce = directory.join_nonce(rand::random())?;
+        let documents = Arc::new(Stores::of_frontend(config));
+        let entrant =
+            Entrant { nonce, token: options.join_token.clone(), documents: Some(documents) };
+        if !members.is_set() {
+            let joined =
+                bootstrap::join(dial, helpers, frontend, environment, &tell, entrant, stop);
+            return Ok(Some(joined.await?));
+        }
+        let kind = if members.lists(frontend) { FrontendKind::Follower } else { members.join_as };
+        engine::check(config, kind)?;
+        let lobby = Lobby::new(frontend, members, nonce);
+        let _serving = self.serve(&lobby)?;
+        let entry = Entry { dial, frontend, environment, helpers, lobby: &lobby, entrant };
+        Ok(entry.run(&tell).await?)
+    }
+
+    /// Checks that only frontends can call, if a call is enough to join.
+    fn check_proof(&self) -> Result<(), ConfigError> {
+        let (config, (_, _, tls)) = (&self.options.config, self.port);
+        let members = &config.members;
+        if !members.is_set() || members.is_local() || tls.mode(Port::EditLog) == TlsMode::Require {
+            return Ok(());
+        }
+        let message = "frontends that join by themselves must prove that they belong to the \
+                       cluster: put cluster.secret or certificates into tls_dir, and let \
+                       edit_log_port require TLS (docs/security.md)";
+        let source_name = "initial_members".to_owned();
+        Err(ConfigError { source_name, message: message.to_owned(), transient: false })
+    }
+
+    /// Waits for calls of a cluster that has this frontend as its member, if other machines can
+    /// reach it.
+    async fn listen(&self) -> Result<(), StartError> {
+        let config = &self.options.config;
+        if config.bind_address.is_loopback() {
+            return Ok(());
+        }
+        let lobby = Lobby::new(self.frontend, &config.members, 0);
+        let (_serving, began) = (self.serve(&lobby)?, Instant::now());
+        while began.elapsed() < LISTEN_TIME {
+            sleep(LOOK_INTERVAL).await;
+            if let Some(cluster) = lobby.caller() {
+                return Err(JoinError::Called { cluster, address: self.frontend.address() }.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Serves the lobby until the result is dropped. The port stays bound.
+    fn serve(&self, lobby: &Lobby) -> Result<DropGuard, StartError> {
+        let (config, (listener, limits, tls)) = (&self.options.config, self.port);
+        let second = listener.as_fd().try_clone_to_owned();
+        let second = second.and_then(|second| TcpListener::from_std(second.into()));
+        let (key, address, port) = ("edit_log_port", config.bind_address, config.edit_log_port);
+        let second = second.map_err(|source| StartError::Port { key, address, port, source })?;
+        let trusted = config.trusted.clone();
+        let origin = move |address: IpAddr| match trusted.is_here(address) {
+            true => Origin::Local,
+            false => Origin::Stranger,
+        };
+        let tls = (Arc::clone(tls), Port::EditLog);
+        let connections = accept(second, Arc::clone(limits), Arc::new(origin), tls);
+        let (server, stop) = (raft::server().add_routes(lobby.routes()), CancellationToken::new());
+        let stopped = stop.clone().cancelled_owned();
+        tokio::spawn(server.serve_with_incoming_shutdown(connections, stopped));
+        Ok(stop.drop_guard())
+    }
+}
+
+fn set_aside(directory: &DataDirectory) -> Result<(), StartError> {
+    let place = directory.set_aside()?;
+    tracing::warn!(
+        "this frontend was dropped, or its cluster was never completed, so it joins anew; its old \
+         data is in {}, which may be deleted",
+        place.display()
+    );
+    Ok(())
+}
+
+/// Returns the configuration of a start. Where the settings leave a choice between addresses or
+/// names, the one with which the frontend is registered wins, as long as this machine has it.
+///
+/// # Errors
+/// As [`Config::from_settings`].
+pub fn configure(settings: &Settings) -> Result<Config, ConfigError> {
+    let guessed = Config::from_settings(settings);
+    let notes = Notes::Folder(PathBuf::from(config::text(settings, "meta_dir")));
+    let Ok(Some(host)) = notes.get(Note::Host) else { return guessed };
+    let is_stated = !matches!(config::text(settings, "frontend_address"), "" | "0.0.0.0");
+    let is_same = |guessed: &Config| guessed.frontend_address.eq_ignore_ascii_case(&host);
+    if is_stated || guessed.as_ref().is_ok_and(is_same) {
+        return guessed;
+    }
+    let Some((key, value)) = keeping(settings, &host, guessed.as_ref().ok()) else {
+        return guessed;
+    };
+    let mut kept = settings.clone();
+    kept.insert(key.to_owned(), Setting { value, source_name: "the registry".to_owned() });
+    // An initial member must have the name that the list gives it.
+    let is_listed = |config: &Config| {
+        let host = &config.frontend_address;
+        config.members.initial.iter().any(|member| member.host.eq_ignore_ascii_case(host))
+    };
+    match Config::from_settings(&kept) {
+        Ok(kept) if is_same(&kept) && !guessed.as_ref().is_ok_and(is_listed) => Ok(kept),
+        _ => guessed,
+    }
+}
+
+/// Returns the setting that chooses `host`, if the settings allow it and it is of this machine.
+fn keeping(
+    settings: &Settings,
+    host: &str,
+    guessed: Option<&Config>,
+) -> Option<(&'static str, String)> {
+    let by_name = config::text(settings, "host_type").eq_ignore_ascii_case("fqdn");
+    let address = host.parse::<IpAddr>().ok();
+    if by_name == address.is_some() {
+        return None;
+    }
+    let bind = guessed.map(|config| config.bind_address).filter(|bind| !bind.is_unspecified());
+    let mut found = (host, 0).to_socket_addrs().ok()?.filter(|own| UdpSocket::bind(own).is_ok());
+    let Some(address) = address else {
+        let works = found.any(|own| bind.is_none_or(|bind| bind == own.ip()));
+        return works.then(|| ("frontend_address", host.to_owned()));
+    };
+    found.next()?;
+    let networks = networks::list(config::text(settings, "priority_networks")).ok()?;
+    if networks.is_empty() {
+        let is_open = config::text(settings, "bind_address").parse::<IpAddr>();
+        let is_open = is_open.is_ok_and(|bind| bind.is_unspecified()) && !address.is_loopback();
+        return is_open.then(|| ("frontend_address", host.to_owned()));
+    }
+    // The order of the networks is the operator's choice, the address within one is not.
+    let chosen: IpAddr = guessed?.frontend_address.parse().ok()?;
+    let network = networks.iter().find(|network| network.contains(chosen))?;
+    let bits = if address.is_ipv4() { 32 } else { 128 };
+    network.contains(address).then(|| ("priority_networks", format!("{address}/{bits}")))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn the_registered_address_wins_over_a_guess_but_not_over_a_setting() {
+        let folder = tempfile::tempdir().unwrap();
+        let notes = Notes::Folder(folder.path().to_owned());
+        notes.set(Note::Host, Some("127.0.0.7".to_owned())).unwrap();
+        for (pair, expected) in [
+            (("priority_networks", "127.0.0.0/8"), "127.0.0.7"),
+            (("priority_networks", "127.0.0.2/32"), "127.0.0.2"),
+            (("frontend_address", "127.0.0.3"), "127.0.0.3"),
+        ] {
+            let settings = config::settings(&[("meta_dir", folder.path().to_str().unwrap()), pair]);
+            assert_eq!(configure(&settings).unwrap().frontend_address, expected, "{pair:?}");
+        }
+    }
+}
