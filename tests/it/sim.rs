@@ -89,6 +89,11 @@ fn a_frontend_is_found_at_a_new_address_even_if_it_moved_before_its_first_entry(
 }
 
 #[test]
+fn initial_members_form_one_cluster_whatever_disks_they_lose() {
+    reach(Scenario::InitialMembers);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -32,6 +32,7 @@ mod frontend;
 mod growth;
 mod handover;
 mod history;
+mod initial;
 mod installed;
 mod ledger;
 mod level;

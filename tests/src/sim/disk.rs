@@ -14,7 +14,7 @@ use quorate::storage::log::{
 };
 use quorate::storage::snapshots::{Incoming, Manifest, MemorySnapshots, Snapshots, StoredSnapshot};
 use quorate::storage::state::{MemoryState, StateError, StateStore};
-use quorate::storage::{DiskError, FreeSpace, Identity, SnapshotError, SpaceLevel};
+use quorate::storage::{DiskError, FreeSpace, Identity, Notes, SnapshotError, SpaceLevel};
 use quorate::types::{LogId, NodeId, View, Writes};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
@@ -47,6 +47,7 @@ pub(super) struct Disk {
     /// Ids and addresses of the cluster's frontends when this one joined. They are used until the
     /// state contains the registry.
     pub members: Arc<Mutex<Vec<(NodeId, String)>>>,
+    pub notes: Notes,
     pub condition: Arc<Mutex<DiskCondition>>,
     pub space: Arc<SimulatedSpace>,
 }
@@ -86,6 +87,7 @@ impl Default for Disk {
             identity: Arc::default(),
             join_nonce: Arc::default(),
             members: Arc::default(),
+            notes: Notes::default(),
             condition: Arc::new(Mutex::new(DiskCondition::Takes(0..=1))),
             space: Arc::default(),
         }

@@ -15,16 +15,19 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate::access::Login;
 use quorate::cluster::membership::bootstrap::{self, Joined};
+use quorate::cluster::membership::initial::entry::Entry;
+use quorate::cluster::membership::initial::survey;
+use quorate::cluster::membership::lobby::Lobby;
 use quorate::cluster::membership::standing::{Expelled, Expulsion};
-use quorate::cluster::{Cluster, Environment, VERSION};
+use quorate::cluster::{Cluster, Environment, Health, VERSION};
 use quorate::config::{Config, DynamicConfig, Setting};
 use quorate::raft::{ExecutionMode, NodeOptions, Profile};
 use quorate::server::DiskSpace;
 use quorate::server::assemble::{Assembly, Decorator, Parts, assemble};
 use quorate::session::{Audit, HttpReply, Request, Session, Sessions};
 use quorate::state_machine::ROOT_USER;
-use quorate::storage::Identity;
 use quorate::storage::log::{Log, LogOptions};
+use quorate::storage::{Identity, Note};
 use quorate::types::{Address, BatchHeader, Frontend, FrontendKind, Ports};
 use quorate::wasm::Runtime;
 use quorate_wire::{BodyPart, Codec, Failure, HttpAnswer, HttpRequest, Reply};
@@ -37,6 +40,7 @@ use super::context::Context;
 use super::dice::Dice;
 use super::disk::{self, Disk, WatchedLog, WatchedSnapshots, WatchedState};
 use super::fault_injection;
+use super::initial::{ABSENT_SECONDS, SET_ASIDE};
 use super::network::Network;
 use super::observer::Observer;
 use super::oracle::Oracle;
@@ -64,6 +68,7 @@ impl Connection {
 #[derive(Clone)]
 pub(super) struct Running {
     pub cluster: Cluster,
+    pub health: Health,
     expelled: Expelled,
     defect: watch::Receiver<Option<&'static str>>,
     sessions: Arc<Sessions>,
@@ -140,6 +145,8 @@ pub(super) struct Launch {
     pub address: String,
     /// Addresses of frontends to join through, or to ask for the other frontends.
     pub helpers: Vec<String>,
+    /// The value of the key `initial_members`.
+    pub initial_members: String,
     /// Runs modules: with the WebAssembly engine, or as code that is compiled into the simulation.
     pub runtime: Runtime,
     /// The file of the first module, which the founder installs.
@@ -259,6 +266,8 @@ impl SimulatedHost {
         let environment = self.environment();
         let frontend = registered(address);
         let identity = self.identity(&frontend, &environment).await?;
+        let helpers =
+            [helpers.clone(), environment.config.get().members.others(&frontend)].concat();
         let device = Arc::new(WatchedLog {
             log: Arc::clone(&self.disk.log),
             host,
@@ -297,7 +306,7 @@ impl SimulatedHost {
             disk: Arc::clone(&self.disk.space) as Arc<dyn DiskSpace>,
             check_folders: None,
             members: self.disk.members.lock().clone(),
-            helpers: helpers.clone(),
+            helpers,
             first_module: self.launch.first_module.clone(),
             builtin: Some(quorate::types::ModuleDigest::of(&self.launch.first_module)),
             set_log_level: None,
@@ -308,13 +317,13 @@ impl SimulatedHost {
         let handle = Handle::current();
         self.network.listen(host, handle.clone(), assembly.peer_services());
         assembly.admit().await.map_err(|expulsion| expulsion.to_string())?;
-        let Assembly { cluster, expelled, sessions, tasks, .. } = assembly;
+        let Assembly { cluster, health, expelled, sessions, tasks, .. } = assembly;
         if fault_injection::is_wanted(&self.context) {
             tokio::spawn(fault_injection::keep(cluster.clone(), self.context));
         }
         let defect = tasks.start().defect();
         let answered = Arc::clone(&observer.answered);
-        Ok(Running { cluster, expelled, defect, sessions, answered, handle })
+        Ok(Running { cluster, health, expelled, defect, sessions, answered, handle })
     }
 
     /// Reads the identity from the disk, or joins the cluster through the helpers.
@@ -323,17 +332,37 @@ impl SimulatedHost {
         frontend: &Frontend,
         environment: &Environment,
     ) -> Result<Identity, String> {
+        let (dial, config) = (self.network.dialer(self.launch.host), environment.config.get());
         if let Some(known) = self.disk.identity() {
+            let others = config.members.others(frontend);
+            let is_obsolete = matches!(self.disk.notes.get(Note::Obsolete), Ok(Some(_)));
+            if is_obsolete || survey::is_dropped(&*dial, &others, &known).await {
+                return Err(SET_ASIDE.to_owned());
+            }
             return Ok(known);
         }
-        let dial = self.network.dialer(self.launch.host);
         let join_nonce =
             *self.disk.join_nonce.lock().get_or_insert_with(|| self.context.dice.next());
         let (helpers, stop) = (&self.launch.helpers, CancellationToken::new());
         let tell = |_: &str| {};
-        let joined =
-            bootstrap::join(&*dial, helpers, frontend, environment, &tell, join_nonce, &stop).await;
-        let Joined { identity, members } = joined.map_err(|error| error.to_string())?;
+        let joined = if config.members.is_set() {
+            let lobby = &Lobby::new(frontend, &config.members, join_nonce);
+            self.network.listen(self.launch.host, Handle::current(), lobby.routes());
+            let entrant = join_nonce.into();
+            let entry = Entry { dial: &*dial, frontend, environment, helpers, lobby, entrant };
+            entry.run(&tell).await
+        } else {
+            bootstrap::join(&*dial, helpers, frontend, environment, &tell, join_nonce, &stop)
+                .await
+                .map(Some)
+        };
+        let Some(Joined { identity, members }) = joined.map_err(|error| error.to_string())? else {
+            let identity = bootstrap::founder(self.context.dice.next());
+            self.disk.stamp(identity);
+            // The world must see the new cluster before its first log entry.
+            tokio::time::sleep(Duration::from_millis(2)).await;
+            return Ok(identity);
+        };
         *self.disk.members.lock() = members;
         self.oracle.lock().is(self.launch.host, identity.node);
         self.disk.stamp(identity);
@@ -341,8 +370,9 @@ impl SimulatedHost {
     }
 
     fn environment(&self) -> Environment {
-        let mut environment =
-            Environment::unknown(DynamicConfig::new(configuration(&self.context.dice)));
+        let config = configuration(&self.context.dice, &self.launch.initial_members);
+        let mut environment = Environment::unknown(DynamicConfig::new(config));
+        environment.notes = self.disk.notes.clone();
         let (world, skew) = (Arc::clone(&self.context), Arc::clone(&self.launch.skew_ms));
         environment.clock = Arc::new(move || {
             let now_ms = world.wall_ms().saturating_add_signed(skew.load(Ordering::Relaxed));
@@ -380,11 +410,14 @@ impl SimulatedHost {
 /// Returns the configuration of a frontend. The snapshot limits are small, so that a seed takes
 /// many snapshots and purges the log many times. Addresses are set, so that none is read from the
 /// system.
-fn configuration(dice: &Dice) -> Config {
+fn configuration(dice: &Dice, initial_members: &str) -> Config {
+    let absent_seconds = if initial_members.is_empty() { 0 } else { ABSENT_SECONDS };
     let number = |range: RangeInclusive<u64>| dice.within(&range).to_string();
     let settings = [
         ("bind_address", "127.0.0.1".to_owned()),
         ("frontend_address", "127.0.0.1".to_owned()),
+        ("initial_members", initial_members.to_owned()),
+        ("absent_frontend_seconds", absent_seconds.to_string()),
         ("snapshot_log_entries", number(50..=800)),
         ("snapshot_interval_seconds", number(2..=10)),
         // Transfers of snapshots take so long that faults interrupt them.

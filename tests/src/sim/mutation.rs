@@ -57,6 +57,8 @@ pub enum Mutation {
     LostDocument,
     /// A clean-up of the warehouse deletes the files of dropped tables that can be recovered.
     EarlyPurge,
+    /// An initial member that does not answer counts as empty, so a second cluster is founded.
+    SilentIsEmpty,
 }
 
 impl Mutation {
@@ -72,6 +74,7 @@ impl Mutation {
             Self::FeedUnchecked => Some(Defect::FeedUnchecked),
             Self::EmptyVoter => Some(Defect::UncheckedLog),
             Self::EarlyPurge => Some(Defect::EarlyPurge),
+            Self::SilentIsEmpty => Some(Defect::SilentIsEmpty),
             _ => None,
         }
     }

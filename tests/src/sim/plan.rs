@@ -113,6 +113,8 @@ pub(super) struct Plan {
     pub writers: u64,
     /// Probability that a call of the warehouse has a fault, in millionths.
     pub warehouse_fault_rate: u64,
+    /// True if the frontends have `initial_members`, and no operator.
+    pub has_initial_members: bool,
     /// The scenario that has shaped this plan.
     pub scenario: Option<Scenario>,
 }
@@ -121,6 +123,8 @@ pub(super) struct Plan {
 const WASM_EVERY: u64 = 32;
 /// Every n-th seed changes the registry.
 const CHANGES_EVERY: u64 = 2;
+/// Every n-th seed, from the third, has `initial_members`.
+const INITIAL_EVERY: u64 = 16;
 /// Shares in millionths: of the seeds that change the registry, those with observers; of the seeds
 /// with observers, those that change roles; of the seeds that change the registry, those in which
 /// frontends move.
@@ -181,7 +185,32 @@ impl Plan {
             wasm,
             writers: if wasm { 0 } else { own.within(&(1..=2)) },
             warehouse_fault_rate: own.below(150_000),
+            has_initial_members: false,
             scenario: None,
+        }
+    }
+
+    /// Returns whether a seed without a scenario has `initial_members`.
+    pub fn wants_initial_members(seed: u64, mutation: Option<Mutation>) -> bool {
+        mutation.map_or(seed % INITIAL_EVERY == 3, |mutation| mutation == Mutation::SilentIsEmpty)
+    }
+
+    /// Returns this plan with `initial_members`, two further hosts, and without an operator.
+    pub fn with_initial_members(mut self) -> Self {
+        // A frontend on an older disk needs an operator.
+        self.faults.retain(|(fault, ..)| *fault != Fault::OldDisk);
+        Self {
+            has_initial_members: true,
+            spares: 2,
+            observers: 0,
+            turns: false,
+            moves: false,
+            change_rate: 0,
+            swap_rate: 0,
+            loss_rate: 0,
+            release_rate: 0,
+            wasm: false,
+            ..self
         }
     }
 

@@ -26,6 +26,8 @@ pub enum Scenario {
     ChainedObservers,
     /// Frontends move to other addresses, new ones before they have any log entry.
     Moves,
+    /// Frontends with `initial_members` found a cluster, lose disks, come and go.
+    InitialMembers,
 }
 
 impl Scenario {
@@ -43,6 +45,13 @@ impl Scenario {
             Self::ChainedObservers => {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
+            Self::InitialMembers => &[
+                "initial members: foundings given up",
+                "initial members: founders alone on an empty disk",
+                "initial members: disks of voters lost",
+                "initial members: scaled down",
+                "initial members: absent frontends dropped",
+            ],
             Self::Moves => {
                 &["frontends moved to another address", "frontends moved with an empty log"]
             }
@@ -59,6 +68,7 @@ impl Scenario {
             Self::ModuleChanges => swaps(plan),
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
             Self::HangingDisk => plan,
+            Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }

@@ -78,6 +78,9 @@ impl World {
     /// Ends a frontend that has found out that it does not belong to the cluster any more. It is a
     /// violation if the frontend was not dropped.
     pub(super) fn expel(&mut self, host: usize, why: &Expulsion) {
+        if self.plan.has_initial_members {
+            return self.restart_expelled(host, why);
+        }
         self.context.count("dropped frontends that ended by themselves");
         if !matches!(why, Expulsion::Dropped { .. }) || !self.is_dropped(host) {
             self.context.violate(format!("host {host} ends for good without a reason: {why}"));
@@ -165,6 +168,9 @@ impl World {
 
     /// Returns the helpers that a host is started with.
     pub(super) fn helpers(&self, host: usize) -> Vec<String> {
+        if self.plan.has_initial_members {
+            return Vec::new();
+        }
         if self.hosts[host].disk.identity().is_some() {
             if !self.gives_addresses {
                 return Vec::new();

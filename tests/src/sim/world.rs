@@ -21,6 +21,7 @@ use super::context::Context;
 use super::disk::Disk;
 use super::frontend::{Launch, Phase, Process, Running};
 use super::history::History;
+use super::initial::{Foundings, SET_ASIDE};
 use super::installed::InstalledReleases;
 use super::mutation::Mutation;
 use super::network::Network;
@@ -89,6 +90,7 @@ pub struct World {
     pub(super) operator: changes::Operator,
     pub(super) publisher: swaps::Publisher,
     pub(super) subscriber: Subscriber,
+    pub(super) foundings: Foundings,
     is_founded: bool,
     /// The engine, if the module runs as WebAssembly. Otherwise each host has its own native
     /// runtime.
@@ -108,6 +110,8 @@ impl World {
         let mut plan = Plan::of(seed, &context.dice, mutation);
         if let Some(scenario) = scenario {
             plan = scenario.shape(plan);
+        } else if Plan::wants_initial_members(seed, mutation) {
+            plan = plan.with_initial_members();
         }
         context.say(&format!("seed {seed}: {plan:?}"));
         Self::new(Arc::clone(&context), plan).live();
@@ -151,6 +155,7 @@ impl World {
             operator: changes::Operator::default(),
             publisher: swaps::Publisher::default(),
             subscriber: Subscriber::default(),
+            foundings: Foundings::default(),
             is_founded: false,
             engine,
             module,
@@ -160,6 +165,9 @@ impl World {
     }
 
     fn live(&mut self) {
+        if self.plan.has_initial_members {
+            return self.live_without_operator();
+        }
         if !self.found() {
             return;
         }
@@ -229,7 +237,12 @@ impl World {
             swaps::tend(self);
             stalls::tend(self);
         }
-        subscriber::read_on(self);
+        if self.plan.has_initial_members {
+            self.watch_foundings();
+        }
+        if self.is_founded || !self.plan.has_initial_members {
+            subscriber::read_on(self);
+        }
         let until = self.clients_epoch + Duration::from_millis(now);
         self.clients.block_on(async move { tokio::time::sleep_until(until).await });
         self.context.violation().is_none()
@@ -290,6 +303,7 @@ impl World {
                     reachable[at] = Some(running);
                 }
             }
+            Phase::Refused(why) if why == SET_ASIDE => self.replace_disk(at, &why),
             Phase::Refused(why) => self.refused(at, &why),
         }
     }
@@ -319,7 +333,7 @@ impl World {
     /// Starts the frontend of a host.
     pub(super) fn start(&mut self, at: usize) {
         self.starts += 1;
-        let helpers = self.helpers(at);
+        let (helpers, initial_members) = (self.helpers(at), self.initial_members());
         let host = &mut self.hosts[at];
         (host.starts_at, host.stalled) = (None, false);
         self.context.say(&format!("host {at} starts"));
@@ -327,6 +341,7 @@ impl World {
             host: at,
             address: self.network.address(at),
             helpers,
+            initial_members,
             runtime: self.engine.clone().unwrap_or_else(|| host.installed.begin()),
             first_module: self.module.clone(),
             start: self.starts,

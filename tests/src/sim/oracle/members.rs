@@ -10,6 +10,8 @@ use quorate::types::{Frontend, FrontendKind, Membership, NodeId};
 pub(in crate::sim) struct Members {
     /// The registered frontends, as of the highest LSN that any simulated frontend has applied.
     pub registry: BTreeMap<NodeId, Frontend>,
+    /// True if the frontends change the registry without an operator, so that no request is needed.
+    pub changes_itself: bool,
     lsn: u64,
     /// All frontends that were ever registered, with their first addresses.
     ever: BTreeMap<NodeId, String>,
@@ -47,7 +49,7 @@ impl Members {
         let left = self.asked.entry((change, address.to_owned())).or_default();
         let had = *left > 0;
         *left = left.saturating_sub(1);
-        had
+        had || self.changes_itself
     }
 
     /// Records that a frontend has moved to this address, so that the registry may contain it.
