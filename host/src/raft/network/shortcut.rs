@@ -52,7 +52,7 @@ impl Shortcut {
     pub fn requests(
         self: Arc<Self>,
         requests: impl Stream<Item = Request> + Send + Unpin + 'static,
-    ) -> BoxStream<'static, Request> {
+    ) -> impl Stream<Item = Request> + Send + Unpin + 'static {
         let start = (self, requests, 1_u64, false);
         let requests = stream::unfold(start, |(this, mut requests, number, waits)| async move {
             if waits {
@@ -62,7 +62,7 @@ impl Shortcut {
             let waits = number == DECIDING && this.choose(&request);
             Some((request, (this, requests, number + 1, waits)))
         });
-        requests.boxed()
+        Box::pin(requests)
     }
 
     /// Passes on the replies of the member, until it has installed a snapshot.
