@@ -47,7 +47,7 @@ impl Backups {
     }
 
     /// Returns whether there is a snapshot, which a backup needs.
-    pub fn can_begin(&self, now_us: i64) -> bool {
+    pub fn can_begin(&self) -> bool {
         self.snapshots.newest().is_some()
     }
 
@@ -56,7 +56,7 @@ impl Backups {
     ///
     /// # Errors
     /// If too many backups are being made, or there is no snapshot.
-    pub fn begin(&self) -> Result<Saving, MaintenanceError> {
+    pub fn begin(&self, now_us: i64) -> Result<Saving, MaintenanceError> {
         let turn = Arc::clone(&self.turns).try_acquire_owned();
         let turn = turn.map_err(|_| MaintenanceError::Busy(SAVES_MAX))?;
         let snapshot = self.snapshots.newest().ok_or(MaintenanceError::Nothing)?;
