@@ -4,13 +4,17 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
-use tokio::time::{interval, timeout};
+use tokio::time::{Instant, interval, sleep, timeout};
 
 use super::Node;
 use crate::raft::snapshot::blocking;
 use crate::storage::SnapshotError;
 use crate::types::Lsn;
 
+/// Longest wait for the end of another snapshot that is being built.
+const TURN_TIMEOUT: Duration = Duration::from_secs(60);
+/// Interval of the checks whether that snapshot is done.
+const TURN_PAUSE: Duration = Duration::from_millis(50);
 /// Longest wait until openraft registers a new snapshot.
 const NOTE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval of the checks whether openraft has registered a new snapshot.
@@ -22,12 +26,18 @@ impl Node {
     /// nothing was applied since the newest snapshot, returns that snapshot's LSN.
     ///
     /// # Errors
-    /// If another snapshot is being built, nothing was ever applied, the disk fails, or consensus
-    /// has stopped.
+    /// If another snapshot is still being built after a minute, nothing was ever applied, the disk
+    /// fails, or consensus has stopped.
     pub async fn take_snapshot(&self) -> Result<Lsn, SnapshotError> {
-        let created_us = (self.stamp)().time_us;
-        let before = self.snapshots.newest().map(|newest| newest.manifest().last);
-        let built = blocking(&self.snapshots, move |snapshots| snapshots.build(created_us)).await?;
+        let limit = Instant::now() + TURN_TIMEOUT;
+        let (before, built) = loop {
+            let created_us = (self.stamp)().time_us;
+            let before = self.snapshots.newest().map(|newest| newest.manifest().last);
+            match blocking(&self.snapshots, move |snapshots| snapshots.build(created_us)).await {
+                Err(SnapshotError::Busy(_)) if Instant::now() < limit => sleep(TURN_PAUSE).await,
+                built => break (before, built?),
+            }
+        };
         let last = built.manifest().last;
         if before != Some(last) {
             self.snapshots_made.fetch_add(1, Ordering::Relaxed);
