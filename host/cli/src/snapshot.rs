@@ -39,7 +39,7 @@ pub struct Arguments {
 #[derive(Args)]
 struct Server {
     /// gRPC address (host:rpc_port) of one frontend, to use instead of --endpoints
-    #[arg(long)]
+    #[arg(long, hide = true)]
     server: Option<String>,
     #[command(flatten)]
     frontends: Endpoints,

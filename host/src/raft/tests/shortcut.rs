@@ -8,8 +8,9 @@ use crate::types::Lsn;
 
 /// Bytes of each command.
 const NOTE_BYTES: usize = 900_000;
-/// With so many commands, the log is slower than a snapshot; with a tenth of them it is not.
-const NOTES: usize = 30;
+/// With so many commands, the log is slower than a snapshot; with a tenth of them it is not. A
+/// learner has got up to 16 of them when openraft's search for the end of its log is over.
+const NOTES: usize = 50;
 
 /// Runs large commands, and takes a snapshot on the leader. Returns the LSN of a command after it.
 async fn fill(leader: &Member, notes: usize) -> Lsn {

@@ -215,7 +215,7 @@ async fn too_many_commands_are_refused_and_the_rest_goes_on() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_without_room_refuses_what_others_forward_until_it_has_some() {
-    let cluster = Cluster::start(2, Profile::Fast).await;
+    let cluster = Cluster::start(2, Profile::Lan).await;
     let leader = cluster.leader();
     let own = cluster.members[leader].node.proposer();
     let other = cluster.members[1 - leader].node.proposer();
