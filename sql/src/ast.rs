@@ -41,11 +41,13 @@ mod external;
 mod filter;
 mod iceberg;
 mod module;
+mod moment;
 mod name;
 mod partition;
 mod session;
 mod show;
 mod table;
+mod task;
 mod types;
 mod view;
 
@@ -65,6 +67,7 @@ pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,
     RollbackModule,
 };
+pub use moment::{MomentStatement, RestoreStatement, RestoreTarget};
 pub use name::{DatabaseName, Literal, ObjectName, Property};
 pub use partition::{
     Every, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue,
@@ -81,6 +84,7 @@ pub use table::{
     AggregateType, ColumnDef, CreateTable, CreateTableLike, DefaultValue, Distribution,
     DistributionMethod, DropTable, IndexDef, KeyKind, Rollup, TableKey, TruncateTable,
 };
+pub use task::{Cutoff, Procedure, TaskLease, TaskStatement};
 pub use types::{DataType, StructField};
 pub use view::{AlterView, CreateView, DropView, ViewColumn};
 
@@ -143,4 +147,10 @@ pub enum CatalogStatement {
     Show(Show),
     /// `DESC table`.
     Describe(Describe),
+    /// `CREATE TAG`, `DROP TAG`, `SHOW TAGS` or `ERASE TABLE`.
+    Moment(MomentStatement),
+    /// `[EXPLAIN] RESTORE` or `RESUME RESTORE`.
+    Restore(RestoreStatement),
+    /// `ALTER TABLE .. EXECUTE`, or another statement about maintenance.
+    Task(TaskStatement),
 }

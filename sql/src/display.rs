@@ -8,9 +8,11 @@ mod account;
 mod alter;
 mod external;
 mod iceberg;
+mod moment;
 mod partition;
 mod show;
 mod table;
+mod task;
 mod types;
 
 use std::fmt::{self, Display, Formatter};
@@ -45,6 +47,9 @@ impl Display for CatalogStatement {
             CatalogStatement::Grant(statement) => statement.fmt(f),
             CatalogStatement::Show(statement) => statement.fmt(f),
             CatalogStatement::Describe(statement) => statement.fmt(f),
+            CatalogStatement::Moment(statement) => statement.fmt(f),
+            CatalogStatement::Restore(statement) => statement.fmt(f),
+            CatalogStatement::Task(statement) => statement.fmt(f),
         }
     }
 }

@@ -19,12 +19,14 @@ mod host;
 mod iceberg;
 mod missing;
 mod module;
+mod moment;
 mod name;
 mod partition;
 mod session;
 mod set;
 mod show;
 mod table;
+mod task;
 mod types;
 mod view;
 

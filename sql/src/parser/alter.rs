@@ -8,6 +8,9 @@ impl Parser<'_> {
     /// Parses the rest of `ALTER TABLE`.
     pub(super) fn alter_table(&mut self) -> Result<CatalogStatement> {
         let name = self.defined_table()?;
+        if self.accept("EXECUTE") {
+            return self.execute(name);
+        }
         // In `ADD ROLLUP a (..), b (..)` and `DROP ROLLUP a, b`, the keywords are written only
         // once.
         let mut last = None;

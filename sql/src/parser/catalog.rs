@@ -5,8 +5,7 @@ use crate::error::{ErrorKind, ParseError};
 use crate::parser::{Parser, Result};
 
 /// The possible first words of a catalog statement, for the error message.
-const STARTS: &str =
-    "CREATE, DROP, ALTER, TRUNCATE, RECOVER, USE, SET CATALOG, GRANT, REVOKE, SHOW or DESC";
+const STARTS: &str = "CREATE, DROP, ALTER, TRUNCATE, RECOVER, RESTORE, USE, SET CATALOG, GRANT, REVOKE, SHOW or DESC";
 
 /// Parses a statement of the catalog module.
 ///
@@ -43,6 +42,10 @@ impl Parser<'_> {
         }
         if let Some(list) = self.empty_list() {
             Ok(CatalogStatement::Show(Show::Nothing(list)))
+        } else if let Some(statement) = self.moment_statement()? {
+            Ok(statement)
+        } else if let Some(statement) = self.task_statement()? {
+            Ok(CatalogStatement::Task(statement))
         } else if self.accept("CREATE") {
             self.create()
         } else if self.accept("DROP") {

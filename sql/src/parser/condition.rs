@@ -55,7 +55,7 @@ impl Parser<'_> {
     }
 
     /// Parses a condition. `NOT` has the highest precedence, then `AND`, then `OR`.
-    fn condition(&mut self) -> Result<Filter> {
+    pub(super) fn condition(&mut self) -> Result<Filter> {
         self.nested(|p| {
             let all = p.chain("OR", Self::conjunction)?;
             if p.is_symbol(0, "||") {

@@ -8,6 +8,7 @@ mod generator;
 mod host;
 mod hostile;
 mod iceberg;
+mod lake;
 mod roundtrip;
 mod starrocks;
 mod table;

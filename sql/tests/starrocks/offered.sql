@@ -304,3 +304,8 @@ SHOW RUNNING QUERIES LIMIT 10;
 SHOW SECURITY INTEGRATIONS;
 SHOW GROUP PROVIDERS;
 SHOW AUTHORS;
+
+-- Procedures of Iceberg tables
+ALTER TABLE lake.shop.orders EXECUTE expire_snapshots(now());
+ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files(older_than = '2026-01-01 00:00:00');
+ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files("min_file_size_bytes" = 1048576);

@@ -3,7 +3,8 @@
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
-    DropDatabase, ObjectName, Show, ShowFilter, ShowTables, catalog_statement_in,
+    DropDatabase, MomentStatement, ObjectName, RestoreStatement, Show, ShowFilter, ShowTables,
+    TaskStatement, catalog_statement_in,
 };
 
 use super::choice::{Chosen, choose};
@@ -72,6 +73,9 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
             };
         }
         CatalogStatement::CreateTableLike(like) => return create_table_like(scope, like),
+        CatalogStatement::Moment(statement) => return moment(scope, statement),
+        CatalogStatement::Restore(statement) => return restore(scope, statement),
+        CatalogStatement::Task(statement) => return task(scope, statement),
         CatalogStatement::AlterCatalog(ref alter) => Some(alter.name.as_str()),
         CatalogStatement::CreateDatabase(CreateDatabase { ref name, .. })
         | CatalogStatement::DropDatabase(DropDatabase { ref name, .. })
@@ -89,6 +93,21 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         CatalogStatement::DropView(ref drop) => drop.name.catalog.as_deref(),
     };
     choose(scope, catalog)?.write(statement)
+}
+
+/// Passes on a statement about tags or erasure.
+fn moment(_scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
+    Err(refusal::unsupported(&statement.to_string()))
+}
+
+/// Passes on a statement about a restore.
+fn restore(_scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
+    Err(refusal::unsupported(&statement.to_string()))
+}
+
+/// Passes on a statement about maintenance.
+fn task(_scope: &Scope<'_>, statement: TaskStatement) -> Evaluated {
+    Err(refusal::unsupported(&statement.to_string()))
 }
 
 /// Answers a `SHOW`, or finds the name of its catalog and passes it on.
@@ -185,7 +204,14 @@ fn external_name<'a>(catalog: &'a Chosen<'_>) -> Option<&'a str> {
 /// Returns the kinds of statements, for the module's description. `quorate_sql` defines the
 /// grammar.
 pub fn statements() -> Vec<StatementKind> {
-    let reads = ["SHOW ..", "DESC[RIBE] name", "USE name", "SET CATALOG name"];
+    let reads = [
+        "SHOW ..",
+        "DESC[RIBE] name",
+        "USE name",
+        "SET CATALOG name",
+        "EXPLAIN RESTORE ..",
+        "WAIT FOR TASK number",
+    ];
     let writes = [
         "CREATE EXTERNAL CATALOG ..",
         "ALTER CATALOG ..",
@@ -199,6 +225,17 @@ pub fn statements() -> Vec<StatementKind> {
         "TRUNCATE TABLE ..",
         "DROP TABLE ..",
         "RECOVER TABLE ..",
+        "CREATE TAG ..",
+        "DROP TAG ..",
+        "ERASE TABLE .. FROM HISTORY",
+        "RESTORE .. TO ..",
+        "RESUME RESTORE number",
+        "PAUSE MAINTENANCE",
+        "RESUME MAINTENANCE",
+        "CLAIM TASK ..",
+        "RENEW TASK ..",
+        "RUN TASK ..",
+        "FINISH TASK ..",
         "CREATE VIEW ..",
         "ALTER VIEW ..",
         "DROP VIEW ..",
