@@ -240,6 +240,23 @@ void qr_trace(int level, qr_bytes text);
 __attribute__((import_module("quorate:documents/cleanup@0.2.0"),
                import_name("delete-after-command")))
 void qr_delete_after_command(const uint8_t *location, uint32_t length);
+/* A module that calls one of the next three functions needs release 0.2.1 and level 3.
+ *
+ * Names the statement that the host evaluates after the reply or the command of this call. The
+ * client gets only the last answer. Only `evaluate` may call this. */
+__attribute__((import_module("quorate:session/requests@0.2.1"), import_name("continue-with")))
+void qr_continue_with(const uint8_t *statement, uint32_t length);
+/* Returns the cluster's generation. Only `evaluate`, `relation` and `scan` may call this. */
+__attribute__((import_module("quorate:session/requests@0.2.1"), import_name("generation")))
+uint64_t qr_generation(void);
+/* Sets `found` to `lsn` if the position `generation:lsn` is in the history of this state, and to
+ * absent otherwise. Only `evaluate`, `relation` and `scan` may call this. */
+typedef struct {
+    bool is_present;
+    uint64_t lsn;
+} qr_position;
+__attribute__((import_module("quorate:session/requests@0.2.1"), import_name("lsn-of")))
+void qr_lsn_of(uint64_t generation, uint64_t lsn, qr_position *found);
 
 /* ---- functions that a module defines --------------------------------------------------------- */
 

@@ -94,6 +94,7 @@ mod http;
 mod index;
 mod key;
 mod machine;
+pub mod requests;
 mod result_set;
 pub mod store;
 mod table;

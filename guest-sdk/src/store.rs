@@ -81,6 +81,20 @@ pub trait ReadStore {
     fn native_delete_after_command(&self, _location: &str) {
         panic!("only `evaluate` can name documents to delete, on a `testing::EvaluationStore`");
     }
+
+    /// Stands for the host in [`continue_with`](crate::requests::continue_with).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_continue_with(&self, _statement: &str) {
+        panic!("only `evaluate` can name a follow-up, on a `testing::EvaluationStore`");
+    }
+
+    /// Stands for the host in the other functions of [`requests`](crate::requests).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_history(&self) -> &crate::testing::History {
+        panic!("only `evaluate`, `relation` and `scan` know positions, on an `EvaluationStore`");
+    }
 }
 
 /// Write access to the store, available in `apply`, `run_job` and `migrate`.

@@ -16,6 +16,7 @@ mod golden;
 mod harness;
 mod memory;
 mod replay;
+mod requests;
 
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ pub use golden::assert_golden;
 pub use harness::Harness;
 pub use memory::{Event, MemoryStore};
 pub use replay::{Log, assert_same_digest};
+pub use requests::History;
 
 /// Returns the value of [`Context::seed`](crate::Context::seed) on native targets. Splitmix64
 /// derives it from the LSN of the entry and the index of the command.

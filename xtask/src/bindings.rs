@@ -55,6 +55,7 @@ pub fn generate() -> Result<()> {
         world state-machine {
             include quorate:machine/state-machine@0.1.0;
             include quorate:documents/imports@0.2.0;
+            include quorate:session/imports@0.2.1;
         }";
 
     let mut resolve = Resolve::default();

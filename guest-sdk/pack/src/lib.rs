@@ -22,9 +22,10 @@ pub const WIT: [(&str, &str); 7] = [
 
 /// The packages of the interface: their files, and their world. A module imports only the functions
 /// that it calls.
-const PACKAGES: [(&[(&str, &str)], &str); 2] = [
+const PACKAGES: [(&[(&str, &str)], &str); 3] = [
     (&WIT, "state-machine"),
     (&[("cleanup.wit", include_str!("../../../wit/deps/documents/cleanup.wit"))], "imports"),
+    (&[("requests.wit", include_str!("../../../wit/deps/session/requests.wit"))], "imports"),
 ];
 
 /// The prefix of the custom sections that describe a core module's imports and exports.

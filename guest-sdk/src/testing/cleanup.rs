@@ -6,21 +6,38 @@ use std::collections::BTreeMap;
 use quorate_wire::Codec;
 
 use super::documents::MemoryDocuments;
+use super::requests::History;
 use crate::documents::{DELETIONS_MAX, LOCATION_BYTES_MAX};
 use crate::machine::{Evaluation, Then, Writing};
+use crate::requests::FOLLOW_UP_BYTES_MAX;
 use crate::store::{Page, ReadStore};
 
 /// The store for one call of `evaluate` without a [`Harness`](super::Harness). It accepts
-/// [`delete_after_command`](crate::documents::delete_after_command), which panics on other stores.
+/// [`delete_after_command`](crate::documents::delete_after_command), and the functions of
+/// [`requests`](crate::requests), which panic on other stores.
 pub struct EvaluationStore<'a> {
     store: &'a dyn ReadStore,
     named: RefCell<Vec<String>>,
+    follow_up: RefCell<Option<String>>,
+    history: History,
 }
 
 impl<'a> EvaluationStore<'a> {
     /// Creates a store that reads `store`.
     pub fn new(store: &'a dyn ReadStore) -> Self {
-        Self { store, named: RefCell::default() }
+        let (named, follow_up, history) = Default::default();
+        Self { store, named, follow_up, history }
+    }
+
+    /// Sets the generation and the positions that the call knows.
+    #[must_use]
+    pub fn with_history(self, history: History) -> Self {
+        Self { history, ..self }
+    }
+
+    /// Returns the statement that the call has named as its follow-up.
+    pub fn follow_up(&self) -> Option<String> {
+        self.follow_up.borrow().clone()
     }
 
     /// Returns the result of the call as the host takes it, and the documents that the host deletes
@@ -60,6 +77,15 @@ impl ReadStore for EvaluationStore<'_> {
         assert!(named.len() < DELETIONS_MAX, "more than {DELETIONS_MAX} documents to delete");
         assert!(location.len() <= LOCATION_BYTES_MAX, "a location of {} bytes", location.len());
         named.push(location.to_owned());
+    }
+
+    fn native_continue_with(&self, statement: &str) {
+        assert!(statement.len() <= FOLLOW_UP_BYTES_MAX, "a follow-up of {} bytes", statement.len());
+        self.follow_up.replace(Some(statement.to_owned()));
+    }
+
+    fn native_history(&self) -> &History {
+        &self.history
     }
 }
 

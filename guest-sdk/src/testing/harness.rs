@@ -1,6 +1,6 @@
 //! A test harness that treats a machine as a single frontend does.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
 use std::marker::PhantomData;
 
@@ -11,14 +11,15 @@ use quorate_wire::{
 };
 
 use super::accounts::MemoryAccounts;
-use super::cleanup::{Cleanups, EvaluationStore};
+use super::cleanup::Cleanups;
 use super::documents::MemoryDocuments;
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
+use super::requests::History;
 use crate::machine::{Caller, Context, Evaluation, Machine, Request, Session, Then, Writing};
 
 /// The maximum number of pages, steps or jobs in a row. More are considered an endless loop.
-const PAGES_MAX: usize = 100_000;
+pub(super) const PAGES_MAX: usize = 100_000;
 /// The maximum number of times that one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
 /// The number of times that a request is evaluated again after a conflict.
@@ -52,6 +53,9 @@ pub struct Harness<M> {
     pub time_us: u64,
     /// The events of all commands so far.
     pub events: Vec<Event>,
+    /// The generations of the cluster.
+    pub history: History,
+    pub(super) follow_up: RefCell<Option<String>>,
     schema: u32,
     /// The schema of the rows that are not migrated yet, and the cursor of the next step.
     migrating: Option<(u32, Option<Vec<u8>>)>,
@@ -83,6 +87,8 @@ impl<M: Machine> Harness<M> {
             lsn: 0,
             time_us: NOON_US,
             events: Vec::new(),
+            history: History::default(),
+            follow_up: RefCell::default(),
             schema: description.schema,
             migrating: None,
             log: Log::new(),
@@ -192,8 +198,10 @@ impl<M: Machine> Harness<M> {
             // Differs from the seeds of all commands.
             let native_seed = Some(super::seed(evaluations, u32::MAX));
             let context = Context { native_seed, ..self.context() };
-            let store = EvaluationStore::new(&self.store);
-            match M::evaluate(&self.session, &context, &store, request, &documents)? {
+            let store = self.reading();
+            let evaluated = M::evaluate(&self.session, &context, &store, request, &documents);
+            self.follow_up.replace(store.follow_up().filter(|_| evaluated.is_ok()));
+            match evaluated? {
                 Evaluation::Read(wanted) => self.documents.read(wanted, &mut documents)?,
                 evaluation => return Ok(self.cleanups.note(store, evaluation)),
             }
@@ -277,7 +285,7 @@ impl<M: Machine> Harness<M> {
         let described = M::describe().relations.into_iter().find(|one| one.name == wanted);
         let described = match described {
             Some(described) => Some(described),
-            None => M::relation(&self.context(), &self.store, &wanted)?,
+            None => M::relation(&self.context(), &self.reading(), &wanted)?,
         };
         let width = described.as_ref().map_or(0, |described| described.columns.len());
         self.pages(&described.map_or(wanted, |described| described.name), width, constraints)
@@ -292,7 +300,7 @@ impl<M: Machine> Harness<M> {
     ) -> Result<Vec<Vec<Value>>, Failure> {
         let mut rows = Vec::new();
         follow(|cursor| {
-            let page = M::scan(&self.context(), &self.store, relation, constraints, cursor)?;
+            let page = M::scan(&self.context(), &self.reading(), relation, constraints, cursor)?;
             assert!(
                 page.rows.iter().all(|row| row.len() == width),
                 "rows must have {width} values"
@@ -398,6 +406,7 @@ impl<M: Machine> Harness<M> {
         next.caller = self.caller.clone();
         next.accounts = self.accounts.clone();
         next.events = self.events.clone();
+        next.history = self.history.clone();
         next.lsn = self.lsn + 1;
         next.time_us = self.time_us;
         next
