@@ -49,6 +49,7 @@ mod services;
 mod sessions;
 mod set;
 mod show;
+mod steps;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -66,8 +67,7 @@ use crate::query::{self, Held, Memory};
 use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
-pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
-pub use backups::{BackupStatus, SAVE};
+pub use backend::{Answer, Backend, Consistency, FollowUp, Request, Statement, StatementContext};
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};
@@ -82,6 +82,7 @@ pub use services::{
 };
 pub use sessions::{RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
+pub use steps::Steps;
 pub use tally::Counted;
 
 use answer::Transaction;

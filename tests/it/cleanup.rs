@@ -8,6 +8,17 @@ use quorate_wire::{Codec, Description, Reply};
 /// Returns a core module. A request is a letter and a location. The module names the location, and
 /// claims `folder` for a command that `apply` refuses if the letter is `R`.
 fn cleaner(folder: &str) -> Vec<u8> {
+    let import = r#"(import "quorate:documents/cleanup@0.2.0" "delete-after-command"
+        (func $name (param i32 i32)))"#;
+    let evaluate = "(i32.store8 (i32.const 700) (i32.load8_u (local.get 5)))
+        (call $name (i32.add (local.get 5) (i32.const 1)) (i32.sub (local.get 6) (i32.const 1)))
+        i32.const 200";
+    core_module(folder, import, evaluate)
+}
+
+/// Returns a core module with these imports and this body of `evaluate`. Its result 352 is a reply.
+/// Its result 200 claims `folder` for the command at 700, which `apply` refuses if it is `R`.
+pub fn core_module(folder: &str, imports: &str, evaluate: &str) -> Vec<u8> {
     let escaped =
         |bytes: &[u8]| bytes.iter().map(|b| format!("\\{b:02x}")).collect::<Vec<_>>().concat();
     let words = |words: &[usize]| {
@@ -22,6 +33,7 @@ fn cleaner(folder: &str) -> Vec<u8> {
         (100, words(&[1000, description.len()])),
         (200, words(&[0, 4, 600, 1, 0, 0, 0, 0, 1, 700, 1])),
         (300, words(&[0, 2000, reply.len()])),
+        (352, words(&[0, 0, 2000, reply.len()])),
         (400, words(&[1, 1234, 800, 5, 800, 5])),
         (500, words(&[0, 900, 1, 0])),
         (600, words(&[3000, folder.len()])),
@@ -31,9 +43,6 @@ fn cleaner(folder: &str) -> Vec<u8> {
         (3000, escaped(folder.as_bytes())),
     ];
     let data = data.map(|(at, bytes)| format!("(data (i32.const {at}) \"{bytes}\")")).concat();
-    let evaluate = "(i32.store8 (i32.const 700) (i32.load8_u (local.get 5)))
-        (call $name (i32.add (local.get 5) (i32.const 1)) (i32.sub (local.get 6) (i32.const 1)))
-        i32.const 200";
     let apply = "(select (i32.const 400) (i32.const 300)
         (i32.eq (i32.load8_u (local.get 0)) (i32.const 0x52)))";
     let exports = [
@@ -54,7 +63,7 @@ fn cleaner(folder: &str) -> Vec<u8> {
     let exports = exports.concat();
     let text = format!(
         r#"(module
-          (import "quorate:documents/cleanup@0.2.0" "delete-after-command" (func $name (param i32 i32)))
+          {imports}
           (memory (export "memory") 1)
           (func (export "cabi_realloc") (param i32 i32 i32 i32) (result i32) i32.const 16384)
           {exports} {data})"#

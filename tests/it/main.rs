@@ -28,6 +28,7 @@ mod documents;
 mod endurance;
 mod engines;
 mod failover;
+mod follow_ups;
 mod format2;
 mod greedy;
 mod hot_swap;

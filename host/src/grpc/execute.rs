@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::convert;
 use crate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
 use crate::session::credentials::Client;
-use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext};
+use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext, Steps};
 use crate::types::{Generation, LogPosition, Lsn};
 
 /// The timeout of a request that sets none.
@@ -57,7 +57,9 @@ async fn run(
             context.wait_for(position, sessions.settings().generation);
             let bytes = payload.len();
             let request = Statement::Module(session::Request::Bytes(payload.into()));
-            let answer = sessions.backend().execute(context, request).await;
+            let mut steps = Steps::default();
+            let answer = steps.run(sessions, context, request).await;
+            let answer = answer.map_err(|failure| steps.explain(failure));
             let audit = sessions.audit();
             if audit.is_on() {
                 let (call, failure) = (format!("{bytes} bytes"), answer.as_ref().err());

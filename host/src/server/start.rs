@@ -357,6 +357,11 @@ fn serve_clients(
     services: &Arc<dyn FrontendServices>,
     [protected, draining]: [&CancellationToken; 2],
 ) {
+    let (drains, last_steps) = (draining.clone(), services.sessions().last_steps().clone());
+    clients.serve(async move {
+        drains.cancelled().await;
+        last_steps.cancel();
+    });
     let tokens = || (protected.clone(), draining.clone());
     for listener in query {
         let server = mysql::serve(listener, Arc::clone(services), draining.clone());

@@ -126,12 +126,23 @@ pub struct Answer {
     /// The contents of the documents and keys in the answer to an HTTP request, in the order of its
     /// parts.
     pub documents: Vec<Bytes>,
+    /// The statement that the module wants next. [`Steps`](super::Steps) runs it.
+    pub follow_up: Option<FollowUp>,
+}
+
+/// A statement that continues a request to the module.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FollowUp {
+    /// The text for the module.
+    pub statement: String,
+    /// True if the request has applied a command.
+    pub is_after_command: bool,
 }
 
 /// Omits the documents, because keys may be among them.
 impl fmt::Debug for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { reply, lsn, documents: _ } = self;
+        let Self { reply, lsn, .. } = self;
         f.debug_struct("Answer").field("reply", reply).field("lsn", lsn).finish_non_exhaustive()
     }
 }
@@ -139,7 +150,7 @@ impl fmt::Debug for Answer {
 impl Answer {
     /// Creates an answer without documents.
     pub fn new(reply: Reply, lsn: u64) -> Self {
-        Self { reply, lsn, documents: Vec::new() }
+        Self { reply, lsn, documents: Vec::new(), follow_up: None }
     }
 }
 

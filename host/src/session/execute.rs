@@ -14,7 +14,7 @@ use crate::query::{Held, Zone, size};
 use crate::session::diagnostics::shortened;
 use crate::session::running::{Effect, Running};
 use crate::session::{
-    Answer, AuditEvent, AuditKind, Request, Session, Statement, signed, variables,
+    Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed, variables,
 };
 
 /// A parsed statement.
@@ -264,9 +264,13 @@ impl Session {
         let is_query = matches!(statement, Statement::Select(..));
         let running = self.begin(sql, is_query);
         let effect = effect(&statement);
-        let backend = self.sessions.backend();
-        let answer = backend.execute(self.context(&running), statement);
-        let Answer { mut reply, lsn, .. } = running.wait(effect, answer).await?;
+        let mut steps = Steps::default();
+        let answer = steps.run(&self.sessions, self.context(&running), statement);
+        let answer = running.wait(effect, answer).await;
+        // Earlier steps stay, also if a later one has failed.
+        self.transaction.written |= steps.has_written;
+        self.take_over(steps.lsn, &[]);
+        let Answer { mut reply, lsn, .. } = answer.map_err(|failure| steps.explain(failure))?;
         match &mut reply.body {
             Body::Rows(rows) if is_query => {
                 let limit = variables::unsigned(&self.values, "sql_select_limit");

@@ -37,6 +37,7 @@ pub(crate) const ELSEWHERE: u64 = 77;
 
 /// The test backend. Its module understands `WRITE`, which increases the LSN, `WARN`, `USE`, `SET
 /// CATALOG`, `TIME`, and `HANG`, which never ends. `SET PASSWORD` does not end either.
+/// `THEN text` writes and has the follow-up `text`; `AGAIN` is its own follow-up.
 #[derive(Default)]
 pub(crate) struct Fake {
     lsn: AtomicU64,
@@ -161,7 +162,16 @@ impl Fake {
             let database = format!("{}.", name.replace('`', ""));
             return self.answer(Reply::done().with_session(SessionChange::Database(database)));
         }
+        let followed = |statement: &str, is_after_command| {
+            let follow_up = Some(super::FollowUp { statement: statement.into(), is_after_command });
+            Ok(Answer { follow_up, ..self.answer(Reply::done())? })
+        };
+        if let Some(next) = text.strip_prefix("THEN ") {
+            self.lsn.fetch_add(1, Ordering::Relaxed);
+            return followed(next, true);
+        }
         match text {
+            "AGAIN" => followed(text, false),
             "WRITE" => {
                 self.lsn.fetch_add(1, Ordering::Relaxed);
                 self.answer(Reply::affected(1))

@@ -140,7 +140,8 @@ impl Session {
         let context = super::StatementContext { consistency, ..self.context(&running) };
         let backend = self.sessions.backend();
         let answer = backend.execute(context, Statement::Module(Request::Http(request.pack())));
-        let Answer { reply, lsn, documents } = wait(&running, effect, statement, answer).await?;
+        let Answer { reply, lsn, documents, .. } =
+            wait(&running, effect, statement, answer).await?;
         self.take_over(lsn, &reply.session);
         match reply {
             Reply { body: Body::Http(answer), .. } => Ok(HttpReply::new(answer, documents)),

@@ -86,6 +86,7 @@ pub struct Sessions {
     tally: Tally,
     http: HttpTally,
     draining: AtomicBool,
+    last_steps: CancellationToken,
     started: Instant,
 }
 
@@ -115,6 +116,7 @@ impl Sessions {
             tally: Tally::new(),
             http: HttpTally::default(),
             draining: AtomicBool::new(false),
+            last_steps: CancellationToken::new(),
             started: Instant::now(),
         })
     }
@@ -167,6 +169,12 @@ impl Sessions {
     /// Refuses new sessions from now on, because the frontend shuts down. Open sessions continue.
     pub fn drain(&self) {
         self.draining.store(true, Ordering::Release);
+    }
+
+    /// Returns the token that ends all statements before their next follow-up. A frontend cancels
+    /// it when it stops, because it waits for running statements.
+    pub fn last_steps(&self) -> &CancellationToken {
+        &self.last_steps
     }
 
     /// Changes the maximum number of open sessions. Open sessions continue, even above it.

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod shows;
+mod steps;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::Ordering;

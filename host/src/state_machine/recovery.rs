@@ -3,11 +3,13 @@
 //!
 //! One command writes the record and nothing changes it later, so every later backup contains it.
 
+use std::collections::BTreeMap;
+
 use quorate_wire::codec;
 
-use super::keys;
-use super::rows;
+use super::{Published, keys, rows};
 use crate::types::{Generation, LogPosition, Lsn, NodeId, View, ViewError};
+use crate::wasm::History;
 
 /// The number of log entries that a recovery writes: a membership, and the command that begins the
 /// new generation.
@@ -42,5 +44,54 @@ impl Recovery {
     pub fn has_removed(&self, position: &LogPosition) -> bool {
         self.generation > position.generation
             && position.lsn.0.saturating_add(RECOVERY_ENTRIES) > self.lsn.0
+    }
+}
+
+/// Returns the last LSN that was kept from each generation that a recovery has ended. A recovery
+/// raises the generation by one. Where the records do not fit that, nothing is known.
+fn kept(recoveries: &[Recovery]) -> BTreeMap<u64, u64> {
+    let (mut ends, mut begun) = (BTreeMap::new(), None);
+    for Recovery { generation, lsn, .. } in recoveries {
+        let ended = generation.0.saturating_sub(1);
+        if begun.is_none_or(|begun| begun == ended) {
+            ends.insert(ended, lsn.0.saturating_sub(RECOVERY_ENTRIES));
+        }
+        begun = Some(generation.0);
+    }
+    ends
+}
+
+impl History for Published {
+    fn generation(&self) -> u64 {
+        self.registry.cluster.map_or(0, |(_, generation)| generation.0)
+    }
+
+    fn ends(&self) -> Result<BTreeMap<u64, u64>, ViewError> {
+        let mut ends = match self.generation() {
+            ..=1 => BTreeMap::new(),
+            _ => kept(&Recovery::load_all(&*self.view)?),
+        };
+        ends.insert(self.generation(), self.position.lsn().0);
+        Ok(ends)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_generation_is_known_up_to_the_last_entry_that_its_recovery_kept() {
+        let recoveries = [(2, 12), (3, 30), (6, 50)].map(|(generation, lsn)| Recovery {
+            lsn: Lsn(lsn),
+            time_us: 0,
+            generation: Generation(generation),
+            node: NodeId(lsn),
+            address: String::new(),
+            note: String::new(),
+        });
+        assert_eq!(kept(&recoveries), BTreeMap::from([(1, 10), (2, 28)]));
+        let position = |lsn| LogPosition { generation: Generation(1), lsn: Lsn(lsn) };
+        assert_eq!([10, 11].map(|lsn| recoveries[0].has_removed(&position(lsn))), [false, true]);
     }
 }

@@ -20,7 +20,7 @@ use crate::types::{
     Levels, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
     ViewError,
 };
-use crate::wasm::{CallAccounts, EntryContext, ReadCall};
+use crate::wasm::{CallAccounts, EntryContext, History, ReadCall};
 
 /// A consistent view of the host's tables and the active module's store. It is cheap to take and to
 /// clone, and never changes. Storage keeps the old data while the view exists, so drop it when a
@@ -363,7 +363,8 @@ impl MachineView {
         let space = keys::space(&module.description().name);
         let view = Arc::clone(&self.published.view);
         let accounts = CallAccounts::new(&self.published.registry.accounts);
-        let context = EntryContext { accounts, ..context };
+        let history: Arc<dyn History> = Arc::<Published>::clone(&self.published);
+        let context = EntryContext { accounts, history: Some(history), ..context };
         let cancel = cancel.clone();
         Some(ReadCall { view, prefix: space, context, deadline, cancel, processor_time: None })
     }

@@ -19,8 +19,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// The level of release 0.2.0.
     pub const SECOND: Self = Self(2);
+    /// The level of release 0.2.1.
+    pub const THIRD: Self = Self(3);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::SECOND;
+    pub const NEWEST: Self = Self::THIRD;
 }
 
 impl Default for Level {

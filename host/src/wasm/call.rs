@@ -10,6 +10,7 @@ use super::abi::{self, Context};
 use super::accounts::CallAccounts;
 use super::call_error::{Fault, ImportError, panic_in};
 use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
+use super::history::History;
 use super::overlay::Overlay;
 use super::rules::Prices;
 use super::tracer::Tracer;
@@ -36,6 +37,17 @@ pub struct EntryContext {
     pub accounts: CallAccounts,
     /// Random bytes that clients cannot predict and that are equal on all frontends.
     pub seed: [u8; 32],
+    /// The generations that led to the state. Only `evaluate`, `relation` and `scan` have them.
+    pub history: Option<Arc<dyn History>>,
+}
+
+/// What a call of `evaluate` has named beside its result.
+#[derive(Debug, Default)]
+pub(super) struct Named {
+    /// The documents that it wants deleted.
+    pub deletions: Vec<String>,
+    /// The statement that follows.
+    pub follow_up: Option<String>,
 }
 
 /// A notification for subscribers of the change feed.
@@ -111,8 +123,8 @@ pub(super) struct Call {
     pub context: EntryContext,
     pub effects: Effects,
     pub event_bytes: usize,
-    /// The documents that `evaluate` wants deleted; `None` in other functions.
-    pub deletions: Option<Vec<String>>,
+    /// `None` in other functions than `evaluate`.
+    pub named: Option<Named>,
     pub trace_lines: u32,
     /// The number of lines among them that are errors.
     pub error_lines: u32,
@@ -144,7 +156,7 @@ impl Call {
             context: EntryContext::default(),
             effects: Effects::default(),
             event_bytes: 0,
-            deletions: None,
+            named: None,
             trace_lines: 0,
             error_lines: 0,
             panic: None,
@@ -186,6 +198,8 @@ impl Call {
     /// Ends the call and returns its overlay and its other effects.
     pub fn end(&mut self) -> (Overlay, Effects) {
         self.mode = Mode::Describe;
+        // It holds a view of the state.
+        self.context.history = None;
         (std::mem::take(&mut self.space), std::mem::take(&mut self.effects))
     }
 

@@ -6,6 +6,7 @@ use quorate_wire::{Codec, Failure, HttpAnswer, RelationName, errors};
 use wasmtime::component::{Component, ComponentExportIndex};
 
 use super::abi::{self, CheckPage, Evaluated, HostFailure, NextStep, RelationPage};
+use super::call::Named;
 use super::dialect::{Dialect, Guest};
 use super::interfaces::MACHINE;
 use super::program::{Answer, EvaluateArguments, RunningInstance};
@@ -99,22 +100,22 @@ impl Exports {
         Guest { live, machine: &self.machine }
     }
 
-    /// Calls `evaluate`. Returns its result, and the documents that it wants deleted.
+    /// Calls `evaluate`. Returns its result, and what else it has named.
     pub fn evaluate(
         &self,
         live: &mut RunningInstance,
         arguments: EvaluateArguments<'_>,
-    ) -> wasmtime::Result<Answer<(Evaluated, Vec<String>)>> {
+    ) -> wasmtime::Result<Answer<(Evaluated, Named)>> {
         let Some(dialect) = self.dialect else {
-            live.store.data_mut().deletions = Some(Vec::new());
+            live.store.data_mut().named = Some(Named::default());
             let answer = live.evaluate(&self.evaluate, arguments)?;
-            let deletions = live.store.data_mut().deletions.take().unwrap_or_default();
-            return Ok(answer.map(|evaluated| (evaluated, deletions)));
+            let named = live.store.data_mut().named.take().unwrap_or_default();
+            return Ok(answer.map(|evaluated| (evaluated, named)));
         };
         let (session, request, _) = arguments;
         Ok(dialect.evaluate(self.guest(live), session, request)?.map(|step| match step {
-            NextStep::Reply(packed) => (Evaluated::Reply(packed), Vec::new()),
-            NextStep::Command(command) => (Evaluated::Command(command), Vec::new()),
+            NextStep::Reply(packed) => (Evaluated::Reply(packed), Named::default()),
+            NextStep::Command(command) => (Evaluated::Command(command), Named::default()),
         }))
     }
 

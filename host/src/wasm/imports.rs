@@ -8,6 +8,7 @@
 
 pub(super) mod accounts;
 pub(super) mod cleanup;
+pub(super) mod requests;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};

@@ -77,6 +77,12 @@ const INTERFACES: &[Interface] = &[
         functions: &["delete-after-command"],
         link: Some(imports::cleanup::link),
     },
+    Interface {
+        name: "quorate:session/requests@0.2.1",
+        level: Level::THIRD,
+        functions: &["continue-with", "generation", "lsn-of"],
+        link: Some(imports::requests::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

@@ -101,11 +101,13 @@ pub struct NativeStore<'a> {
     prefix: &'a [u8],
     effects: Effects,
     fault: parking_lot::Mutex<Option<Fault>>,
+    follow_up: parking_lot::Mutex<Option<String>>,
 }
 
 impl<'a> NativeStore<'a> {
     fn new(overlay: &'a mut Overlay, prefix: &'a [u8]) -> Self {
-        Self { overlay, prefix, effects: Effects::default(), fault: parking_lot::Mutex::default() }
+        let (effects, fault, follow_up) = Default::default();
+        Self { overlay, prefix, effects, fault, follow_up }
     }
 
     fn full(&self, key: &[u8]) -> Bytes {
@@ -169,6 +171,11 @@ impl<'a> NativeStore<'a> {
         self.effects.jobs.push(change);
     }
 
+    /// Names the statement that follows this request. Has an effect only in `evaluate`.
+    pub fn continue_with(&self, statement: String) {
+        *self.follow_up.lock() = Some(statement);
+    }
+
     fn end(self) -> Result<Effects, Fault> {
         self.fault.into_inner().map_or(Ok(self.effects), Err)
     }
@@ -200,11 +207,12 @@ pub(super) fn evaluate(
     session: &ClientSession,
     request: &Request,
     documents: &[Document],
-) -> Result<Evaluation, ReadError> {
+) -> Result<(Evaluation, Option<String>), ReadError> {
     let ReadCall { view, prefix, context, .. } = call;
     let mut overlay = Overlay::new(view);
     let mut space = NativeStore::new(&mut overlay, &prefix);
     let evaluated = native.evaluate(&mut space, &context, session, request, documents);
+    let follow_up = space.follow_up.get_mut().take();
     space.end()?;
-    Ok(evaluated?)
+    Ok((evaluated?, follow_up))
 }

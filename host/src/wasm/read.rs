@@ -86,6 +86,21 @@ impl Module {
         request: &Request,
         documents: &[Document],
     ) -> Result<Evaluation, ReadError> {
+        self.evaluate_step(call, session, request, documents).map(|(evaluation, _)| evaluation)
+    }
+
+    /// Works as [`evaluate`](Self::evaluate), and also returns the statement that the module has
+    /// named as the follow-up of the request.
+    ///
+    /// # Errors
+    /// As [`evaluate`](Self::evaluate).
+    pub fn evaluate_step(
+        &self,
+        call: ReadCall,
+        session: &ClientSession,
+        request: &Request,
+        documents: &[Document],
+    ) -> Result<(Evaluation, Option<String>), ReadError> {
         if let Code::Native(module) = &self.code {
             return native::evaluate(module, call, session, request, documents);
         }
@@ -93,20 +108,25 @@ impl Module {
         let kind = || format!("evaluate {}", kind(request));
         let is_http = matches!(request, Request::Http(_));
         let purpose = if is_http { Purpose::Http } else { Purpose::Evaluation };
-        let evaluated = self.read(call, purpose, kind, |live, exports| {
+        let (evaluated, named) = self.read(call, purpose, kind, |live, exports| {
             exports.evaluate(live, (session, request, &documents[..]))
         })?;
-        Evaluation::of(evaluated, request)
+        Ok((Evaluation::of((evaluated, named.deletions), request)?, named.follow_up))
     }
 
     /// Returns the answer to an HTTP request that failed. It depends on the failure only.
     ///
     /// # Errors
     /// As [`evaluate`](Self::evaluate).
-    pub fn http_failure(&self, call: ReadCall, failure: &Failure) -> Result<HttpAnswer, ReadError> {
+    pub fn http_failure(
+        &self,
+        mut call: ReadCall,
+        failure: &Failure,
+    ) -> Result<HttpAnswer, ReadError> {
         if let Code::Native(module) = &self.code {
             return Ok(module.http_failure(failure));
         }
+        call.context.history = None;
         let Failure { code, sqlstate, message } = failure;
         let failure = abi::HostFailure { code: *code, sqlstate, message };
         let kind = || "http-failure".to_owned();
@@ -172,7 +192,13 @@ impl Module {
     ///
     /// # Errors
     /// As [`evaluate`](Self::evaluate).
-    pub fn check(&self, call: ReadCall, cursor: Option<&[u8]>) -> Result<Page<Finding>, ReadError> {
+    pub fn check(
+        &self,
+        mut call: ReadCall,
+        cursor: Option<&[u8]>,
+    ) -> Result<Page<Finding>, ReadError> {
+        // An activation runs the same function on all frontends, without the history.
+        call.context.history = None;
         let kind = || "check".to_owned();
         let page: CheckPage = self
             .read(call, Purpose::Page, kind, |live, exports| live.ask(&exports.check, (cursor,)))?;

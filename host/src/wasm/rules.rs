@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn wasmtime_counts_the_fuel_of_each_kind_of_instruction_as_in_release_0_1_0() {
         const FUEL: u64 = 1 << 30;
-        for level in [Level::FIRST, Level::SECOND] {
+        for level in [Level::FIRST, Level::SECOND, Level::THIRD] {
             let engine = engine(Purpose::Apply, Codegen::Native, level).unwrap();
             let module = Module::new(&engine, wat::parse_str(KINDS).unwrap()).unwrap();
             let mut store = Store::new(&engine, ());

@@ -12,7 +12,7 @@ use quorate::wasm::{
     NativeStore, Page,
 };
 use quorate_guest::store::PAGE_ROWS_MAX;
-use quorate_guest::testing::{Accounts, EvaluationStore, NativeAccounts};
+use quorate_guest::testing::{Accounts, EvaluationStore, History, NativeAccounts};
 use quorate_guest::{
     Caller, Codec, Context, DecodeError, Deletion, Document, Job, Machine, ReadStore, Request,
     Session, Then, WriteStore, Writing, store,
@@ -174,6 +174,13 @@ fn context(entry: &EntryContext) -> Context {
     }
 }
 
+fn history(entry: &EntryContext) -> History {
+    entry.history.as_ref().map_or_else(History::default, |history| History {
+        generation: history.generation(),
+        ends: history.ends().unwrap_or_default(),
+    })
+}
+
 fn malformed(error: DecodeError) -> Failure {
     Failure::new(1105, "HY000", error.to_string())
 }
@@ -212,8 +219,11 @@ fn evaluate<M: Machine>(
     let session = Session { id: session.id, database: session.database.clone() };
     let documents: Vec<_> = documents.iter().map(document).collect();
     let pack = |command: M::Command| Bytes::from(store.full(&command.pack()));
-    let naming = EvaluationStore::new(store);
+    let naming = EvaluationStore::new(store).with_history(history(entry));
     let evaluation = M::evaluate(&session, &context(entry), &naming, request, &documents)?;
+    if let Some(statement) = naming.follow_up() {
+        store.inner.continue_with(statement);
+    }
     let (evaluation, deletions) = naming.finish(evaluation);
     Ok(match evaluation {
         quorate_guest::Evaluation::Reply(reply) => Evaluation::Reply(reply),

@@ -24,7 +24,7 @@ use self::documents::Written;
 use self::failures::{passing, rejected};
 use super::Services;
 use crate::raft::ProposeError;
-use crate::session::{Answer, Request, StatementContext};
+use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::types::{Action, Lsn, ModuleDigest, Outcome, Rejection};
 
 /// Maximum number of evaluations of one request. A request is evaluated again if another module was
@@ -108,11 +108,14 @@ impl Services {
                 is_deferred = false;
                 continue;
             }
-            let Decided { lsn, digest, decision } =
+            let Decided { lsn, digest, decision, follow_up } =
                 self.decide(&context, &request, evaluated?).await?;
+            let is_after_command = matches!(decision, Decision::Command(..));
+            let follow_up = follow_up.map(|statement| FollowUp { statement, is_after_command });
             let (command, written) = match decision {
                 Decision::Listing(listing, view) => {
-                    return Box::pin(self.run_listing(&context, view, listing)).await;
+                    let answer = Box::pin(self.run_listing(&context, view, listing)).await?;
+                    return Ok(Answer { follow_up, ..answer });
                 }
                 Decision::Command(command, written) => {
                     let proposer = self.cluster.node().proposer();
@@ -126,7 +129,7 @@ impl Services {
                                 // They are charged already, even beyond the limit.
                                 self.memory.check()?;
                             }
-                            return Ok(Answer { reply, lsn, documents });
+                            return Ok(Answer { reply, lsn, documents, follow_up });
                         }
                         Err(location) if missing.as_ref() == Some(&location) => {
                             return Err(documents::missing(&location));
@@ -151,7 +154,7 @@ impl Services {
                     let documents = documents
                         .and_then(|contents| contents.map_err(|at| documents::missing(&at)))
                         .map_err(|failure| documents::unanswered(&failure))?;
-                    return Ok(Answer { reply, lsn: lsn.0, documents });
+                    return Ok(Answer { reply, lsn: lsn.0, documents, follow_up });
                 }
                 Ended::Again(lsn, failure) => {
                     is_proposed.store(false, Ordering::Relaxed);

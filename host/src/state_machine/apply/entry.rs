@@ -203,6 +203,7 @@ impl Run<'_> {
             caller,
             accounts: CallAccounts::new(&self.registry.accounts),
             seed: seed(cluster, lsn, index, &header.entropy),
+            history: None,
         }
     }
 

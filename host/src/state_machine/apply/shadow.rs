@@ -348,6 +348,7 @@ impl Shadow {
                     caller,
                     seed: seed(self.cluster, lsn, index, &header.entropy),
                     accounts: CallAccounts::new(&self.registry.accounts),
+                    history: None,
                 };
                 let payload = match &command.action {
                     Action::Module { payload, .. } => payload.clone(),

@@ -16,10 +16,10 @@ pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Resu
 }
 
 fn delete_after_command(mut cx: Cx<'_>, (location,): (WasmStr,)) -> wasmtime::Result<()> {
-    let Some(named) = &cx.data().deletions else {
+    let Some(named) = &cx.data().named else {
         return Err(ImportError::Breach("only `evaluate` can name documents to delete").into());
     };
-    if named.len() >= DELETIONS_MAX {
+    if named.deletions.len() >= DELETIONS_MAX {
         return Err(ImportError::Limit("the number of documents to delete").into());
     }
     let location = location.to_str(&cx)?;
@@ -27,6 +27,6 @@ fn delete_after_command(mut cx: Cx<'_>, (location,): (WasmStr,)) -> wasmtime::Re
         return Err(ImportError::Limit("the location of a document to delete").into());
     }
     let location = location.into_owned();
-    cx.data_mut().deletions.get_or_insert_default().push(location);
+    cx.data_mut().named.get_or_insert_default().deletions.push(location);
     Ok(())
 }

@@ -10,6 +10,7 @@ use crate::wasm::{
 };
 
 const CLEANUP: &str = "quorate:documents/cleanup@0.2.0";
+const REQUESTS: &str = "quorate:session/requests@0.2.1";
 const EXPORT: &str = "(export \"quorate:machine/machine@0.1.0\"";
 const LIBC: &str = "(core module $Libc";
 
@@ -66,7 +67,7 @@ fn a_module_of_a_later_release_is_refused_with_that_release() {
         (importing("quorate:documents/cleanup@0.2.4"), "release 0.2.4 of"),
         (
             importing("quorate:machine/store@0.1.1"),
-            "a release after 0.2.0 of Quorate, for quorate:machine/store@0.1.1#watch",
+            "a release after 0.2.1 of Quorate, for quorate:machine/store@0.1.1#watch",
         ),
         (exporting("quorate:hooks/idle@0.10.0"), "release 0.10.0 of"),
         (changed(&newer_machine), "quorate:machine/machine@0.1.1#idle"),
@@ -94,16 +95,17 @@ fn a_module_that_lacks_one_of_the_first_exports_is_refused() {
     assert!(error.err().unwrap().to_string().contains("lacks run-job"));
 }
 
-/// Returns the test module with a new first letter: `X` names the whole request as a document, `Y`
+/// Returns the test module with a new first letter: `X` passes the whole request to an import, `Y`
 /// does so without end. The rest runs as usual.
-fn cleaner() -> Arc<Module> {
+fn naming(interface: &str, function: &str, parameter: &str) -> Arc<Module> {
     let import = format!(
-        "(import \"{CLEANUP}\" (instance $cleanup
-           (export \"delete-after-command\" (func (param \"location\" string))))) {LIBC}"
+        "(import \"{interface}\" (instance $naming
+           (export \"{function}\" (func (param \"{parameter}\" string))))) {LIBC}"
     );
-    let lower =
-        "(core func $name (canon lower (func $cleanup \"delete-after-command\") (memory $memory)))
-        (core module $Main (import \"host\" \"name\" (func $name (param i32 i32)))";
+    let lower = format!(
+        "(core func $name (canon lower (func $naming \"{function}\") (memory $memory)))
+        (core module $Main (import \"host\" \"name\" (func $name (param i32 i32)))"
+    );
     let run = "(local $arg i32) (local $n i32)
         (if (call $is (i32.const 0x59) (local.get $ptr)) (then
           (loop $more (call $name (local.get $ptr) (local.get $len)) (br $more))))
@@ -113,7 +115,7 @@ fn cleaner() -> Arc<Module> {
           (local.set $len (i32.sub (local.get $len) (i32.const 1)))))";
     changed(&[
         (LIBC, &import),
-        ("(core module $Main", lower),
+        ("(core module $Main", &lower),
         ("(local $arg i32) (local $n i32)", run),
         ("(with \"host\" (instance", "(with \"host\" (instance (export \"name\" (func $name))"),
     ])
@@ -128,7 +130,7 @@ fn apply(module: &Arc<Module>, command: &[u8]) -> Outcome {
 
 #[test]
 fn documents_to_delete_belong_to_the_command_of_one_evaluation() {
-    let module = cleaner();
+    let module = naming(CLEANUP, "delete-after-command", "location");
     assert_eq!(needs(&module), (2, "0.2.0", CLEANUP));
     let evaluate = |text: &str| {
         let (call, session) =
@@ -147,5 +149,22 @@ fn documents_to_delete_belong_to_the_command_of_one_evaluation() {
     for (text, words) in [("Y".to_owned(), "number of documents"), ("X".repeat(4097), "location")] {
         assert!(evaluate(&text).unwrap_err().to_string().contains(words), "{words}");
     }
+    assert_eq!(apply(&module, b"Xn"), Outcome::Rejected(Rejection::Aborted));
+}
+
+#[test]
+fn a_follow_up_belongs_to_one_evaluation_and_needs_the_third_level() {
+    let module = naming(REQUESTS, "continue-with", "statement");
+    assert_eq!(needs(&module), (3, "0.2.1", REQUESTS));
+    assert!(module.check_level(Level::SECOND).is_err());
+    let evaluate = |text: &str| {
+        let (call, session) =
+            (read_call(Arc::new(MapView::of([], 1))), ClientSession { id: 1, database: None });
+        module.evaluate_step(call, &session, &Request::Text(text.to_owned()), &[])
+    };
+    assert_eq!(evaluate("XCn"), Ok((Evaluation::Command("n".into()), Some("XCn".to_owned()))));
+    assert!(matches!(evaluate("Xf"), Err(ReadError::Failure(_))));
+    assert_eq!(evaluate("Cn"), Ok((Evaluation::Command("n".into()), None)));
+    assert!(evaluate(&"X".repeat(4097)).unwrap_err().to_string().contains("follow-up"));
     assert_eq!(apply(&module, b"Xn"), Outcome::Rejected(Rejection::Aborted));
 }

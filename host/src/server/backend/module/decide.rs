@@ -35,6 +35,8 @@ pub struct Decided {
     pub lsn: u64,
     pub digest: ModuleDigest,
     pub decision: Decision,
+    /// The statement that follows.
+    pub follow_up: Option<String>,
 }
 
 /// The decision of a module about a request.
@@ -52,6 +54,7 @@ pub struct Evaluated {
     view: MachineView,
     digest: ModuleDigest,
     result: Result<Evaluation, ReadError>,
+    follow_up: Option<String>,
     documents: Vec<Document>,
 }
 
@@ -110,7 +113,7 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, .. }: Evaluated,
+        Evaluated { view, digest, result, follow_up, .. }: Evaluated,
     ) -> Result<Decided, Failure> {
         let lsn = view.lsn().0;
         let decision = match result {
@@ -139,7 +142,8 @@ impl Services {
             }
             Err(error) => return Err(passing(request, error.failure())),
         };
-        Ok(Decided { lsn, digest, decision })
+        let follow_up = follow_up.filter(|_| !matches!(request, Request::Http(_)));
+        Ok(Decided { lsn, digest, decision, follow_up })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
@@ -166,8 +170,10 @@ impl Services {
             call.context.time_us = call.context.time_us.max(now_us);
             call.context.seed = seed;
             call.processor_time = processor_time;
-            let result = active.module.evaluate(call, &session, &request, &documents);
-            Ok(Evaluated { digest: active.digest, result, view, documents })
+            let mut step = active.module.evaluate_step(call, &session, &request, &documents);
+            let follow_up = step.as_mut().ok().and_then(|(_, follow_up)| follow_up.take());
+            let result = step.map(|(evaluation, _)| evaluation);
+            Ok(Evaluated { digest: active.digest, result, follow_up, view, documents })
         };
         let contents = documents.iter().filter_map(|document| document.content.as_ref());
         if size + contents.map(Bytes::len).sum::<usize>() <= SHORT_INPUT_BYTES_MAX
