@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate::cluster::VERSION;
+use quorate::types::Level;
 use quorate_tests::{Ended, Frontend, binary, eventually, files, modules};
 use serde_json::Value;
 
@@ -244,7 +245,7 @@ fn an_upgrade_brings_level_and_catalog_and_the_answers_stay() {
     assert_eq!(release.waiting(), [true; 2]);
 
     release.quorate(&["upgrade"]).expect(0, &[]);
-    assert_eq!(release.level(), quorate::types::Level::NEWEST.to_string());
+    assert_eq!(release.level(), Level::NEWEST.to_string());
     eventually("the catalog's release", || {
         (release.active("ShippedWith") == VERSION).then_some(())
     });
@@ -266,7 +267,10 @@ fn an_upgrade_replaces_a_module_of_the_operator_only_when_it_is_told_to() {
     release.frontend.start_and_wait();
     release.activate("lease@0.1.0");
     release.quorate(&["upgrade"]).expect(0, &[]);
-    assert_eq!((release.level(), release.active("Name")), ("2".into(), "lease".into()));
+    assert_eq!(
+        (release.level(), release.active("Name")),
+        (Level::NEWEST.to_string(), "lease".into())
+    );
 
     // Clients of the other module would notice, so the first attempt only installs the catalog.
     release.quorate(&["upgrade", "--replace-catalog"]).expect(1, &[]);
@@ -287,7 +291,8 @@ fn a_module_of_the_new_level_is_checked_with_entries_from_before_the_level_rose(
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(1, &[]);
     let client = release.frontend.mariadb();
     client.ok("CREATE DATABASE before_the_rise");
-    eventually("the level rises", || client.run("ALTER SYSTEM SET ENGINE EPOCH 2").ok());
+    let raise = format!("ALTER SYSTEM SET ENGINE EPOCH {}", Level::NEWEST);
+    eventually("the level rises", || client.run(&raise).ok());
     release.quorate(&["module", "install", modules::CATALOG_1]).expect(0, &[]);
     let found = client.ok(&format!("CHECK MODULE 'catalog@{VERSION}' LIMIT 100"));
     assert!(!found.column("Severity").contains(&"ERROR"), "{}", found.text);
@@ -310,5 +315,47 @@ fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answ
     let columns = release.frontend.mariadb().ok("DESC second.shop.items");
     assert_eq!(columns.column("Field"), ["id", "name", "price", "later"]);
     release.catalog = "catalog@0.2.0".to_owned();
+    release.assert_answers(&["read", "data", "write"]);
+}
+
+#[test]
+fn an_upgrade_of_release_0_2_0_brings_moments_and_the_answers_stay() {
+    let mut release = Release::with_archive("0.2.0/upgraded.tar.xz");
+    release.frontend.start_and_wait();
+    assert_eq!((release.level(), release.active("ShippedWith")), ("2".into(), "0.2.0".into()));
+    assert_eq!(release.waiting(), [true; 2]);
+    release.quorate(&["module", "install", modules::CATALOG_1]).expect(1, &[]);
+
+    release.quorate(&["upgrade"]).expect(0, &[]);
+    assert_eq!(release.level(), Level::NEWEST.to_string());
+    eventually("the catalog's release", || {
+        (release.active("ShippedWith") == VERSION).then_some(())
+    });
+    let client = release.frontend.mariadb();
+    client.ok("CREATE TAG upgraded ON CATALOG second");
+    client.ok("ALTER TABLE second.shop.items DROP COLUMN price");
+    let columns = client.ok("DESC `second@upgraded`.shop.items");
+    assert_eq!(columns.column("Field"), ["id", "name", "price"]);
+    release.catalog = format!("catalog@{}", release.active("Version"));
+    release.assert_answers(&["read", "data", "write"]);
+    release.frontend.kill();
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+}
+
+#[test]
+fn the_data_directory_of_release_0_2_1_replays_to_its_digests_and_gives_its_answers() {
+    let mut release = Release::with_archive("0.2.1/upgraded.tar.xz");
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    let client = release.frontend.mariadb();
+    let columns = |table: &str| client.ok(&format!("DESC {table}")).column("Field").join(" ");
+    assert_eq!(columns("third.shop.items"), "id name");
+    assert_eq!(columns("`third@late`.shop.items"), "id");
+    assert_eq!(columns("`third@early`.shop.gone"), "id");
+    let tasks = "SELECT Kind FROM quorate.maintenance WHERE Catalog = 'third' AND State = 'DONE'";
+    assert!(release.sql("root", tasks).contains(&"expire".to_owned()));
+    client.ok("RESTORE CATALOG third TO 'early'");
+    assert_eq!(columns("third.shop.gone"), "id");
+    release.catalog = "catalog@0.2.1".to_owned();
     release.assert_answers(&["read", "data", "write"]);
 }
