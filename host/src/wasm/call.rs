@@ -41,7 +41,7 @@ pub struct EntryContext {
     pub history: Option<Arc<dyn History>>,
 }
 
-/// What a call of `evaluate` has named beside its result.
+/// The names that a call of `evaluate` has given beside its result.
 #[derive(Debug, Default)]
 pub(super) struct Named {
     /// The documents that it wants deleted.

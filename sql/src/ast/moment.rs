@@ -41,7 +41,7 @@ pub enum MomentStatement {
 pub enum RestoreStatement {
     /// `[EXPLAIN] RESTORE target TO 'moment'`.
     Begin {
-        /// What is restored.
+        /// The object to restore.
         target: RestoreTarget,
         /// The moment.
         moment: String,
@@ -52,7 +52,7 @@ pub enum RestoreStatement {
     Resume(u64),
 }
 
-/// What `RESTORE` changes.
+/// The object that `RESTORE` changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RestoreTarget {
     /// `TABLE name`.

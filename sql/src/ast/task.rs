@@ -56,7 +56,7 @@ pub enum Procedure {
     },
     /// `rewrite_data_files`.
     RewriteDataFiles {
-        /// Whether files of any size are rewritten.
+        /// True if files of any size are rewritten.
         rewrite_all: Option<bool>,
         /// Only smaller files are merged.
         min_file_size_bytes: Option<u64>,

@@ -6,7 +6,7 @@ use crate::parser::{Parser, Result};
 /// The words that can follow `RESTORE`.
 const RESTORED: [&str; 4] = ["TABLE", "DATABASE", "SCHEMA", "CATALOG"];
 
-/// What errors call a moment.
+/// The words for a moment in errors.
 const MOMENT: &str = "a tag, a time or a position";
 
 impl Parser<'_> {
