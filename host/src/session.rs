@@ -67,7 +67,7 @@ use crate::query::{self, Held, Memory};
 use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
-pub use backend::{Answer, Backend, Consistency, FollowUp, Request, Statement, StatementContext};
+pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};
@@ -82,7 +82,7 @@ pub use services::{
 };
 pub use sessions::{RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
-pub use steps::Steps;
+pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
 
 use answer::Transaction;

@@ -10,6 +10,7 @@ use quorate_wire::{Column, Failure, HttpAnswer, Reply};
 use tokio::time::Instant;
 
 use crate::query;
+use crate::session::FollowUp;
 use crate::types::{Caller, Cancel, Generation, LogPosition};
 
 pub use crate::wasm::Request;
@@ -128,15 +129,6 @@ pub struct Answer {
     pub documents: Vec<Bytes>,
     /// The statement that the module wants next. [`Steps`](super::Steps) runs it.
     pub follow_up: Option<FollowUp>,
-}
-
-/// A statement that continues a request to the module.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FollowUp {
-    /// The text for the module.
-    pub statement: String,
-    /// True if the request has applied a command.
-    pub is_after_command: bool,
 }
 
 /// Omits the documents, because keys may be among them.

@@ -29,6 +29,15 @@ const PASSING: [ErrorCode; 7] = [
     errors::TIMEOUT,
 ];
 
+/// A statement that continues a request to the module.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FollowUp {
+    /// The text for the module.
+    pub statement: String,
+    /// True if the request has applied a command.
+    pub is_after_command: bool,
+}
+
 /// The progress of a statement. It outlives the future of [`run`](Self::run), which a session
 /// drops after `KILL`.
 #[derive(Debug, Default)]
