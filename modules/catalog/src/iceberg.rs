@@ -15,7 +15,7 @@
 //! 3. [`apply`](mod@apply) runs the command on every frontend: it compares the pointers again and
 //!    replaces all or none. [`rules`] judge the change. [`changes`] tell who made it.
 //!
-//! [`owners`] is the index of folders.
+//! [`owners`] is the index of folders. [`moments`] keeps and shows earlier states.
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
 pub mod answer;
@@ -31,6 +31,7 @@ pub mod inventory;
 pub mod keys;
 pub mod metadata;
 pub mod model;
+pub mod moments;
 pub mod names;
 pub mod outcome;
 pub mod owners;
@@ -49,5 +50,6 @@ pub(crate) use self::command::Command;
 pub(crate) use self::keys::names_of;
 pub(crate) use self::removal::run_job;
 pub(crate) use self::sql::Lake;
+pub(crate) use self::sql::moments::LakeAt;
 pub(crate) use self::sql::select::{relation, scan};
 pub use crate::shared::digest;

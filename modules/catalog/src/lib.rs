@@ -60,7 +60,9 @@ const VERSION: &str = if cfg!(feature = "v2") {
     concat!(env!("CARGO_PKG_VERSION"), "+local")
 };
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 2;
+const SCHEMA: u32 = 3;
+/// The schema of the catalog 0.2.0. Its rows are the same, but it knows no moments.
+const SECOND_SCHEMA: u32 = 2;
 /// The schema of the catalog 1.0.0, which has no index of the owners of folders.
 const FIRST_SCHEMA: u32 = 1;
 
@@ -80,8 +82,8 @@ impl Machine for Catalog {
             name: "catalog".to_owned(),
             version: VERSION.to_owned(),
             schema: SCHEMA,
-            migrates_from: vec![FIRST_SCHEMA],
-            serves: vec![FIRST_SCHEMA],
+            migrates_from: vec![FIRST_SCHEMA, SECOND_SCHEMA],
+            serves: vec![FIRST_SCHEMA, SECOND_SCHEMA],
             relations: route::relations::fixed(),
             statements: route::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
@@ -143,6 +145,9 @@ impl Machine for Catalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
+        if from_schema == SECOND_SCHEMA {
+            return Ok(None);
+        }
         if from_schema != FIRST_SCHEMA {
             let message = format!("cannot migrate from schema {from_schema}");
             return Err(Failure::of(errors::OTHER, message));

@@ -13,6 +13,7 @@ pub mod changes;
 pub mod check;
 pub mod digest;
 pub mod draft;
+pub mod duration;
 pub mod grants;
 pub mod keys;
 pub mod model;

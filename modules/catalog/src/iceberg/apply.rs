@@ -14,6 +14,7 @@ use super::command::{Action, Client, Command, Named};
 use super::delegation::Keys;
 use super::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
 use super::model::{DroppedPlace, Kind, Namespace, Object, Warehouse};
+use super::moments::Recorder;
 use super::names::dotted;
 use super::outcome::{self, Outcome};
 use super::prepare::Place;
@@ -24,6 +25,7 @@ use crate::shared::model::Stamp;
 
 mod commit;
 mod folders;
+mod moments;
 mod names;
 mod objects;
 mod privileges;
@@ -62,6 +64,7 @@ pub fn run(
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
     let wants_keys = matches!(client, Client::Engine { .. });
+    let store = &mut Recorder::new(store, Stamp::of(context));
     let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
     let effects = match &action {
@@ -156,6 +159,11 @@ impl Change<'_> {
             Action::Rename { object, namespace, name } => self.rename(&object, namespace, name)?,
             Action::Drop { object, purge } => self.drop(&object, purge)?,
             Action::Recover { id, warehouse, from, to } => self.recover(id, warehouse, from, to)?,
+            Action::CreateTag { warehouse, name, at } => self.create_tag(warehouse, name, at)?,
+            Action::DropTag { warehouse, name } => self.drop_tag(warehouse, name)?,
+            Action::Erase { warehouse, levels, name, tables } => {
+                self.erase(warehouse, (&levels, &name), &tables)?;
+            }
             Action::Refuse(refusal) => return Ok(answer::refused(&refusal).into()),
         }
         Ok(HttpAnswer::new(204).into())

@@ -15,6 +15,7 @@ use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
 
+mod moments;
 mod owners;
 
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
@@ -63,6 +64,7 @@ impl<'a> Check<'a> {
                 self.audit.indexed(&OUTCOME_TIMES, &decoded_key(key)?, &decoded(value)?)
             }
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
+            tag::JOURNALS..=tag::ERASED => self.row_of_moments(tag, stored, value),
             _ => unknown_tag(tag),
         }
     }

@@ -12,7 +12,7 @@ use quorate_guest::codec;
 use super::metadata::Summary;
 use super::model::{Kind, Pointer, Properties};
 use super::refusal::Refusal;
-use crate::shared::model::Ref;
+use crate::shared::model::{Ref, Stamp};
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -154,6 +154,33 @@ pub enum Action {
         /// The first metadata, for the answer, unless it is too long for the log.
         metadata: Option<String>,
     },
+    /// Keeps a moment under a name.
+    CreateTag {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The name.
+        name: String,
+        /// The moment, or `None` for that of this command.
+        at: Option<Stamp>,
+    },
+    /// Drops a tag.
+    DropTag {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The name.
+        name: String,
+    },
+    /// Removes tables from all earlier moments, and purges those that are dropped.
+    Erase {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The levels of the namespace that the statement names.
+        levels: Vec<String>,
+        /// The name in the statement.
+        name: String,
+        /// The ids of the tables.
+        tables: Vec<u64>,
+    },
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
 }
@@ -175,6 +202,9 @@ codec!(enum Action {
     15 = Transaction { swaps, unchanged },
     16 = Stage { swap, metadata },
     17 = AmendWarehouse { warehouse, set, remove },
+    18 = CreateTag { warehouse, name, at },
+    19 = DropTag { warehouse, name },
+    20 = Erase { warehouse, levels, name, tables },
 });
 
 /// A table or view with the name that it had when the request was evaluated.

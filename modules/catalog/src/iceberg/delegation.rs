@@ -13,7 +13,7 @@ use super::folders::is_in;
 use super::http::path;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Warehouse};
-use super::owners;
+use super::owners::{self, Holder, Part};
 use super::prepare::Place;
 use crate::shared::grants::{ALL, Access, Securable};
 
@@ -138,6 +138,28 @@ impl Keys {
             percent_encode(name.as_bytes())
         );
         Some(Self { folders, writes, renewal })
+    }
+
+    /// Returns the keys for a table at a moment, which only read. Another table may have got one of
+    /// its folders since, so only a reader of all tables gets keys for such a one.
+    pub fn for_moment(
+        mut self,
+        access: &Access<'_>,
+        warehouse: u64,
+        then: &Object,
+    ) -> Option<Self> {
+        self.writes = false;
+        let all = Securable::object(warehouse, ALL, Kind::Table, ALL);
+        if access.may(ObjectPrivilege::Select, all) {
+            return Some(self);
+        }
+        let owner = OWNERS.get(access.store, &then.id)?;
+        let is_alone = |url: &str| {
+            let others = owners::overlapping(access.store, Part::Locations, url, "");
+            owner.holder == Holder::Live || others.iter().all(|id| *id == then.id)
+        };
+        self.folders.retain(|url| owner.folders.iter().any(|one| one.url == *url) && is_alone(url));
+        (self.folder() == then.location).then_some(self)
     }
 
     /// Returns the folder of the table.

@@ -17,12 +17,14 @@ use super::command::{Action, Client, Command};
 use super::delegation::{self, Keys};
 use super::keys::{OBJECTS, OUTCOMES, live_namespace};
 use super::model::Object;
+use super::moments::shown::Shown;
 use super::prepare::Scope;
 use super::random::parse_uuid;
 use super::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
 
 mod config;
+mod moments;
 mod namespaces;
 mod objects;
 mod pages;
@@ -40,6 +42,8 @@ struct Call<'a> {
     /// The variables of the path.
     variables: Vec<String>,
     client: Client,
+    /// The moment that the prefix names. The store of the scope is then this one.
+    moment: Option<&'a Shown<'a>>,
 }
 
 /// Answers a request or turns it into a command.
@@ -60,12 +64,15 @@ pub fn evaluate(
             true => Client::Engine { key },
             false => Client::Http { key },
         };
-        Ok((operation, key, Call { scope, request, variables, client }))
+        Ok((operation, key, Call { scope, request, variables, client, moment: None }))
     });
     let (operation, key, call) = match call {
         Ok(call) => call,
         Err(refusal) => return reply(answer::refused(&refusal)),
     };
+    if let Some(evaluated) = call.at_moment(operation).unwrap_or_else(|why| Some(Err(why))) {
+        return evaluated.unwrap_or_else(|refusal| reply(answer::refused(&refusal)));
+    }
     if let Some(answer) = key.and_then(|key| recorded(context, store, request, key)) {
         return reply(answer);
     }

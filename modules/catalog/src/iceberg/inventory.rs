@@ -15,8 +15,10 @@ use super::keys::{
     is_attached,
 };
 use super::model::{Object, Warehouse};
+use super::moments::{HELD, Held};
 use super::names::dotted;
 use super::owners::{Folder, Holder, Owner, Role, migration};
+use super::removal;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::draft::Draft;
@@ -169,10 +171,13 @@ fn warehouses(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows: page.entries.into_iter().map(row).collect(), next: page.next }
 }
 
-/// Returns live tables and views first, then dropped ones. The first byte of a cursor is the tag of
-/// the rows at which the page begins.
+/// Returns live tables and views first, then dropped ones, then those that only moments need. The
+/// first byte of a cursor is the tag of the rows at which the page begins.
 fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let mut page = RelationPage::default();
+    if cursor.is_some_and(|key| key >= &HELD_TAG[..]) {
+        return held(store, cursor, page);
+    }
     let mut from = cursor;
     if from.is_none_or(|key| key < &DROPPED_TAG[..]) {
         let objects = OBJECTS.page(store, from, PAGE_ROWS);
@@ -196,7 +201,19 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         });
     page.rows.extend(rows);
     page.next = dropped.next;
-    page
+    if page.next.is_some() { page } else { held(store, None, page) }
+}
+
+/// Adds the documents that moments need, as dropped tables and views: their files must stay.
+fn held(store: &dyn ReadStore, cursor: Option<&[u8]>, mut page: RelationPage) -> RelationPage {
+    let held = HELD.page(store, cursor, PAGE_ROWS);
+    for (_, Held { warehouse, levels, object }) in held.entries {
+        let is_listed = DEFINITIONS.contains(store, &object.id)
+            && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
+        let name = dotted(&levels, Some(&object.name));
+        page.rows.extend(row(store, warehouse, &name, "DROPPED", object).filter(|_| !is_listed));
+    }
+    RelationPage { next: held.next, ..page }
 }
 
 /// Returns the warehouse and the levels of a namespace, and the state of the tables in it. Those of
@@ -215,6 +232,7 @@ fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static s
 }
 
 const DROPPED_TAG: [u8; 1] = [crate::shared::keys::tag::DROPPED];
+const HELD_TAG: [u8; 1] = [crate::shared::keys::tag::HELD];
 
 fn row(
     store: &dyn ReadStore,

@@ -76,7 +76,7 @@ pub enum Prepared {
 }
 
 /// A document of the state, or the need to read it first.
-enum Found<'a> {
+pub(super) enum Found<'a> {
     Content(Cow<'a, [u8]>),
     Missing,
 }
@@ -196,7 +196,7 @@ impl<'a> Scope<'a> {
     ///
     /// # Errors
     /// Fails if the document is gone, or is not the one that the catalog has written.
-    fn metadata(
+    pub(super) fn metadata(
         &self,
         Pointer { location, digest: wanted }: &Pointer,
     ) -> Result<Found<'a>, Refusal> {

@@ -2,13 +2,15 @@
 //!
 //! A dropped table can be recovered for a day. Then a job removes its rows: a history may have many
 //! thousands of them, and removing them at once would stop all other commands. A table that was
-//! dropped with `purge` leaves one row, which says that its folder can be deleted.
+//! dropped with `purge` leaves one row, which says that its folder can be deleted. All this
+//! waits as long as a moment needs the table.
 
-use quorate_guest::{Codec, Failure, Job, Key, WriteStore, codec};
+use quorate_guest::{Codec, Failure, Job, Key, ReadStore, WriteStore, codec};
 
 use super::history;
-use super::keys::{DEFINITIONS, DROPPED, Levels, OWNERS, RECENT, STAGED};
-use super::model::Dropped;
+use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, RECENT, STAGED};
+use super::model::{Dropped, Object};
+use super::moments::{HELD, Recorder, prune};
 use super::owners::{self, Holder};
 use crate::shared::grants;
 use crate::shared::keys::tag;
@@ -65,6 +67,18 @@ pub enum Removal {
         /// The id of the staged table.
         id: u64,
     },
+    /// Removes the undo rows that no moment needs.
+    Moments {
+        /// The id of the warehouse.
+        warehouse: u64,
+    },
+    /// Removes a whole history of a table, unless a moment needs it.
+    UnheldHistory {
+        /// The id of the table.
+        id: u64,
+        /// The id of the history.
+        history: u64,
+    },
 }
 codec!(enum Removal {
     0 = Dropped { warehouse, levels, name, id },
@@ -72,16 +86,26 @@ codec!(enum Removal {
     2 = Snapshots { history, ids, end },
     3 = Content,
     4 = Staged { id },
+    5 = Moments { warehouse },
+    6 = UnheldHistory { id, history },
 });
 
 impl Removal {
+    /// Returns the removal of the history that a table or view has.
+    pub fn history_of(object: &Object) -> Self {
+        Self::UnheldHistory { id: object.id, history: object.history.0 }
+    }
+
     /// Returns the key of the job. It must differ from those of the internal catalog, which have
     /// 16 bytes.
     fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         match self {
             Removal::Dropped { id, .. } => (tag::DROPPED, *id).encode_key(&mut key),
-            Removal::History { history } => (tag::HISTORY, *history).encode_key(&mut key),
+            Removal::Moments { warehouse } => (tag::JOURNALS, *warehouse).encode_key(&mut key),
+            Removal::History { history } | Removal::UnheldHistory { history, .. } => {
+                (tag::HISTORY, *history).encode_key(&mut key)
+            }
             Removal::Snapshots { history, ids, end } => {
                 let first = ids.first().copied().unwrap_or_default();
                 (tag::SNAPSHOTS, *history, *end, first).encode_key(&mut key);
@@ -134,7 +158,44 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     DEFINITIONS.delete(store, &object.id);
     RECENT.delete(store, &object.id);
     grants::removal::begin(store, &object.securable(warehouse).content());
-    begin(store, &Removal::History { history: object.history.0 });
+    begin(store, &Removal::history_of(object));
+}
+
+/// The key of a dropped table or view.
+type DroppedKey = (u64, Levels, String, u64);
+
+/// Returns the dropped table or view with this id.
+pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> {
+    let owner = OWNERS.get(store, &id)?;
+    let Holder::Dropped { levels, name } = owner.holder else { return None };
+    let key = (owner.warehouse, Levels(levels), name, id);
+    DROPPED.get(store, &key).map(|dropped| (key, dropped))
+}
+
+/// Ends the time in which a table or view can be recovered or, after that, be purged.
+pub fn end(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
+    if !dropped.purge || !DEFINITIONS.contains(store, &key.3) {
+        return forget(store, &key, dropped);
+    }
+    let (warehouse, Levels(levels), name, id) = key;
+    // A moment may have kept the table for longer than that.
+    let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
+    begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
+    end_recovery(store, warehouse, dropped);
+}
+
+/// Continues the removals that have waited because a moment needed this record.
+pub fn resume(store: &mut dyn WriteStore, held: &Object) {
+    let dropped = dropped(store, held.id).filter(|_| DEFINITIONS.contains(store, &held.id));
+    let last = dropped.as_ref().map(|(_, dropped)| dropped.object.clone());
+    if last.or_else(|| OBJECTS.get(store, &held.id)).is_none_or(|it| it.history.0 != held.history.0)
+    {
+        begin(store, &Removal::history_of(held));
+    }
+    if let Some(((warehouse, Levels(levels), name, id), Dropped { at, .. })) = dropped {
+        let removal = Removal::Dropped { warehouse, levels, name, id };
+        begin_at(store, at.time_us + RECOVERABLE_US, &removal);
+    }
 }
 
 /// Adds jobs that remove expired snapshots from a history. `end` is the number that its next
@@ -151,20 +212,18 @@ pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64
 /// Fails if the payload is not one of these jobs.
 pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
     let removal = Removal::unpack(payload).map_err(|_| unknown_job())?;
+    let store = &mut Recorder::new(store, now);
     match removal {
         Removal::Dropped { warehouse, levels, name, id } => {
             let key = (warehouse, Levels(levels), name, id);
             let Some(dropped) = DROPPED.get(store, &key) else { return Ok(()) };
-            if dropped.purge && DEFINITIONS.contains(store, &id) {
-                let (warehouse, Levels(levels), name, id) = key;
-                let again = Removal::Dropped { warehouse, levels, name, id };
-                begin_at(store, dropped.at.time_us + PURGED_US, &again);
-                end_recovery(store, warehouse, &dropped);
-            } else {
-                forget(store, &key, &dropped);
+            if HELD.scan_prefix(store, &id).next().is_none() || !DEFINITIONS.contains(store, &id) {
+                end(store, now, key, &dropped);
             }
         }
-        Removal::History { history } => {
+        Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
+        Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
+        Removal::History { history } | Removal::UnheldHistory { history, .. } => {
             if history::remove_first(store, history, STEP_ROWS) {
                 begin(store, &Removal::History { history });
             }

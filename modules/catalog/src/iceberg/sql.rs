@@ -12,6 +12,7 @@
 //!   [`alter`] make their requests, and `definition` makes a statement from a document
 //! - `types`, `defaults`, `layout` and `properties`: the parts of a table
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
+//! - [`moments`]: tags, erasure, and the catalog at a moment
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 
 use std::borrow::Cow;
@@ -21,7 +22,8 @@ use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::Command;
 use super::digest::digest;
-use super::model::{Definition, Namespace, Object, Warehouse};
+use super::model::{Definition, Kind, Namespace, Object, Pointer, Warehouse};
+use super::moments::shown::{Shown, read_only};
 use super::prepare::DOCUMENT_BYTES_MAX;
 use super::{keys, metadata};
 use crate::shared::grants::Securable;
@@ -40,6 +42,7 @@ mod defaults;
 mod definition;
 mod layout;
 pub mod list;
+pub mod moments;
 mod names;
 mod paths;
 mod properties;
@@ -56,6 +59,8 @@ pub struct Lake<'a> {
     pub scope: &'a Scope<'a>,
     /// The warehouse.
     pub warehouse: Warehouse,
+    /// The moment that the statement reads. The store of the scope is then this one.
+    moment: Option<&'a Shown<'a>>,
 }
 
 /// A table or view with its definition.
@@ -121,7 +126,10 @@ impl<'a> Lake<'a> {
     /// # Errors
     /// Fails if there is none.
     pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
-        Ok(Self { scope, warehouse: warehouse(scope.store, name)? })
+        if let Some(refusal) = read_only(scope.store, name) {
+            return Err(refusal.into());
+        }
+        Ok(Self { scope, warehouse: warehouse(scope.store, name)?, moment: None })
     }
 
     /// Returns the state.
@@ -134,9 +142,14 @@ impl<'a> Lake<'a> {
         self.scope.documents.iter().find(|document| document.location == location)
     }
 
+    /// Returns the document from which a table or view is read.
+    fn source(&self, object: &Object) -> Pointer {
+        self.moment.map_or_else(|| object.metadata.clone(), |shown| shown.source(object))
+    }
+
     /// Returns the JSON of a table or view, or why there is none, once the host has read it.
     fn content(&self, object: &Object) -> Option<Result<Cow<'a, [u8]>, String>> {
-        let (kind, pointer) = (object.kind.name(), &object.metadata);
+        let (kind, pointer) = (object.kind.name(), self.source(object));
         let content = match self.document(&pointer.location)?.content.as_deref() {
             None => Err("gone"),
             Some(content) if digest(content) != pointer.digest => Err("damaged"),
@@ -144,7 +157,13 @@ impl<'a> Lake<'a> {
         };
         let message =
             |why| format!("The metadata file of the {kind} is {why}: {}", pointer.location);
-        Some(content.map_err(message))
+        Some(content.map_err(message).and_then(|content| match self.moment {
+            Some(shown) if object.kind == Kind::Table => {
+                let json = shown.table(object, &content).and_then(|table| Ok(table.to_json()?));
+                json.map(Cow::Owned).map_err(|why| why.message)
+            }
+            _ => Ok(content),
+        }))
     }
 
     /// Fails if the caller has no privilege in the catalog. It must not learn which names exist.

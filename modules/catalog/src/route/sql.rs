@@ -96,8 +96,20 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
 }
 
 /// Passes on a statement about tags or erasure.
-fn moment(_scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
-    Err(refusal::unsupported(&statement.to_string()))
+fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
+    let name = match &statement {
+        MomentStatement::CreateTag { catalog, .. } | MomentStatement::DropTag { catalog, .. } => {
+            Some(catalog.as_str())
+        }
+        MomentStatement::ShowTags { catalog } => catalog.as_deref(),
+        MomentStatement::EraseTable(table) => table.catalog.as_deref(),
+    };
+    let catalog = choose(scope, name)?;
+    if external_name(&catalog).is_none() {
+        let message = format!("{CATALOG} has no moments: name an Iceberg catalog");
+        return Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message));
+    }
+    catalog.write(CatalogStatement::Moment(statement))
 }
 
 /// Passes on a statement about a restore.

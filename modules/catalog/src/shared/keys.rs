@@ -53,6 +53,16 @@ pub mod tag {
     pub const STAGED: u8 = 29;
     pub const RECENT: u8 = 30;
     pub const MIGRATION: u8 = 31;
+
+    // The tables in `iceberg/moments.rs`.
+    pub const JOURNALS: u8 = 32;
+    pub const TAGS: u8 = 33;
+    pub const TAG_ORDER: u8 = 34;
+    pub const UNDO: u8 = 35;
+    pub const UNDO_ORDER: u8 = 36;
+    pub const HELD: u8 = 37;
+    pub const ERASED: u8 = 38;
+    pub const DOCUMENT_PARTS: u8 = 39;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

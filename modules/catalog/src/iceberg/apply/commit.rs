@@ -12,7 +12,7 @@ use crate::iceberg::owners::{Holder, migration};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, Removal, STAGED_US};
 use crate::iceberg::rules::{self, Case, Switches};
-use crate::iceberg::{history, names};
+use crate::iceberg::{history, moments, names};
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.
@@ -45,6 +45,10 @@ impl Change<'_> {
         }
 
         let effects = summary.effects.clone().unwrap_or_default();
+        if before.is_some() && !is_replaced {
+            let (table, earlier) = ((place.warehouse.id, &object), effects.earlier.as_deref());
+            moments::record_commit(self.store, self.stamp, table, earlier)?;
+        }
         let Object { id, kind, ref name, .. } = object;
         let is_empty = summary.effects.is_some() && effects.snapshots == 0;
         let who =
@@ -56,7 +60,7 @@ impl Change<'_> {
         object.format = summary.format_version;
         object.current = summary.current;
         if is_replaced {
-            removal::begin(self.store, &Removal::History { history: object.history.0 });
+            removal::begin(self.store, &Removal::history_of(&object));
             object.history = (self.new_id(), 0);
         }
         self.extend_history(&mut object, &summary);

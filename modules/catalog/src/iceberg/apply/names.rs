@@ -36,6 +36,8 @@ impl Change<'_> {
         check(&properties)?;
         let warehouse =
             Warehouse { id: self.new_id(), name, location, properties, created: self.stamp };
+        let names: Vec<_> = warehouse.properties.keys().cloned().collect();
+        self.set_retention(&warehouse, &names)?;
         // In a new state, this records that there is nothing to migrate.
         migration::advance(self.store);
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
@@ -54,8 +56,10 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let mut warehouse = self.warehouse(wanted.id)?;
         warehouse.properties.retain(|name, _| !remove.contains(name));
+        let names: Vec<_> = set.keys().chain(remove).cloned().collect();
         warehouse.properties.extend(set);
         check(&warehouse.properties)?;
+        self.set_retention(&warehouse, &names)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         let event = Event { action: "alter catalog", ..Event::default() };
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
@@ -69,6 +73,7 @@ impl Change<'_> {
             let message = format!("Catalog {} is not empty", warehouse.name);
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
+        self.end_history(&warehouse, force)?;
         WAREHOUSES.delete(self.store, &warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
         let event = Event { action: "drop catalog", ..Event::default() };

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | create a catalog | `CREATE EXTERNAL CATALOG` on the system; for a folder on a disk also `FILE` |
 //! | change or drop a catalog or namespace | `ALTER` or `DROP` on it |
+//! | create or drop a tag | `ALTER` on the catalog |
+//! | erase a table from the history | the role `root` or `db_admin` |
 //! | create a namespace | `CREATE DATABASE` on the catalog |
 //! | create, register or recover a table or view | `CREATE TABLE` or `CREATE VIEW` on the namespace |
 //! | drop a table or view | `DROP` on it |
@@ -80,6 +82,13 @@ impl Change<'_> {
             // The tables and views in a namespace are dropped with it.
             Action::ForceDropWarehouse { warehouse } => self.on_catalog(Drop, warehouse.id),
             Action::ForceDropNamespace { namespace } => self.on_tree(*namespace),
+            Action::CreateTag { warehouse, .. } | Action::DropTag { warehouse, .. } => {
+                self.on_catalog(Alter, *warehouse)
+            }
+            Action::Erase { .. } => {
+                let message = "Access denied; you need the role root or db_admin to erase a table";
+                Err(Refusal::new(Reason::Denied, message))
+            }
             Action::Refuse(_) => Ok(()),
         }
     }

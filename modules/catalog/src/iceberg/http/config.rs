@@ -7,6 +7,7 @@ use super::{Call, Evaluated, reply, routes};
 use crate::iceberg::keys::{self, WAREHOUSES};
 use crate::iceberg::metadata::json::Output;
 use crate::iceberg::model::{Properties, Warehouse};
+use crate::iceberg::moments::shown::Shown;
 use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{folders, outcome};
@@ -25,11 +26,15 @@ const NAMES_MAX: usize = 20;
 impl Call<'_> {
     pub(super) fn config(&self) -> Evaluated {
         let wanted = parameter(self.request, "warehouse")?;
+        let (context, store) = (self.scope.context, self.scope.store);
+        if let Some(shown) = Shown::open(context, store, wanted.as_deref().unwrap_or_default())? {
+            return Ok(reply(config(&shown.warehouse, Some(shown.prefix()))));
+        }
         let warehouse = match wanted.as_deref().filter(|name| !name.is_empty()) {
             Some(name) => self.find_warehouse(name)?,
             None => self.only_warehouse()?,
         };
-        Ok(reply(config(&warehouse)))
+        Ok(reply(config(&warehouse, None)))
     }
 
     /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees,
@@ -68,7 +73,8 @@ impl Call<'_> {
     }
 }
 
-fn config(warehouse: &Warehouse) -> HttpAnswer {
+/// Returns the configuration of a warehouse, or of the moment with the prefix `moment`.
+fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
     let named = |start: &str, given: Properties| -> Properties {
         given.into_iter().map(|(name, value)| (format!("{start}{name}"), value)).collect()
     };
@@ -80,14 +86,15 @@ fn config(warehouse: &Warehouse) -> HttpAnswer {
         }
     }
     let mut overrides = named(TABLE_OVERRIDE, overrides);
-    overrides.insert("prefix".to_owned(), percent_encode(warehouse.name.as_bytes()));
+    let prefix = moment.as_ref().unwrap_or(&warehouse.name);
+    overrides.insert("prefix".to_owned(), percent_encode(prefix.as_bytes()));
 
     let mut out = Output::default();
     out.open('{');
     out.field("defaults").map(&defaults);
     out.field("overrides").map(&overrides);
     out.field("endpoints").open('[');
-    routes::endpoints().for_each(|endpoint| out.string(&endpoint));
+    routes::endpoints(moment.is_some()).for_each(|endpoint| out.string(&endpoint));
     out.close(']');
     out.field("idempotency-key-lifetime").string(outcome::LIFETIME);
     out.close('}');

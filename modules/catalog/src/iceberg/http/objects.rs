@@ -49,12 +49,13 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
+        if let Some(shown) = self.moment {
+            return self.load_at(shown, &object, is_partial);
+        }
         let keys = Keys::wanted(self.request, &self.scope.access(), &object);
         let etag = answer::etag(&object, is_partial);
-        let known = self.request.header("if-none-match").unwrap_or_default();
-        let is_known = |tag: &str| tag == "*" || tag.trim_start_matches("W/") == etag;
         // The keys that the client knows may have expired, although the metadata is the same.
-        if keys.is_none() && known.split(',').map(str::trim).any(is_known) {
+        if keys.is_none() && self.knows(&etag) {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
         match is_partial {
@@ -63,11 +64,21 @@ impl Call<'_> {
         }
     }
 
+    /// Returns whether the client has the metadata with this `ETag` already.
+    pub(super) fn knows(&self, etag: &str) -> bool {
+        let known = self.request.header("if-none-match").unwrap_or_default();
+        known
+            .split(',')
+            .map(str::trim)
+            .any(|tag| tag == "*" || tag.trim_start_matches("W/") == etag)
+    }
+
     /// Answers with new keys of the storage for a table, or for one that the caller has staged.
     pub(super) fn load_credentials(&self) -> Evaluated {
         let access = self.scope.access();
         let object = match self.object(Kind::Table) {
             Ok(object) => object,
+            Err(why) if self.moment.is_some() => return Err(why),
             Err(why) => {
                 let (name, user) = (self.name(), self.scope.context.caller.id);
                 let place =
@@ -78,7 +89,7 @@ impl Call<'_> {
         };
         let on = object.securable(self.warehouse_id()?);
         access.check(ObjectPrivilege::Select, on, &object.name)?;
-        match Keys::of(&access, &object) {
+        match self.keys(&object) {
             Some(keys) => Ok(reply(answer::credentials(&keys))),
             None => {
                 let message = format!(

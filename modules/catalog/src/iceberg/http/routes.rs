@@ -36,6 +36,16 @@ pub enum Operation {
     RenameView,
 }
 
+impl Operation {
+    /// Returns whether the operation changes nothing.
+    pub fn reads(self) -> bool {
+        let is_own = |(method, _, operation): &Route| {
+            *operation == Some(self) && ["GET", "HEAD"].contains(method)
+        };
+        self == Self::ReportMetrics || ROUTES.iter().any(is_own)
+    }
+}
+
 /// A method and a path, as the specification writes them. An operation that is not offered has
 /// none.
 type Route = (&'static str, &'static str, Option<Operation>);
@@ -133,10 +143,10 @@ fn is_variable(part: &str) -> bool {
 }
 
 /// Returns the offered operations as clients compare them, for example
-/// `GET /v1/{prefix}/namespaces`.
-pub fn endpoints() -> impl Iterator<Item = String> {
+/// `GET /v1/{prefix}/namespaces`. A moment offers only those that read.
+pub fn endpoints(is_moment: bool) -> impl Iterator<Item = String> {
     let offered = ROUTES.iter().filter(|(.., operation)| {
-        operation.is_some_and(|operation| operation != Operation::Config)
+        operation.is_some_and(|one| one != Operation::Config && (!is_moment || one.reads()))
     });
     let own = offered.map(|(method, template, _)| format!("{method} {template}"));
     own.chain([OF_HOST.to_owned()])

@@ -1,8 +1,9 @@
 //! The facts about a change on which `apply` decides. Unlike the rest of a
 //! [`Summary`](super::Summary), they leave out nothing that a decision depends on.
 
-use quorate_guest::{codec, versioned};
+use quorate_guest::{Codec, DecodeError, Reader, Writer, codec};
 
+use super::heads::Earlier;
 use super::needs::Need;
 
 /// The facts about a change on which `apply` decides.
@@ -24,10 +25,44 @@ pub struct Effects {
     pub snapshots: u64,
     /// The warnings in the answer to a statement.
     pub warnings: Vec<String>,
+    /// The values that a commit to a table replaces, if its catalog keeps moments.
+    pub earlier: Option<Box<Earlier>>,
 }
-versioned!(struct Effects { 1 = {
-    needs, paths, origin, irregular_names, request, is_repartitioned, snapshots, warnings,
-} });
+
+/// Version 2 adds the earlier values.
+impl Codec for Effects {
+    fn encode(&self, out: &mut Writer) {
+        out.byte(if self.earlier.is_some() { 2 } else { 1 });
+        self.needs.encode(out);
+        self.paths.encode(out);
+        self.origin.encode(out);
+        self.irregular_names.encode(out);
+        self.request.encode(out);
+        self.is_repartitioned.encode(out);
+        self.snapshots.encode(out);
+        self.warnings.encode(out);
+        self.earlier.iter().for_each(|earlier| earlier.encode(out));
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let has_earlier = match input.byte()? {
+            1 => false,
+            2 => true,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self {
+            needs: Codec::decode(input)?,
+            paths: Codec::decode(input)?,
+            origin: Codec::decode(input)?,
+            irregular_names: Codec::decode(input)?,
+            request: Codec::decode(input)?,
+            is_repartitioned: Codec::decode(input)?,
+            snapshots: Codec::decode(input)?,
+            warnings: Codec::decode(input)?,
+            earlier: has_earlier.then(|| Codec::decode(input)).transpose()?,
+        })
+    }
+}
 
 /// A folder that a property such as `write.data.path` names.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -17,7 +17,7 @@ use crate::iceberg::model::{Kind, Object, Warehouse};
 use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{answer, folders, keys, owners};
+use crate::iceberg::{answer, folders, keys, moments, owners};
 use crate::shared::grants::Securable;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
@@ -184,7 +184,7 @@ impl Scope<'_> {
             Found::Missing => return Ok(Step::Read(object.metadata.location)),
         };
         let old = Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
-        let (new, needs) = match self.change(&object, on, &old, commit) {
+        let (mut new, needs) = match self.change(&object, on, &old, commit) {
             Ok(Some(changed)) => changed,
             Ok(None) if !self.is_recent(&object, commit) => {
                 return Ok(Step::Unchanged(Box::new(object)));
@@ -192,8 +192,9 @@ impl Scope<'_> {
             Err(why) if !self.is_repetition(&object, &old, commit, &why) => return Err(why),
             _ => return Ok(Step::Repeated(Box::new(object))),
         };
-        let mut is_repartitioned = false;
-        if let (Metadata::Table(old), Metadata::Table(new)) = (&old, &new) {
+        let (mut is_repartitioned, mut earlier) = (false, None);
+        if let (Metadata::Table(old), Metadata::Table(new)) = (&old, &mut new) {
+            earlier = moments::keep(self.store, (warehouse.id, &object), old, new)?;
             let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
             is_repartitioned = old.default_spec_id != new.default_spec_id || last(old) < last(new);
             let obsolete = self.obsolete(&warehouse, &object, old, new);
@@ -212,6 +213,7 @@ impl Scope<'_> {
             paths.for_each(|path| path.is_new |= path.url == url);
         }
         effects(&mut swap).needs = needs;
+        effects(&mut swap).earlier = earlier;
         effects(&mut swap).is_repartitioned = is_repartitioned;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
         Ok(Step::Swap(Box::new(swap), document))

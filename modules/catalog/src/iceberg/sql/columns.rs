@@ -29,7 +29,7 @@ impl Lake<'_> {
                 return Ok(Described { gap, ..stored(definition) });
             }
             None => {
-                let unread = Some(object.metadata.location);
+                let unread = Some(self.source(&object).location);
                 return Ok(Described { unread, ..Described::default() });
             }
         };

@@ -13,6 +13,7 @@ use super::walk::{Rows, Visited, Walk};
 use super::{names, warehouse};
 use crate::iceberg::keys::{self, HISTORY, RECENT, SNAPSHOTS as SNAPSHOT_IDS};
 use crate::iceberg::model::{Commit, Kind, Warehouse};
+use crate::iceberg::moments::shown::Shown;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
@@ -53,8 +54,10 @@ const PAGE_SNAPSHOTS: usize = 500;
 /// Fails if the catalog has no such relation, if the caller lacks a privilege, and for the tables
 /// of the catalog, which have no rows here.
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
-    let store = access.store;
     let Some(catalog) = &name.catalog else { return Ok(None) };
+    let shown = Shown::open(access.context, access.store, catalog)?;
+    let store = shown.as_ref().map_or(access.store, |shown| shown);
+    let access = &Access::new(access.context, store);
     let Some(warehouse) = keys::warehouse(store, catalog) else { return Ok(None) };
     access.check_seen(Securable::catalog(warehouse.id), &warehouse.name)?;
     let unknown = || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{name}'"));
@@ -110,7 +113,10 @@ pub fn scan(
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
-    let warehouse = warehouse(access.store, name.catalog.as_deref().unwrap_or_default())?;
+    let catalog = name.catalog.as_deref().unwrap_or_default();
+    let shown = Shown::open(access.context, access.store, catalog)?;
+    let access = &Access::new(access.context, shown.as_ref().map_or(access.store, |shown| shown));
+    let warehouse = warehouse(access.store, catalog)?;
     match name.schema.as_str() {
         SHOW => super::list::scan(access, &warehouse, &name.name, cursor),
         INFORMATION_SCHEMA => system(access, &warehouse, &name.name, constraints, cursor),
@@ -194,7 +200,7 @@ fn snapshots(
     let table = name.strip_suffix(SNAPSHOTS).ok_or_else(missing)?;
     let object = keys::object(store, namespace.id, table).ok_or_else(missing)?;
     access.check(ObjectPrivilege::Select, object.securable(warehouse.id), table)?;
-    let (history, _) = object.history;
+    let (history, end) = object.history;
     let (from, unlisted) = match cursor {
         None => {
             let listed = SNAPSHOT_IDS.scan_prefix(store, &history);
@@ -207,7 +213,10 @@ fn snapshots(
     for ((_, number), commit) in
         HISTORY.scan_from(store, &(history, from), &HISTORY.prefix(&history))
     {
-        if page.rows.len() == PAGE_SNAPSHOTS {
+        // A moment has none of the later ones.
+        if number >= end {
+            break;
+        } else if page.rows.len() == PAGE_SNAPSHOTS {
             page.next = Some((number, unlisted).pack());
             break;
         }

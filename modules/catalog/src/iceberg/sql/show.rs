@@ -31,7 +31,7 @@ impl Lake<'_> {
             return show::relation(of, relation).map(Evaluation::Reply);
         }
         let found = self.find(name)?;
-        let Object { kind, metadata: pointer, .. } = &found.object;
+        let Object { kind, .. } = &found.object;
         match kind {
             Kind::Table if matches!(of, CreateOf::View(_)) => {
                 return Err(refusal::wrong_object(&name.name, "VIEW"));
@@ -44,7 +44,7 @@ impl Lake<'_> {
             }
         }
         let Some(content) = self.content(&found.object) else {
-            return Ok(Evaluation::Read(vec![pointer.location.clone()]));
+            return Ok(Evaluation::Read(vec![self.source(&found.object).location]));
         };
         let reply = match (kind, content) {
             (Kind::Table, Ok(content)) => show_table(&found.object, &content),

@@ -41,6 +41,7 @@ impl Lake<'_> {
                 self.drop_object(Kind::View, &drop.name, drop.if_exists, false)
             }
             CatalogStatement::RecoverTable(name) => self.recover(&name),
+            CatalogStatement::Moment(statement) => self.moment(statement),
             CatalogStatement::CreateTableLike(_) => Err(unsupported("CREATE TABLE LIKE")),
             CatalogStatement::TruncateTable(_) => {
                 Err(unsupported_but("TRUNCATE TABLE", "an engine such as Spark deletes the rows"))

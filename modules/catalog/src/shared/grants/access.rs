@@ -14,7 +14,8 @@ const HOST: u64 = 0;
 pub struct Access<'a> {
     /// The state.
     pub store: &'a dyn ReadStore,
-    context: &'a Context,
+    /// The context with the caller.
+    pub context: &'a Context,
     is_full: bool,
 }
 

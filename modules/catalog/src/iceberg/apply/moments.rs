@@ -1,0 +1,212 @@
+//! Commands that set the retention, create and drop tags, and erase tables from the history.
+
+use quorate_guest::Key;
+use quorate_guest::store::prefix_end;
+
+use super::{Change, Event};
+use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
+use crate::iceberg::metadata::properties::may_delete_files;
+use crate::iceberg::model::{Dropped, Warehouse};
+use crate::iceberg::moments::{
+    self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
+};
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::removal;
+use crate::shared::duration;
+use crate::shared::grants::Securable;
+use crate::shared::model::Stamp;
+
+/// The number of tags of a catalog: one for each day of 27 years.
+const TAGS_MAX: u64 = 10_000;
+/// The length of the name of a tag, in bytes.
+const TAG_BYTES_MAX: usize = 128;
+/// The number of held documents that an erasure releases for a table at once. Jobs do the rest.
+const RELEASED_MAX: usize = 8;
+/// The property of a catalog with the time that its slowest writer takes, and its default.
+const LONGEST_WRITE: (&str, u64) = ("maintenance.longest-write", 86_400_000_000);
+
+impl Change<'_> {
+    /// Returns the journal of a warehouse for a change of what it keeps.
+    fn journal(&self, warehouse: u64) -> Journal {
+        let mut journal = JOURNALS.get(self.store, &warehouse).unwrap_or(Journal {
+            retention_us: 0,
+            floor: self.stamp,
+            tags: 0,
+            last_tag: None,
+            version: 0,
+            swept: (0, Vec::new()),
+            has_job: false,
+        });
+        prune::raise_floor(self.store, (warehouse, &mut journal), self.stamp);
+        Journal { version: self.stamp.lsn, ..journal }
+    }
+
+    /// Stores a journal that keeps less now. A job examines the undo rows from this LSN on.
+    fn sweep(&mut self, warehouse: u64, mut journal: Journal, from: u64) {
+        journal.swept = journal.swept.clone().min((if journal.is_on() { from } else { 0 }, vec![]));
+        prune::plan(self.store, (warehouse, &mut journal), 0);
+    }
+
+    /// Lets the retention follow the properties of a warehouse, of which `names` were set or
+    /// removed. A value that an earlier release has stored has no effect until it is set again.
+    pub(super) fn set_retention(
+        &mut self,
+        warehouse: &Warehouse,
+        names: &[String],
+    ) -> Result<(), Refusal> {
+        let is_named = |wanted: &str| names.iter().any(|name| name == wanted);
+        if !is_named(RETENTION) && !is_named(LONGEST_WRITE.0) {
+            return Ok(());
+        }
+        let value = |name| warehouse.properties.get(name).map(|text| duration::parse(name, text));
+        let mut journal = self.journal(warehouse.id);
+        let retention_us = match is_named(RETENTION) {
+            true => value(RETENTION).unwrap_or(Ok(0)),
+            false => Ok(journal.retention_us),
+        };
+        let retention_us = retention_us.map_err(|why| Refusal::new(Reason::Invalid, why))?;
+        let longest_us = value(LONGEST_WRITE.0).and_then(Result::ok).unwrap_or(LONGEST_WRITE.1);
+        if (1..longest_us).contains(&retention_us) {
+            let message = format!(
+                "'{RETENTION}' = '{}' is shorter than running writers need: '{}' is {}. Choose a \
+                 longer retention, or lower that property if no writer takes so long",
+                duration::text(retention_us),
+                LONGEST_WRITE.0,
+                duration::text(longest_us)
+            );
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
+        if retention_us != journal.retention_us {
+            if journal.retention_us == 0 {
+                journal.floor = self.stamp;
+            }
+            self.sweep(warehouse.id, Journal { retention_us, ..journal }, u64::MAX);
+        }
+        Ok(())
+    }
+
+    /// Ends the history of a warehouse that is dropped. Only `force` drops its tags.
+    pub(super) fn end_history(
+        &mut self,
+        warehouse: &Warehouse,
+        force: bool,
+    ) -> Result<(), Refusal> {
+        let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
+        if journal.tags > 0 && !force {
+            let message = format!("Catalog {} has tags. Drop them, or use FORCE", warehouse.name);
+            return Err(Refusal::new(Reason::NotEmpty, message));
+        }
+        TAGS.delete_prefix(self.store, &warehouse.id);
+        TAG_ORDER.delete_prefix(self.store, &warehouse.id);
+        self.sweep(
+            warehouse.id,
+            Journal { retention_us: 0, tags: 0, last_tag: None, ..journal },
+            0,
+        );
+        Ok(())
+    }
+
+    pub(super) fn create_tag(
+        &mut self,
+        warehouse: u64,
+        name: String,
+        at: Option<Stamp>,
+    ) -> Result<(), Refusal> {
+        check_tag(&name)?;
+        let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
+        if TAGS.contains(self.store, &key) {
+            let message = format!("Tag '{name}' already exists");
+            return Err(Refusal::new(Reason::NamespaceExists, message));
+        }
+        // The floor stays, because the moment may be the oldest one.
+        let stored = JOURNALS.get(self.store, &warehouse.id);
+        let mut journal = stored.unwrap_or_else(|| self.journal(warehouse.id));
+        if journal.tags >= TAGS_MAX {
+            let message = format!("A catalog can have {TAGS_MAX} tags. Drop one first");
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        if at.is_some_and(|at| !moments::is_kept(self.store, warehouse.id, at.lsn)) {
+            return Err(Refusal::new(Reason::Conflict, "the moment is no longer kept"));
+        }
+        let (at, user) = (at.unwrap_or(self.stamp), self.context.caller.name.clone());
+        TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
+        TAG_ORDER.put(self.store, &(warehouse.id, at.lsn, name.clone()), &at.time_us);
+        journal.tags += 1;
+        (journal.last_tag, journal.version) = (journal.last_tag.max(Some(at.lsn)), self.stamp.lsn);
+        JOURNALS.put(self.store, &warehouse.id, &journal);
+        self.tell_of_tag(warehouse, &name, "create tag");
+        Ok(())
+    }
+
+    pub(super) fn drop_tag(&mut self, warehouse: u64, name: String) -> Result<(), Refusal> {
+        check_tag(&name)?;
+        let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
+        let Some(Tag { at, .. }) = TAGS.get(self.store, &key) else {
+            let message = format!("Unknown tag '{name}'. See SHOW TAGS FROM {}", warehouse.name);
+            return Err(Refusal::new(Reason::NoWarehouse, message));
+        };
+        TAGS.delete(self.store, &key);
+        TAG_ORDER.delete(self.store, &(warehouse.id, at.lsn, name.clone()));
+        let all = TAG_ORDER.prefix(&warehouse.id);
+        let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
+        let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
+        let journal = self.journal(warehouse.id);
+        self.sweep(warehouse.id, Journal { tags: journal.tags - 1, last_tag, ..journal }, at.lsn);
+        self.tell_of_tag(warehouse, &name, "drop tag");
+        Ok(())
+    }
+
+    fn tell_of_tag(&mut self, mut warehouse: Warehouse, tag: &str, action: &str) {
+        warehouse.name = format!("{}@{tag}", warehouse.name);
+        let event = Event { action, ..Event::default() };
+        self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
+    }
+
+    /// Removes tables from all moments before this one. Purges those that are dropped.
+    pub(super) fn erase(
+        &mut self,
+        warehouse: u64,
+        (levels, name): (&[String], &str),
+        tables: &[u64],
+    ) -> Result<(), Refusal> {
+        let warehouse = self.warehouse(warehouse)?;
+        let has_history = JOURNALS.contains(self.store, &warehouse.id);
+        for id in tables {
+            if has_history {
+                ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
+            }
+            let held: Vec<_> = HELD.scan_prefix(self.store, id).take(RELEASED_MAX).collect();
+            held.iter().for_each(|(key, _)| prune::release(self.store, key));
+            let dropped = removal::dropped(self.store, *id);
+            let definition = DEFINITIONS.get(self.store, id);
+            if let Some(((key, dropped), definition)) = dropped.zip(definition) {
+                let dropped =
+                    Dropped { purge: may_delete_files(&definition.properties), ..dropped };
+                DROPPED.put(self.store, &key, &dropped);
+                removal::end(self.store, self.stamp, key, &dropped);
+            }
+        }
+        if has_history {
+            self.sweep(warehouse.id, self.journal(warehouse.id), 0);
+        }
+        let live = tables.iter().find_map(|id| OBJECTS.get(self.store, id));
+        let on = live.map_or(Securable::catalog(warehouse.id), |one| one.securable(warehouse.id));
+        let event = Event { action: "erase table", ..Event::default() };
+        self.tell(on, &warehouse, levels, Some(name), &event);
+        Ok(())
+    }
+}
+
+/// Checks the name of a tag. It is a part of URLs, and must differ from times and positions.
+fn check_tag(name: &str) -> Result<(), Refusal> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
+    if begins && name.len() <= TAG_BYTES_MAX && name.chars().all(is_plain) {
+        return Ok(());
+    }
+    let message = format!(
+        "Incorrect tag name '{name}': it has up to {TAG_BYTES_MAX} letters, digits, _ and -, and \
+         begins with a letter"
+    );
+    Err(Refusal::new(Reason::Invalid, message))
+}

@@ -1,0 +1,73 @@
+//! Requests for a moment. Most are answered as for the present, from another store.
+
+use quorate_guest::{Evaluation, HttpAnswer};
+
+use super::routes::Operation;
+use super::{Call, Evaluated, reply};
+use crate::iceberg::delegation::{self, Keys};
+use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::moments::shown::{Shown, read_only};
+use crate::iceberg::prepare::{Found, Scope};
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::{answer, digest};
+
+impl Call<'_> {
+    /// Answers a request whose prefix names a moment. Returns `None` for any other.
+    pub(super) fn at_moment(&self, operation: Operation) -> Result<Option<Evaluated>, Refusal> {
+        let Scope { context, store, .. } = self.scope;
+        let Some(shown) = Shown::open(context, store, self.warehouse())? else { return Ok(None) };
+        if !operation.reads() {
+            return Ok(read_only(store, self.warehouse()).map(Err));
+        }
+        let (scope, variables) = (Scope { store: &shown, ..self.scope }, self.variables.clone());
+        let call = Call { scope, variables, moment: Some(&shown), ..*self };
+        Ok(Some(call.run(operation).or_else(|why| call.run_with_plus(operation, why))))
+    }
+
+    /// Returns the keys for a table if the caller gets any. Those for a moment only read.
+    pub(super) fn keys(&self, object: &Object) -> Option<Keys> {
+        let access = self.scope.access();
+        let keys = Keys::of(&access, object)?;
+        match self.moment {
+            Some(shown) => keys.for_moment(&access, shown.warehouse.id, object),
+            None => Some(keys),
+        }
+    }
+
+    /// Answers with a table or view of a moment. With `is_partial`, a table has only the snapshots
+    /// of its branches and tags.
+    pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
+        let source = shown.source(then);
+        let unreadable = |why: Refusal| {
+            let message = format!("{} cannot be read at this moment. {}", then.name, why.message);
+            Refusal::new(why.reason, message)
+        };
+        let Found::Content(document) = self.scope.metadata(&source).map_err(unreadable)? else {
+            return Ok(Evaluation::Read(vec![source.location]));
+        };
+        let json = match then.kind {
+            Kind::View => document.into_owned(),
+            Kind::Table if is_partial => {
+                shown.table(then, &document)?.without_history().to_json()?
+            }
+            Kind::Table => shown.table(then, &document)?.to_json()?,
+        };
+        let mark = digest::text(&digest::digest(&json));
+        let (etag, wants_keys) = (format!("\"{mark}\""), delegation::is_wanted(self.request));
+        let keys = wants_keys.then(|| self.keys(then)).flatten();
+        if keys.is_none() && self.knows(&etag) {
+            return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
+        }
+        // Engines cache by the location, and some read it. No file must answer with other content.
+        let location = match source == then.metadata {
+            true => source.location,
+            false => {
+                let whole = digest::text(&source.digest);
+                let (folder, number, lsn) = (&then.location, then.version, shown.past.lsn);
+                format!("{folder}/metadata/{number:05}-moment-{lsn}-{whole}.metadata.json")
+            }
+        };
+        let json = String::from_utf8(json).unwrap_or_default();
+        Ok(reply(answer::shown(Some(&location), &json, Some(etag), keys.as_ref())))
+    }
+}

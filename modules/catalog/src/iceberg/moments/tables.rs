@@ -1,0 +1,164 @@
+//! The documents of tables: what moments need of them, and how they were at a moment.
+
+use quorate_guest::{Codec, Key, ReadStore, WriteStore};
+
+use super::past::part;
+use super::undo::{self, decoded};
+use super::{ERASED, HELD, Held, JOURNALS, Journal, Past, TAG_ORDER, UNDO};
+use crate::iceberg::keys::OBJECTS;
+use crate::iceberg::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of};
+use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::keys::{Tail, tag};
+use crate::shared::model::Stamp;
+
+/// The parts of a document that have undo rows. Never change or reuse a number.
+const HEADS: u8 = 0;
+const REFS: u8 = 1;
+const PROPERTIES: u8 = 2;
+/// The number of commits after which one that removes nothing looks for holds that can end.
+const HOLD_COMMITS: u64 = 64;
+
+/// Returns the changed key for a part of a table's document.
+fn key(table: &Object, part: u8) -> Vec<u8> {
+    let mut key = vec![tag::DOCUMENT_PARTS];
+    (table.id, table.history.0, part).encode_key(&mut key);
+    key
+}
+
+/// Returns what the kept moments need of `table`, the present document of `object`. A snapshot that
+/// is current now is needed for a retention after `now_us`.
+pub fn needed(
+    store: &dyn ReadStore,
+    (warehouse, object): (u64, &Object),
+    table: &Table<'_>,
+    now_us: u64,
+) -> Needed {
+    let mut needed = Needed::default();
+    let Some(journal) = JOURNALS.get(store, &warehouse) else { return needed };
+    let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
+    let tags: Vec<_> = TAG_ORDER.scan_prefix(store, &warehouse).map(|(key, _)| key.1).collect();
+    for (part, present) in [(HEADS, table.heads().pack()), (REFS, table.own_refs().pack())] {
+        let rows = UNDO.scan_prefix(store, &Tail(key(object, part)));
+        let rows = rows.filter_map(|(Tail(key), undo)| {
+            Some((u64::from_be_bytes(*key.last_chunk()?), undo.time_us, undo.value?))
+        });
+        // A value is that of the moments from the change before it up to its own.
+        let mut from = erased;
+        for (lsn, time_us, value) in rows.chain([(u64::MAX, now_us, present)]) {
+            let is_tagged = tags.get(tags.partition_point(|tag| *tag < from));
+            let is_tagged = is_tagged.is_some_and(|tag| *tag < lsn);
+            let is_retained = journal.retention_us > 0 && journal.floor.lsn.max(from) < lsn;
+            from = from.max(lsn);
+            if !is_tagged && !is_retained {
+                continue;
+            }
+            let snapshots: Vec<_> = match part {
+                HEADS => {
+                    let heads: Heads = decoded(&value);
+                    needed.schemas.insert(heads.schema.0);
+                    needed.specs.insert(heads.spec.0);
+                    heads.current.into_iter().collect()
+                }
+                _ => snapshots_of(&decoded::<Refs>(&value)).collect(),
+            };
+            let until = (!is_tagged).then(|| super::prune::due_us(&journal, time_us));
+            for id in snapshots {
+                let known = needed.snapshots.entry(id).or_insert(until);
+                *known = known.zip(until).map(|(known, until)| known.max(until));
+                needed.retained.extend(is_retained.then_some(id));
+            }
+        }
+    }
+    needed
+}
+
+/// Takes back into `new` what moments need of `old`, the present document of `object`. Returns the
+/// [`earlier`](crate::iceberg::metadata::Effects::earlier) values for the commit, without which
+/// `apply` refuses it in a catalog with history.
+///
+/// # Errors
+/// Fails if `new` changes a tag of the catalog's own, or replaces a needed snapshot.
+pub fn keep<'a>(
+    store: &dyn ReadStore,
+    (warehouse, object): (u64, &Object),
+    old: &Table<'a>,
+    new: &mut Table<'a>,
+) -> Result<Option<Box<Earlier>>, Refusal> {
+    new.check_reserved(old)?;
+    let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
+    let may_release = old.holds().next().is_some()
+        && (object.version.is_multiple_of(HOLD_COMMITS)
+            || journal.as_ref().is_none_or(|journal| object.changed.lsn <= journal.version));
+    let removes = may_release || journal.is_some() && new.lacks_parts_of(old);
+    if removes {
+        new.keep(old, &needed(store, (warehouse, object), old, 0))?;
+    }
+    new.move_guard();
+    Ok(journal.map(|journal| {
+        let allowed_by = removes.then_some(journal.version);
+        Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })
+    }))
+}
+
+/// Stores the earlier values of a commit to a table as undo rows.
+///
+/// # Errors
+/// Fails if the history was switched on since the evaluation, or if a new tag may need what the
+/// commit removes.
+pub fn record_commit(
+    store: &mut dyn WriteStore,
+    now: Stamp,
+    (warehouse, object): (u64, &Object),
+    earlier: Option<&Earlier>,
+) -> Result<(), Refusal> {
+    let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
+    let Some(mut journal) = journal.filter(|_| object.kind == Kind::Table) else { return Ok(()) };
+    let is_allowed = |one: &&Earlier| one.allowed_by.is_none_or(|seen| seen == journal.version);
+    let Some(Earlier { heads, refs, properties, .. }) = earlier.filter(is_allowed) else {
+        let message = "the tags or the retention of the catalog have changed meanwhile";
+        return Err(Refusal::new(Reason::Conflict, message));
+    };
+    for (part, value) in [
+        (HEADS, Some(heads.pack())),
+        (REFS, refs.as_ref().map(Codec::pack)),
+        (PROPERTIES, properties.as_ref().map(Codec::pack)),
+    ] {
+        if value.is_some() {
+            undo::record(store, now, (warehouse, &mut journal), &key(object, part), value);
+        }
+    }
+    Ok(())
+}
+
+/// Returns the record whose document has the content of `then`, a record of a moment: the newest
+/// one of the same history of a table, or that of the view itself. `store` is the present.
+pub fn newest(store: &dyn ReadStore, then: &Object) -> Object {
+    let line = Held::line(then);
+    let live = OBJECTS.get(store, &then.id).filter(|live| Held::line(live) == line);
+    let held = || HELD.get(store, &(then.id, line)).map(|held| held.object);
+    live.or_else(held).unwrap_or_else(|| then.clone())
+}
+
+/// Returns a table as it was at a moment. `then` is its record there, and `table` is the document
+/// of its [`newest`] record. The result must not be stored, because its counters went back.
+///
+/// # Errors
+/// Fails if the document lacks something of that time.
+pub fn table_at<'a>(
+    past: &Past<'_>,
+    then: &Object,
+    table: Table<'a>,
+) -> Result<Table<'a>, Refusal> {
+    let Some(heads) = part::<Heads>(past, &key(then, HEADS)) else { return Ok(table) };
+    let (refs, values) = (part(past, &key(then, REFS)), part(past, &key(then, PROPERTIES)));
+    let mut table = table.rewound(&heads, refs, values).map_err(|why| {
+        let message = format!("Table {} cannot be read at this moment: {why}", then.name);
+        Refusal::new(Reason::NoFile, message)
+    })?;
+    table.format_version = u8::try_from(then.format).unwrap_or(table.format_version);
+    if newest(past.present, then).location != then.location {
+        table.location.clone_from(&then.location);
+    }
+    Ok(table)
+}
