@@ -45,6 +45,7 @@ const PUBLIC: &[&str] = &["foreign_key_constraints", "module_trusted_keys"];
 const CATALOG_PROPERTIES: &[&str] = &[
     "type",
     "comment",
+    "history.retention",
     "iceberg.catalog.warehouse",
     "iceberg.catalog.vended-credentials-enabled",
     "aws.s3.region",

@@ -28,6 +28,7 @@ use crate::shared::model::Stamp;
 
 mod past;
 pub mod prune;
+pub mod relation;
 mod resolve;
 pub mod shown;
 mod tables;

@@ -28,6 +28,7 @@ mod given;
 mod metadata;
 mod register;
 
+pub use commit::SHOWN_BYTES_MAX;
 pub use documents::obsolete_documents;
 pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 

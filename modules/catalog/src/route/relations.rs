@@ -7,6 +7,7 @@ use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
 use super::grants;
+use crate::iceberg::moments::relation as history;
 use crate::iceberg::sql::recycled;
 use crate::iceberg::{self, inventory};
 use crate::shared::changes::{self, DATABASE};
@@ -18,7 +19,7 @@ use crate::starrocks;
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
-    let own = [changes::describe(), grants::relation::describe()];
+    let own = [changes::describe(), grants::relation::describe(), history::describe()];
     system.chain(own).chain(inventory::describe()).collect()
 }
 
@@ -56,6 +57,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => {
             Ok(grants::relation::scan(access, constraints, cursor))
         }
+        (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
         (DATABASE, name) => inventory::scan(access, name, cursor),
         _ => starrocks::scan(access, name, constraints, cursor),
     }

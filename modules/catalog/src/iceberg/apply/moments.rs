@@ -10,6 +10,7 @@ use crate::iceberg::model::{Dropped, Warehouse};
 use crate::iceberg::moments::{
     self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
 };
+use crate::iceberg::owners::{self, Part};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal;
 use crate::shared::duration;
@@ -162,6 +163,15 @@ impl Change<'_> {
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
     }
 
+    /// Records an object as changed by this command, so that no later time names an earlier LSN.
+    fn mark(&mut self, warehouse: u64, id: u64) {
+        if let Some(mut journal) = JOURNALS.get(self.store, &warehouse).filter(Journal::is_on) {
+            let key = OBJECTS.stored_key(&id);
+            let value = self.store.get(&key);
+            moments::undo::record(self.store, self.stamp, (warehouse, &mut journal), &key, value);
+        }
+    }
+
     /// Removes tables from all moments before this one. Purges those that are dropped.
     pub(super) fn erase(
         &mut self,
@@ -174,14 +184,18 @@ impl Change<'_> {
         for id in tables {
             if has_history {
                 ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
+                self.mark(warehouse.id, *id);
             }
             let held: Vec<_> = HELD.scan_prefix(self.store, id).take(RELEASED_MAX).collect();
             held.iter().for_each(|(key, _)| prune::release(self.store, key));
             let dropped = removal::dropped(self.store, *id);
             let definition = DEFINITIONS.get(self.store, id);
             if let Some(((key, dropped), definition)) = dropped.zip(definition) {
-                let dropped =
-                    Dropped { purge: may_delete_files(&definition.properties), ..dropped };
+                let others = owners::within(self.store, Part::Locations, &dropped.object.location);
+                // In a folder that it shares with its successor, its files are that one's garbage.
+                let is_alone = others.iter().all(|other| other == id);
+                let purge = is_alone && may_delete_files(&definition.properties);
+                let dropped = Dropped { purge, ..dropped };
                 DROPPED.put(self.store, &key, &dropped);
                 removal::end(self.store, self.stamp, key, &dropped);
             }

@@ -5,9 +5,9 @@ use quorate_guest::{Evaluation, HttpAnswer};
 use super::routes::Operation;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::delegation::{self, Keys};
-use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::model::Object;
 use crate::iceberg::moments::shown::{Shown, read_only};
-use crate::iceberg::prepare::{Found, Scope};
+use crate::iceberg::prepare::{Found, SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{answer, digest};
 
@@ -34,8 +34,8 @@ impl Call<'_> {
         }
     }
 
-    /// Answers with a table or view of a moment. With `is_partial`, a table has only the snapshots
-    /// of its branches and tags.
+    /// Answers with a table that has changed since a moment. With `is_partial`, it has only the
+    /// snapshots of its branches and tags.
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
@@ -45,13 +45,16 @@ impl Call<'_> {
         let Found::Content(document) = self.scope.metadata(&source).map_err(unreadable)? else {
             return Ok(Evaluation::Read(vec![source.location]));
         };
-        let json = match then.kind {
-            Kind::View => document.into_owned(),
-            Kind::Table if is_partial => {
-                shown.table(then, &document)?.without_history().to_json()?
-            }
-            Kind::Table => shown.table(then, &document)?.to_json()?,
-        };
+        let table = shown.table(then, &document)?;
+        let json = if is_partial { table.without_history() } else { table }.to_json()?;
+        if json.len() > SHOWN_BYTES_MAX {
+            let message = format!(
+                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this moment. Let the \
+                 engine ask for snapshots=refs",
+                then.name
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
         let mark = digest::text(&digest::digest(&json));
         let (etag, wants_keys) = (format!("\"{mark}\""), delegation::is_wanted(self.request));
         let keys = wants_keys.then(|| self.keys(then)).flatten();
@@ -59,14 +62,9 @@ impl Call<'_> {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
         // Engines cache by the location, and some read it. No file must answer with other content.
-        let location = match source == then.metadata {
-            true => source.location,
-            false => {
-                let whole = digest::text(&source.digest);
-                let (folder, number, lsn) = (&then.location, then.version, shown.past.lsn);
-                format!("{folder}/metadata/{number:05}-moment-{lsn}-{whole}.metadata.json")
-            }
-        };
+        let (folder, number, lsn) = (&then.location, then.version, shown.past.lsn);
+        let whole = digest::text(&source.digest);
+        let location = format!("{folder}/metadata/{number:05}-moment-{lsn}-{whole}.metadata.json");
         let json = String::from_utf8(json).unwrap_or_default();
         Ok(reply(answer::shown(Some(&location), &json, Some(etag), keys.as_ref())))
     }

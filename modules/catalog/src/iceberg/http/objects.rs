@@ -49,10 +49,10 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
-        if let Some(shown) = self.moment {
+        if let Some(shown) = self.moment.filter(|shown| shown.source(&object) != object.metadata) {
             return self.load_at(shown, &object, is_partial);
         }
-        let keys = Keys::wanted(self.request, &self.scope.access(), &object);
+        let keys = delegation::is_wanted(self.request).then(|| self.keys(&object)).flatten();
         let etag = answer::etag(&object, is_partial);
         // The keys that the client knows may have expired, although the metadata is the same.
         if keys.is_none() && self.knows(&etag) {

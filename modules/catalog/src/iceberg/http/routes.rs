@@ -145,7 +145,7 @@ fn is_variable(part: &str) -> bool {
 /// Returns the offered operations as clients compare them, for example
 /// `GET /v1/{prefix}/namespaces`. A moment offers only those that read.
 pub fn endpoints(is_moment: bool) -> impl Iterator<Item = String> {
-    let offered = ROUTES.iter().filter(|(.., operation)| {
+    let offered = ROUTES.iter().filter(move |(.., operation)| {
         operation.is_some_and(|one| one != Operation::Config && (!is_moment || one.reads()))
     });
     let own = offered.map(|(method, template, _)| format!("{method} {template}"));

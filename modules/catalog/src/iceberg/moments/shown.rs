@@ -87,7 +87,8 @@ impl<'a> Shown<'a> {
     fn grant(&self, key: &[u8]) -> Option<Vec<u8>> {
         let (on, grantee) = <(Securable, u64)>::decode_key(&mut &key[1..]).ok()?;
         let today = (![0, ALL].contains(&on.object)).then(|| self.moved(on.object, on.database));
-        self.past.get(&GRANTS.stored_key(&(today.flatten().unwrap_or(on), grantee)))
+        let key = (today.flatten().unwrap_or(on), grantee);
+        GRANTS.get(self.past.present, &key).map(|grant| grant.pack())
     }
 
     /// Returns false for a table or view that has moved to a database where the caller may not read

@@ -87,7 +87,7 @@ pub(super) fn has_tag(store: &dyn ReadStore, warehouse: u64, from: u64, to: u64)
 
 /// Stores the value that a key had before the running command, unless an undo row has it for all
 /// kept moments already.
-pub(super) fn record(
+pub fn record(
     store: &mut dyn WriteStore,
     now: Stamp,
     (warehouse, journal): (u64, &mut Journal),

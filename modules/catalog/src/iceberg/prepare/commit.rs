@@ -24,7 +24,7 @@ use crate::shared::grants::Securable;
 /// for a request.
 const TABLES_MAX: usize = 128;
 /// The size of metadata that the module itself puts into an answer, in bytes.
-const SHOWN_BYTES_MAX: usize = 24 << 20;
+pub const SHOWN_BYTES_MAX: usize = 24 << 20;
 /// The privileges of which a caller needs one for any update.
 const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];
 

@@ -50,7 +50,10 @@ fn object_type(is_view: bool) -> ObjectType {
 fn catalog(scope: &Scope<'_>, name: Option<&String>) -> Result<(Securable, String), Failure> {
     let catalog = choose(scope, name.map(String::as_str))?;
     let (id, name) = catalog.identity();
-    Ok((Securable::catalog(id), name.to_owned()))
+    match iceberg::moments::shown::read_only(scope.store, name) {
+        Some(refusal) => Err(refusal.into()),
+        None => Ok((Securable::catalog(id), name.to_owned())),
+    }
 }
 
 fn database(scope: &Scope<'_>, name: &DatabaseName) -> Result<(Securable, String), Failure> {

@@ -1,0 +1,45 @@
+//! The relation `quorate.history`: how far back each catalog can be read.
+
+use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
+
+use super::{JOURNALS, TAG_ORDER};
+use crate::iceberg::keys::WAREHOUSES;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::duration;
+use crate::shared::grants::{Access, Securable};
+
+/// The name of the relation.
+pub const NAME: &str = "history";
+/// The number of catalogs that are visited for one page.
+const PAGE_ROWS: u32 = 100;
+
+/// Returns the description for the host.
+pub fn describe() -> Relation {
+    let columns = vec![
+        RelationColumn::new("Catalog", ColumnType::Text),
+        RelationColumn::new("Retention", ColumnType::Text),
+        RelationColumn::new("RetainedSince", ColumnType::Timestamp),
+        RelationColumn::new("Tags", ColumnType::UInt),
+        RelationColumn::new("OldestTagTime", ColumnType::Timestamp),
+    ];
+    Relation { name: RelationName::new(DATABASE, NAME), columns }
+}
+
+/// Returns one page, with the catalogs that keep moments and that the caller sees.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let (store, page) = (access.store, JOURNALS.page(access.store, cursor, PAGE_ROWS));
+    let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
+    let rows = page.entries.into_iter().filter_map(|(id, journal)| {
+        let is_shown = journal.is_on() && access.sees(Securable::catalog(id));
+        let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));
+        Some(vec![
+            WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
+            duration::text(journal.retention_us).into(),
+            time(since),
+            Value::UInt(journal.tags),
+            time(TAG_ORDER.scan_prefix(store, &id).next().map(|(_, time_us)| time_us)),
+        ])
+    });
+    RelationPage { rows: rows.collect(), next: page.next }
+}
