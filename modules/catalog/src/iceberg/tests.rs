@@ -10,6 +10,7 @@ mod guards;
 mod hostile;
 mod idempotency;
 mod migration;
+mod moments;
 mod namespaces;
 mod properties;
 mod races;

@@ -1,0 +1,128 @@
+//! What moments need stays, and goes when they do.
+
+use super::*;
+
+fn expire(client: &mut Client, ids: &[i64]) -> Value {
+    let body = update(json!({ "action": "remove-snapshots", "snapshot-ids": ids }));
+    client.done("POST", ORDERS, &body).body["metadata"].take()
+}
+
+fn refs(metadata: &Value) -> Vec<&str> {
+    metadata["refs"].as_object().unwrap().keys().map(String::as_str).collect()
+}
+
+/// Returns the states in the inventory.
+fn states(client: &Client) -> Vec<quorate_guest::Value> {
+    let rows = client.harness.rows("quorate.warehouse_tables", &[]).unwrap();
+    rows.into_iter().map(|mut row| row.remove(3)).collect()
+}
+
+#[test]
+fn an_expiry_leaves_the_retained_ancestors_without_a_hole() {
+    let mut client = with_snapshots(2);
+    client.run_as_root(&[RETAIN]);
+    let mut both = append(Some(2), 3);
+    let more = append(Some(3), 4)["updates"].take();
+    both["updates"].as_array_mut().unwrap().extend(more.as_array().unwrap().clone());
+    client.done("POST", ORDERS, &both);
+    let table = expire(&mut client, &[1, 2, 3]);
+    assert_eq!((snapshots(&table), refs(&table)), (vec![2, 3, 4], vec!["main"]));
+    assert_eq!(table["snapshot-log"].as_array().unwrap().len(), 2);
+    pass(&mut client, 8 * DAY_US);
+    assert_eq!(snapshots(&expire(&mut client, &[2, 3])), [4]);
+}
+
+#[test]
+fn a_snapshot_behind_a_hole_has_a_tag_and_goes_with_it() {
+    let mut client = with_snapshots(2);
+    client.run_as_root(&[TAG]);
+    grow(&mut client, 3..=4);
+    let table = expire(&mut client, &[1, 2, 3]);
+    assert_eq!((snapshots(&table), refs(&table)), (vec![2, 4], vec!["main", "quorate-moment-2"]));
+    let then = metadata(&mut client, &at("t", "orders"));
+    assert_eq!((snapshots(&then), refs(&then)), (vec![2], vec!["main"]));
+    for change in [
+        json!({ "action": "remove-snapshot-ref", "ref-name": "quorate-moment-2" }),
+        json!({ "action": "set-snapshot-ref", "ref-name": "quorate-moment-2", "type": "tag",
+            "snapshot-id": 4 }),
+    ] {
+        assert_eq!(client.refused("POST", ORDERS, &update(change)).0, 400);
+    }
+
+    client.run_as_root(&[UNTAG]);
+    grow(&mut client, 5..=6);
+    let table = metadata(&mut client, ORDERS);
+    assert_eq!(snapshots(&table), [4, 5, 6]);
+    let guard = refs(&table)[1];
+    assert!(guard.starts_with("quorate-moment-guard-"), "{guard}");
+    assert_eq!(table["refs"][guard]["snapshot-id"], 6);
+    pass(&mut client, DAY_US);
+    grow(&mut client, 7..=7);
+    assert_eq!(refs(&metadata(&mut client, ORDERS)), ["main"]);
+    client.check();
+}
+
+#[test]
+fn a_schema_stays_while_a_moment_has_it() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[TAG, "ALTER TABLE lake.shop.orders DROP COLUMN name"]);
+    client.done("POST", ORDERS, &update(json!({ "action": "remove-schemas", "schema-ids": [0] })));
+    let then = metadata(&mut client, &at("t", "orders"));
+    assert_eq!(then["schemas"][0]["fields"][1]["name"], "name");
+}
+
+#[test]
+fn a_purged_table_keeps_its_files_and_folder_until_its_tag_goes() {
+    let mut client = with_snapshots(1);
+    client.run_as_root(&[TAG, "DROP TABLE lake.shop.orders FORCE"]);
+    pass(&mut client, 100 * DAY_US);
+    assert_eq!(states(&client), ["DROPPED".into()]);
+    assert!(client.folders().iter().any(|row| row.contains("TABLE DROPPED")));
+    assert_eq!(client.harness.store.jobs().count(), 0);
+    client.run_as_root(&[UNTAG]);
+    pass(&mut client, 0);
+    assert_eq!(states(&client), ["PURGED".into()]);
+    client.check();
+}
+
+#[test]
+fn a_replaced_table_is_read_from_its_own_last_document_or_fails() {
+    let mut client = with_snapshots(1);
+    let first = client.get(ORDERS).text("/metadata-location").to_owned();
+    grow(&mut client, 2..=2);
+    client.run_as_root(&[TAG]);
+    grow(&mut client, 3..=3);
+    let last = client.get(ORDERS).text("/metadata-location").to_owned();
+    let body = json!({ "name": "orders", "metadata-location": first, "overwrite": true });
+    client.done("POST", "/v1/lake/namespaces/shop/register", &body);
+    pass(&mut client, 0);
+    assert_eq!(states(&client), ["LIVE".into(), "DROPPED".into()]);
+    assert_eq!(snapshots(&metadata(&mut client, &at("t", "orders"))), [1, 2]);
+    assert_eq!(client.harness.rows("lake@t.shop.orders$snapshots", &[]).unwrap().len(), 2);
+    client.check();
+    client.harness.documents.remove(&last);
+    let (status, _, message) = client.refused("GET", &at("t", "orders"), &Value::Null);
+    assert!(status == 404 && message.contains("cannot be read at this moment"), "{message}");
+}
+
+#[test]
+fn an_erased_table_is_in_no_earlier_moment() {
+    let mut client = with_snapshots(1);
+    for name in ["gone", "old", "other"] {
+        client.create(name);
+    }
+    client.run_as_root(&[RETAIN, TAG, "DROP TABLE lake.shop.gone"]);
+    client.run_as_root(&["ALTER TABLE lake.shop.old RENAME new"]);
+    grow(&mut client, 2..=2);
+    for name in ["orders", "gone", "old"] {
+        client.run_as_root(&[&format!("ERASE TABLE lake.shop.{name} FROM HISTORY")]);
+        assert_eq!(client.get(&at("t", name)).status, 404);
+    }
+    pass(&mut client, 1_000_000);
+    let listed = client.get("/v1/lake@t/namespaces/shop/tables").body;
+    assert_eq!(listed["identifiers"], json!([{ "namespace": ["shop"], "name": "other" }]));
+    assert_eq!(client.get(&at("2026-01-01T12:00:01Z", "new")).status, 200);
+    assert_eq!(snapshots(&expire(&mut client, &[1])), [2]);
+    assert_eq!(states(&client)[3..], ["PURGED".into()]);
+    client.check();
+}
