@@ -19,7 +19,7 @@ use crate::starrocks;
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
-    let own = [changes::describe(), grants::relation::describe(), history::describe()];
+    let own = [changes::describe(), history::describe(), grants::relation::describe()];
     system.chain(own).chain(inventory::describe()).collect()
 }
 

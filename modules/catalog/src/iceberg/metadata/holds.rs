@@ -5,7 +5,8 @@
 //! those files, which is wrong if a snapshot is not in the unbroken ancestry of `main`. Releases
 //! such as 1.4 take that way whenever the table has only one branch or tag. Hence two kinds of tags:
 //!
-//! - A *hold* refers to each kept snapshot outside of that ancestry. Both go in the same commit.
+//! - A *hold* refers to each kept snapshot outside of that ancestry. Both go in the same commit,
+//!   unless the snapshot was only rolled back.
 //! - After that, a *guard* follows `main` for a day, for an expiry that has still seen the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,8 @@ use super::table::{Numbered, Table};
 const RESERVED: &str = "quorate-moment-";
 /// The beginning of the name of a guard. The time of its end follows, in milliseconds since 1970.
 const GUARD: &str = "quorate-moment-guard-";
+/// The end of the name of a hold whose snapshot is no ancestor of `main`, and has not expired.
+const ASIDE: &str = "-aside";
 /// The time for which a guard stays, in milliseconds.
 const GUARD_MS: i64 = 86_400_000;
 
@@ -101,7 +104,7 @@ impl<'a> Table<'a> {
             })?;
             if !is_needed(&id) {
                 self.refs.remove(name);
-                released.insert(id);
+                released.insert((id, !name.ends_with(ASIDE)));
             }
         }
         let present: BTreeMap<_, _> = self.snapshots.iter().map(|one| (one.id, one)).collect();
@@ -118,14 +121,30 @@ impl<'a> Table<'a> {
         let back = self.take_back(old, &back);
         self.take_layout(old, needed, &back);
 
-        let line: BTreeSet<_> = self.ancestry(MAIN).collect();
-        for id in back.difference(&line) {
-            self.refs.insert(format!("{RESERVED}{id}"), tag(*id));
-        }
+        self.hold(needed, &back, &line.into_iter().collect());
         if !released.is_empty() {
-            self.release(released);
+            self.release(
+                released.into_iter().filter_map(|(id, goes)| goes.then_some(id)).collect(),
+            );
         }
         Ok(())
+    }
+
+    /// Gives a hold to the needed snapshots outside of the unbroken ancestry of `main`. `back` are
+    /// those that the commit wanted to remove, and `line` is the ancestry without its removals.
+    fn hold(&mut self, needed: &Needed, back: &BTreeSet<i64>, line: &BTreeSet<i64>) {
+        let unbroken: BTreeSet<_> = self.ancestry(MAIN).collect();
+        let mut referred: BTreeSet<_> = self.refs.values().map(|one| one.snapshot_id).collect();
+        let branches = self.refs.iter().filter(|(name, one)| one.is_branch && *name != MAIN);
+        referred.extend(branches.flat_map(|(name, _)| self.ancestry(name)));
+        for id in self.snapshots.iter().map(|one| one.id).filter(|id| !unbroken.contains(id)) {
+            let is_needed = needed.snapshots.contains_key(&id);
+            if back.contains(&id) || is_needed && line.contains(&id) {
+                self.refs.insert(format!("{RESERVED}{id}"), tag(id));
+            } else if is_needed && !referred.contains(&id) {
+                self.refs.insert(format!("{RESERVED}{id}{ASIDE}"), tag(id));
+            }
+        }
     }
 
     /// Returns the ancestry of `main` as it would be if no snapshot of `old` had been removed.

@@ -63,6 +63,22 @@ fn a_snapshot_behind_a_hole_has_a_tag_and_goes_with_it() {
 }
 
 #[test]
+fn a_needed_snapshot_gets_a_tag_also_if_the_expiry_spares_it() {
+    let mut client = with_snapshots(1);
+    client.run_as_root(&[TAG]);
+    grow(&mut client, 2..=4);
+    client.run_as_root(&["CREATE TAG u ON CATALOG lake"]);
+    let back = json!({ "action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
+        "snapshot-id": 3 });
+    client.done("POST", ORDERS, &update(back));
+    let table = expire(&mut client, &[2]);
+    assert_eq!(refs(&table), ["main", "quorate-moment-1", "quorate-moment-4-aside"]);
+    client.run_as_root(&[UNTAG, "DROP TAG u ON CATALOG lake"]);
+    let table = client.done("POST", ORDERS, &set(json!({ "a": "b" }))).body["metadata"].take();
+    assert_eq!((snapshots(&table), refs(&table).len()), (vec![3, 4], 2));
+}
+
+#[test]
 fn a_schema_stays_while_a_moment_has_it() {
     let mut client = Client::with_table();
     client.run_as_root(&[TAG, "ALTER TABLE lake.shop.orders DROP COLUMN name"]);
