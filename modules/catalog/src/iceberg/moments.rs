@@ -1,9 +1,9 @@
 //! The earlier states of a catalog. A *moment* is the state after all commands with one LSN.
 //!
-//! While a catalog has a retention or a tag, a [`Recorder`] stores the earlier value of each changed
-//! name, namespace, object and definition as an *undo row*. The value at a moment is that of the
-//! first undo row after it, or else the present one. [`Past`] is a store that reads so, and the
-//! code for the present works on it unchanged.
+//! While a catalog has a retention or a tag, a [`Recorder`] stores the earlier value of each
+//! changed name, namespace, object and definition as an *undo row*. The value at a moment is that
+//! of the first undo row after it, or else the present one. [`Past`] is a store that reads so, and
+//! the code for the present works on it unchanged.
 //!
 //! The branches and properties of a table are only in its document. So a commit carries their
 //! earlier values, which become undo rows too. [`table_at`] puts them into the newest document, in

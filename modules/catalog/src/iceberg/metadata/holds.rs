@@ -3,11 +3,11 @@
 //! Engines load the table again after an expiry, and delete the files of the snapshots that are
 //! gone then. So a snapshot that stays keeps its files. But Java's library has a quick way to find
 //! those files, which is wrong if a snapshot is not in the unbroken ancestry of `main`. Releases
-//! such as 1.4 take that way whenever the table has only one branch or tag. Hence two kinds of tags:
+//! such as 1.4 take that way whenever the table has only one branch or tag. Hence two tags:
 //!
 //! - A *hold* refers to each kept snapshot outside of that ancestry. Both go in the same commit,
 //!   unless the snapshot was only rolled back.
-//! - After that, a *guard* follows `main` for a day, for an expiry that has still seen the snapshot.
+//! - After that, a *guard* follows `main` for a day, for an expiry that has seen the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -115,7 +115,7 @@ pub fn record(
 pub struct Recorder<'a> {
     store: &'a mut dyn WriteStore,
     now: Stamp,
-    /// Whether any warehouse has a journal, once that was read.
+    /// True if any warehouse has a journal, once that was read.
     has_journals: Option<bool>,
     /// The warehouses and levels of the namespaces that were read.
     places: BTreeMap<u64, (u64, Vec<String>)>,

@@ -270,8 +270,7 @@ fn a_catalog_of_an_earlier_release_keeps_its_name_and_properties() {
     let mut lake = crate::iceberg::keys::warehouse(&client.harness.store, "lake").unwrap();
     lake.properties.insert("history.retention".to_owned(), "for ever".to_owned());
     crate::iceberg::keys::WAREHOUSES.put(&mut client.harness.store, &lake.id, &lake);
-    client.harness.store.savepoint();
-    client.run_as_root(&["ALTER CATALOG lake SET ('comment' = 'old')"]);
+    client.harness.evaluate(Request::Text("ALTER CATALOG lake SET ('comment' = 'old')")).unwrap();
     client.done("GET", TABLES, &Value::Null);
     assert_eq!(rows_of_moments(&client), 0);
 }

@@ -1,4 +1,4 @@
-//! What moments need stays, and goes when they do.
+//! Snapshots and files that stay as long as moments need them.
 
 use super::*;
 
