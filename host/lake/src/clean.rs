@@ -55,7 +55,7 @@ pub struct Amount {
 }
 
 impl Amount {
-    fn add(&mut self, file: &Listed) {
+    pub(crate) fn add(&mut self, file: &Listed) {
         self.files += 1;
         self.bytes = self.bytes.saturating_add(file.bytes);
     }
@@ -84,11 +84,35 @@ pub struct Observer<'a> {
     pub garbage: &'a mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
 }
 
+/// Limits a clean-up to a part of the warehouse.
+pub(crate) trait Scope: Sync {
+    /// Returns whether garbage at this place may go, as of the last look at the catalog.
+    fn allows(&self, _file: &Place) -> bool {
+        true
+    }
+
+    /// Gets each file that would probably be deleted if it were older.
+    fn postpone(&self, _file: &Listed) {}
+}
+
+/// The whole warehouse.
+impl Scope for () {}
+
 /// Finds the files that no table needs, and deletes them if this is wanted.
 ///
 /// # Errors
 /// If the tables or the files cannot be listed. Files that were deleted until then were garbage.
 pub async fn clean(
+    store: &dyn Store,
+    catalog: &mut impl Catalog,
+    wanted: &Wanted,
+    observer: Observer<'_>,
+) -> anyhow::Result<Summary> {
+    clean_within(&(), store, catalog, wanted, observer).await
+}
+
+pub(crate) async fn clean_within(
+    scope: &dyn Scope,
     store: &dyn Store,
     catalog: &mut impl Catalog,
     wanted: &Wanted,
@@ -100,9 +124,14 @@ pub async fn clean(
     let see = &mut |file: &Listed| {
         listed += 1;
         (observer.progress)(Progress::Files(listed));
-        if file.created_us < wanted.before_us && !alive.contains(&file.place) {
+        if alive.contains(&file.place) || !scope.allows(&file.place) {
+            return Ok(true);
+        }
+        if file.created_us < wanted.before_us {
             mixed.extend(alive.owners.chosen_after(file).cloned());
             old.push(file)?;
+        } else if alive.reason_to_keep(file, false).is_none_or(|kept| kept == Kept::Staged) {
+            scope.postpone(file);
         }
         Ok(true)
     };
@@ -113,7 +142,7 @@ pub async fn clean(
     alive.recall(mixed).await;
 
     let summary = Summary { unknown_tables, ..Summary::default() };
-    let mut sweep = Sweep { alive, wanted, observer, summary };
+    let mut sweep = Sweep { alive, scope, wanted, observer, summary };
     let (mut old, mut last) = (old.read()?, Vec::new());
     while sweep.summary.failures.len() < FAILURES_MAX {
         let batch = old.by_ref().take(BATCH).collect::<Result<Vec<_>, _>>()?;
@@ -155,6 +184,7 @@ async fn catch_up(alive: &mut Alive<'_>, catalog: &mut impl Catalog) -> anyhow::
 /// The part of a run that deletes.
 struct Sweep<'a, 'b> {
     alive: Alive<'a>,
+    scope: &'a dyn Scope,
     wanted: &'a Wanted,
     observer: Observer<'b>,
     summary: Summary,
@@ -162,9 +192,10 @@ struct Sweep<'a, 'b> {
 
 impl Sweep<'_, '_> {
     async fn batch(&mut self, files: Vec<Listed>) -> anyhow::Result<()> {
-        let Self { alive, wanted, observer, summary } = self;
+        let Self { alive, scope, wanted, observer, summary } = self;
         let (alive, wanted) = (&*alive, *wanted);
-        let files: Vec<_> = files.into_iter().filter(|file| !alive.contains(&file.place)).collect();
+        let may_go = |file: &Listed| !alive.contains(&file.place) && scope.allows(&file.place);
+        let files: Vec<_> = files.into_iter().filter(may_go).collect();
         let removals = files.into_iter().map(|file: Listed| async move {
             let kept = remove(alive, wanted, &file).await;
             (file, kept)

@@ -11,6 +11,8 @@
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
+//! | [`statements`], [`rows`] | ask a frontend for its tables |
+//! | [`worker`] | claims tasks of maintenance, and runs them |
 
 mod alive;
 pub mod avro;
@@ -25,10 +27,13 @@ mod paths;
 mod place;
 mod reader;
 mod references;
+pub mod rows;
+pub mod statements;
 mod store;
 mod survey;
 #[cfg(test)]
 mod testing;
+pub mod worker;
 
 pub use alive::{Doubt, Kept};
 pub use inventory::{Catalog, Folder, Inventory, Role, State, Table};

@@ -16,6 +16,11 @@ pub trait Store: Send + Sync {
     /// if it is larger than [`FILE_BYTES_MAX`].
     fn read<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<Bytes>>>;
 
+    /// Returns the size of a file in bytes, or `None` if only a read can tell.
+    fn size<'a>(&'a self, _file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<u64>>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
     /// Returns the files below a folder, at any depth and in any order.
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>>;
 

@@ -1,26 +1,22 @@
 //! Reads all warehouses, tables and folders of a cluster by one query, and so at one position of
 //! the log.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
 
 use anyhow::{Context, bail, ensure};
-use quorate_lake::{Folder, Inventory, Place, Role, State, Table};
+use quorate_sql::quote_string;
 use quorate_wire::errors;
 
-use crate::client::{Client, latest_rows};
-use crate::table;
-
-/// Time limit for one statement.
-const TIMEOUT: Duration = Duration::from_secs(300);
+use crate::statements::{self, Reading, Statements, is_error};
+use crate::{Folder, Inventory, Place, Role, State, Table};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
     '-' AS Detail FROM quorate.warehouses UNION ALL \
     SELECT 'TABLE', Name, Type, State, Location, MetadataLocation FROM quorate.warehouse_tables";
-/// The rows of the index of folders, which older catalogs lack. The role of a chosen folder is
+/// The columns of the index of folders, which older catalogs lack. The role of a chosen folder is
 /// followed by the time of the choice.
-const FOLDERS: &str = " UNION ALL \
-    SELECT 'FOLDER', Name, Type, State, Location, CONCAT_WS(' ', Role, ChosenMs) \
+const FOLDERS: &str = "Name, Type, State, Location, CONCAT_WS(' ', Role, ChosenMs) \
     FROM quorate.warehouse_folders";
 const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
 
@@ -30,26 +26,49 @@ type Row = [String; 6];
 /// Returns the inventory, and the name of the catalog of each of its warehouses. Sees everything
 /// that was acknowledged before: an older state would lack tables whose files are old enough to be
 /// deleted.
-pub async fn read(client: &mut Client) -> anyhow::Result<(Inventory, Vec<String>)> {
+///
+/// # Errors
+/// If the frontend refuses the query, or sends only a part of the rows.
+pub async fn read(client: &dyn Statements) -> anyhow::Result<(Inventory, Vec<String>)> {
     let lacks_index = |error: &anyhow::Error| {
-        let text = error.to_string();
-        text.starts_with(&format!("ERROR {} ", errors::UNKNOWN_TABLE.number))
-            && text.contains("warehouse_folders")
+        is_error(error, errors::UNKNOWN_TABLE) && error.to_string().contains("warehouse_folders")
     };
-    let rows = match all(client, &format!("{TABLES}{FOLDERS}")).await {
+    let rows = match all(client, &format!("{TABLES} UNION ALL SELECT 'FOLDER', {FOLDERS}")).await {
         Err(error) if lacks_index(&error) => all(client, TABLES).await?,
         rows => rows?,
     };
     parse(rows)
 }
 
+/// Returns the inventory, and for each folder of a table or view whether the running task of a
+/// catalog may delete there. If a folder has several owners, all must agree.
+pub(crate) async fn read_for_task(
+    client: &dyn Statements,
+    catalog: &str,
+) -> anyhow::Result<(Inventory, BTreeMap<Place, bool>)> {
+    let catalog = quote_string(catalog);
+    let part =
+        format!("CASE WHEN Cleaned = 1 AND `Catalog` = {catalog} THEN 'CLEANED' ELSE 'FOLDER' END");
+    let rows = all(client, &format!("{TABLES} UNION ALL SELECT {part}, {FOLDERS}")).await?;
+    let mut cleaned = BTreeMap::new();
+    for [part, _, kind, _, location, _] in &rows {
+        if ["CLEANED", "FOLDER"].contains(&part.as_str())
+            && kind != "DATABASE"
+            && let Ok(place) = Place::parse(location)
+        {
+            *cleaned.entry(place).or_insert(true) &= part == "CLEANED";
+        }
+    }
+    Ok((parse(rows)?.0, cleaned))
+}
+
 /// Returns all rows of a query. The variable `sql_select_limit` cuts each result without a warning,
 /// so the rows come with their number. If some are missing, all are fetched again, packed into one.
-async fn all(client: &mut Client, query: &str) -> anyhow::Result<Vec<Row>> {
+async fn all(client: &dyn Statements, query: &str) -> anyhow::Result<Vec<Row>> {
     let total = format!("(SELECT COUNT(*) FROM ({query}) AS counted) AS Total");
-    let found =
-        latest_rows(client, &format!("SELECT *, {total} FROM ({query}) AS found"), TIMEOUT).await?;
-    let cell = |row, column: &str| table::cell(&found, row, column).unwrap_or_default();
+    let counted = format!("SELECT *, {total} FROM ({query}) AS found");
+    let found = client.run(&counted, Reading::Latest).await?;
+    let cell = |row: &[_], column: &str| statements::cell(&found, row, column).unwrap_or_default();
     if found.rows.first().is_some_and(|row| cell(row, "Total") == found.rows.len().to_string()) {
         return Ok(found.rows.iter().map(|row| COLUMNS.map(|column| cell(row, column))).collect());
     }
@@ -60,8 +79,8 @@ async fn all(client: &mut Client, query: &str) -> anyhow::Result<Vec<Row>> {
     );
     let advice = "the frontend does not send the whole list of tables; SET GLOBAL \
                   sql_select_limit = DEFAULT, and repeat the command";
-    let found = latest_rows(client, &packed, TIMEOUT).await.context(advice)?;
-    let cell = |column| table::cell(&found, found.rows.first()?, column);
+    let found = client.run(&packed, Reading::Latest).await.context(advice)?;
+    let cell = |column| statements::cell(&found, found.rows.first()?, column);
     let rows = unpack(&cell("Packed").unwrap_or_default());
     rows.filter(|rows| cell("Total") == Some(rows.len().to_string())).context(advice)
 }
