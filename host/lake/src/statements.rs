@@ -2,8 +2,7 @@
 
 use anyhow::anyhow;
 use futures_util::future::BoxFuture;
-use quorate_wire::errors::{self, Entry};
-use quorate_wire::{Failure, Rows, Value};
+use quorate_wire::{ErrorCode, Failure, Rows, Value, errors};
 
 /// The state from which a statement is answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,15 +26,22 @@ pub fn refusal(failure: &Failure) -> anyhow::Error {
 }
 
 /// Returns whether a frontend has sent this error.
-pub(crate) fn is_error(error: &anyhow::Error, entry: Entry) -> bool {
-    error.to_string().starts_with(&format!("ERROR {} ", entry.number))
+pub(crate) fn is_error(error: &anyhow::Error, code: ErrorCode) -> bool {
+    error.to_string().starts_with(&format!("ERROR {} ({})", code.number, code.sqlstate))
 }
 
 /// Returns whether an error tells only that the cluster did not answer.
-pub(crate) fn is_transient(error: &anyhow::Error) -> bool {
-    use errors::{BUSY, NO_LEADER, OUTCOME_UNKNOWN, SHUTTING_DOWN, TIMEOUT};
-    let entries = [BUSY, NO_LEADER, OUTCOME_UNKNOWN, SHUTTING_DOWN, TIMEOUT];
-    !error.to_string().starts_with("ERROR ") || entries.into_iter().any(|one| is_error(error, one))
+pub fn is_transient(error: &anyhow::Error) -> bool {
+    let codes = [
+        errors::BUSY,
+        errors::INTERRUPTED,
+        errors::LAGGING,
+        errors::NO_LEADER,
+        errors::OUTCOME_UNKNOWN,
+        errors::SHUTTING_DOWN,
+        errors::TIMEOUT,
+    ];
+    !error.to_string().starts_with("ERROR ") || codes.into_iter().any(|code| is_error(error, code))
 }
 
 /// Returns a value as text, or `None` if it is NULL or the column is missing.

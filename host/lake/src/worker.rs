@@ -18,15 +18,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use futures_util::future::{BoxFuture, join, join_all};
 use parking_lot::Mutex;
 use quorate_sql::quote_string;
-use quorate_wire::errors;
+use quorate_wire::{Failure, errors};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::statements::{Reading, Statements, cell, is_error, is_transient};
+use crate::statements::{Reading, Statements, cell, is_error, is_transient, refusal};
 use crate::{Place, Store};
 pub use guard::MEMORY_BYTES_MIN;
 use lease::Lease;
@@ -160,13 +160,11 @@ impl Worker {
         loop {
             let position = cluster.position();
             let found = self.counts().await;
-            // Without a position, an error is the only reason to wait longer.
-            let mut wakes = position.is_some() || found.is_ok();
+            let wakes = found.is_ok();
             let found = match found {
                 Ok(found) => Some(found),
                 Err(error) if lacks_maintenance(&error) => Some(Vec::new()),
                 Err(error) => {
-                    wakes = false;
                     self.complain(&error, &mut told);
                     None
                 }
@@ -192,10 +190,10 @@ impl Worker {
     async fn counts(&self) -> anyhow::Result<Vec<Count>> {
         let found = self.parts.cluster.run(COUNTS, Reading::Local).await?;
         let total = found.rows.first().and_then(|row| cell(&found, row, "Total"));
-        ensure!(
-            total.is_none_or(|total| total == found.rows.len().to_string()),
-            "the frontend does not send all counts; SET GLOBAL sql_select_limit = DEFAULT"
-        );
+        if total.is_some_and(|total| total != found.rows.len().to_string()) {
+            let advice = "the counts of tasks are cut; SET GLOBAL sql_select_limit = DEFAULT";
+            return Err(refusal(&Failure::of(errors::TOO_MANY_ROWS, advice)));
+        }
         Ok(found.rows.iter().filter_map(|row| Count::parse(&found, row)).collect())
     }
 
@@ -321,5 +319,7 @@ impl Worker {
 
 /// Returns whether an error of the query for the counts tells that the module has none.
 fn lacks_maintenance(error: &anyhow::Error) -> bool {
-    [errors::UNKNOWN_TABLE, errors::UNKNOWN_DATABASE].into_iter().any(|one| is_error(error, one))
+    use errors::{NO_SUCH_TABLE, UNKNOWN_DATABASE, UNKNOWN_SYSTEM_TABLE, UNKNOWN_TABLE};
+    let codes = [NO_SUCH_TABLE, UNKNOWN_DATABASE, UNKNOWN_SYSTEM_TABLE, UNKNOWN_TABLE];
+    codes.into_iter().any(|code| is_error(error, code))
 }

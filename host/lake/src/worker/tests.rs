@@ -1,1 +1,232 @@
+#![allow(clippy::unwrap_used)]
+use std::future::{pending, ready};
 
+use anyhow::anyhow;
+use futures_util::FutureExt;
+use quorate_wire::{Column, Rows, Value};
+
+use super::*;
+use crate::State::Live;
+use crate::testing::{Lake, Memory, at};
+
+const HOUR_US: i64 = 3_600_000_000;
+
+/// A cluster with the tables `t` and `u`, of which only `t` is cleaned, and an engine that hangs.
+#[derive(Default)]
+struct Fake(Mutex<Script>);
+
+#[derive(Default)]
+struct Script {
+    due: Vec<Kind>,
+    statements: Vec<String>,
+    events: Vec<String>,
+    /// The error of all statements.
+    error: Option<Failure>,
+    /// The number of renewals after which maintenance is paused.
+    renewals: Option<usize>,
+    /// The number of renewals after which the machine is suspended for an hour.
+    suspended_after: Option<usize>,
+    other_owner: Option<String>,
+    wall_clock_us: i64,
+}
+
+fn rows(columns: &str, rows: &[String]) -> Rows {
+    let row = |row: &String| row.split(' ').map(Value::from).collect();
+    Rows {
+        columns: columns.split(' ').map(Column::text).collect(),
+        rows: rows.iter().map(row).collect(),
+    }
+}
+
+impl Script {
+    fn answer(&mut self, sql: &str) -> anyhow::Result<Rows> {
+        self.statements.push(sql.to_owned());
+        if let Some(failure) = &self.error {
+            return Err(refusal(failure));
+        }
+        if sql == COUNTS {
+            let due: Vec<_> =
+                self.due.iter().map(|kind| format!("lake {} 1", kind.name())).collect();
+            return Ok(rows("Catalog Kind Due", &due));
+        }
+        if sql.starts_with("SELECT") {
+            let found = [
+                "WAREHOUSE lake - - /lake - 5",
+                "TABLE t TABLE LIVE /lake/t /lake/t/metadata/00003-t.metadata.json 5",
+                "TABLE u TABLE LIVE /lake/u /lake/u/metadata/00003-u.metadata.json 5",
+                "CLEANED t TABLE LIVE /lake/t LOCATION 5",
+                "FOLDER u TABLE LIVE /lake/u LOCATION 5",
+            ];
+            return Ok(rows(
+                "Part Name Type State Location Detail Total",
+                &found.map(str::to_owned),
+            ));
+        }
+        let is_claimed = |kind: &Kind| sql.starts_with("CLAIM") && sql.contains(kind.name());
+        if let Some(at) = self.due.iter().position(is_claimed) {
+            let task =
+                format!("{} 1 lake /lake {{\"min_age_ms\":3600000}}", self.due.remove(at) as u8);
+            return Ok(rows("Task Lease Catalog Warehouse Arguments", &[task]));
+        }
+        let renewals = self.sent("RENEW").len();
+        if sql.starts_with("RENEW") && self.renewals.is_some_and(|most| renewals > most) {
+            return Err(refusal(&Failure::of(errors::INVALID_ARGUMENT, "paused")));
+        }
+        if self.suspended_after == Some(renewals) {
+            self.wall_clock_us += HOUR_US;
+        }
+        Ok(Rows::default())
+    }
+
+    fn sent(&self, verb: &str) -> Vec<String> {
+        self.statements.iter().filter(|sql| sql.starts_with(verb)).cloned().collect()
+    }
+}
+
+impl Statements for Fake {
+    fn run<'a>(&'a self, sql: &'a str, _: Reading) -> BoxFuture<'a, anyhow::Result<Rows>> {
+        ready(self.0.lock().answer(sql)).boxed()
+    }
+}
+
+impl Cluster for Fake {
+    fn position(&self) -> Option<u64> {
+        Some(1)
+    }
+
+    fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
+        ready(Ok(self.0.lock().other_owner.clone())).boxed()
+    }
+
+    fn store_time_us<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<i64>> {
+        ready(Ok(2 * HOUR_US)).boxed()
+    }
+
+    fn wall_clock_us(&self) -> i64 {
+        // The clock of the worker is days ahead.
+        self.0.lock().wall_clock_us + 100 * HOUR_US
+    }
+}
+
+impl Engines for Fake {
+    fn serves(&self, catalog: &str) -> bool {
+        catalog == "lake"
+    }
+
+    fn merge<'a>(&'a self, _: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+        pending().boxed()
+    }
+}
+
+fn lake() -> Lake {
+    let mut lake = Lake::new();
+    lake.add("t", Live, &[("t/data/t1", 1)]);
+    lake.add("u", Live, &[("u/data/u1", 1)]);
+    for file in ["t/data/lost", "u/data/lost", "t/_checkpoint", "other/file"] {
+        lake.put(file, "12345");
+    }
+    lake
+}
+
+/// Lets a worker run for ten minutes. Returns the script, and the files that it has deleted.
+async fn run(lake: Lake, script: Script) -> (Script, Vec<Place>) {
+    let (fake, store): (_, Arc<Memory>) =
+        (Arc::new(Fake(Mutex::new(script))), Arc::new(lake.store));
+    let mut files: Vec<_> = store.lock().files.keys().cloned().collect();
+    let told = Arc::clone(&fake);
+    let tell = Box::new(move |event: Event<'_>| {
+        if !matches!(event, Event::Counts(_)) {
+            told.0.lock().events.push(format!("{event:?}"));
+        }
+    });
+    let parts = Parts { cluster: fake.clone(), store: store.clone(), engines: fake.clone(), tell };
+    let (name, kinds, memory_bytes) = ("w".to_owned(), Kind::ALL.to_vec(), Some(MEMORY_BYTES_MIN));
+    let worker = Worker::new(parts, Settings { name, kinds, lease: LEASE, memory_bytes });
+    tokio::time::timeout(Duration::from_secs(600), worker.run()).await.unwrap_err();
+    worker.release().await;
+    files.retain(|file| !store.has(file));
+    (std::mem::take(&mut *fake.0.lock()), files)
+}
+
+fn cleaning() -> Script {
+    Script { due: vec![Kind::Clean], ..Script::default() }
+}
+
+fn assert_finished(script: &Script, parts: &[&str]) {
+    let [finish] = &script.sent("FINISH")[..] else { panic!("{:?}", script.statements) };
+    assert!(parts.iter().all(|part| finish.contains(part)), "{finish}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn garbage_goes_where_the_catalog_allows_it_when_it_is_old_by_the_clock_of_the_store() {
+    let lake = lake();
+    lake.store.lock().now_us = 3 * HOUR_US / 2;
+    lake.put("t/data/young", "");
+    let (script, deleted) = run(lake, cleaning()).await;
+    assert_eq!(deleted, [at("t/data/lost")]);
+    let again = "'again_after' = '1801000ms'";
+    assert_finished(&script, &["'done'", "'files' = '1'", "'bytes' = '5'", again]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_deleted_after_a_pause_or_a_freeze_that_follows_the_last_look() {
+    let looks = run(lake(), cleaning()).await.0.sent("RENEW").len();
+    let paused = Script { renewals: Some(looks - 1), ..cleaning() };
+    for script in [paused, Script { suspended_after: Some(looks), ..cleaning() }] {
+        let (script, deleted) = run(lake(), script).await;
+        assert_eq!(deleted, []);
+        assert_finished(&script, &["'yielded'"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_warehouse_of_another_cluster_is_left_alone() {
+    let (script, deleted) =
+        run(lake(), Script { other_owner: Some("theirs".into()), ..cleaning() }).await;
+    assert_eq!(deleted, []);
+    assert_finished(&script, &["'skipped'", "theirs"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_that_cannot_be_read_keeps_the_garbage_and_is_named() {
+    let lake = lake();
+    lake.fail("t/metadata/t-3-m.avro", u32::MAX);
+    let (script, deleted) = run(lake, cleaning()).await;
+    assert_eq!(deleted, []);
+    assert_finished(&script, &["'failed'", "t-3-m.avro", "SlowDown"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clean_up_beyond_the_memory_deletes_nothing_and_advises_a_worker_apart() {
+    let lake = lake();
+    lake.put("u/metadata/u-3-m.avro", vec![0; 20 << 20]);
+    let (script, deleted) = run(lake, cleaning()).await;
+    assert_eq!(deleted, []);
+    assert_finished(&script, &["'failed'", "quorate lake worker"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_merge_keeps_its_lease_delays_no_expiry_and_is_given_back_at_a_stop() {
+    let (script, _) =
+        run(lake(), Script { due: vec![Kind::Merge, Kind::Expire], ..cleaning() }).await;
+    assert_eq!(script.sent("RUN"), ["RUN TASK 0 LEASE 1"]);
+    assert!(script.sent("RENEW TASK 2").len() > 50);
+    assert_finished(&script, &["TASK 2", "'yielded'", "has stopped"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_worker_without_work_only_reads_seldom_and_complains_at_most_once() {
+    let failure = |code| Some(Failure::of(code, "no"));
+    for (error, events, most) in [
+        (None, 0, 45),
+        (failure(errors::UNKNOWN_TABLE), 0, 45),
+        (failure(errors::NO_LEADER), 1, 155),
+        (failure(errors::DENIED), 1, 155),
+    ] {
+        let (script, _) = run(lake(), Script { error, ..Script::default() }).await;
+        assert!(script.statements.iter().all(|sql| sql == COUNTS));
+        assert!(script.statements.len() < most, "{}", script.statements.len());
+        assert_eq!(script.events.len(), events);
+    }
+    assert!(is_transient(&anyhow!("connection reset")));
+}
