@@ -17,6 +17,7 @@ mod environment;
 mod file;
 mod forms;
 mod keys;
+mod lake;
 mod logs;
 mod members;
 mod names;
@@ -42,6 +43,7 @@ pub use earlier::{check_meta_dir, earlier_meta_dir, has_data};
 pub use environment::{check_environment, from_environment, from_scripts};
 pub use file::{expand, parse, parse_option};
 pub use keys::{KEYS, Key, Kind, Scope};
+pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;
 pub use members::MemberSettings;
 pub use stop::StopDelay;
@@ -168,6 +170,8 @@ pub struct Config {
     pub snapshots: SnapshotConfig,
     /// The schedule of backups.
     pub backups: BackupConfig,
+    /// The settings of the worker that the program runs beside the frontend.
+    pub lake_worker: LakeWorkerConfig,
     /// Free disk space in bytes below which writes are refused. Default 512 MiB.
     pub min_free_disk_bytes: u64,
     /// The size in bytes of the reserved file (ballast) in the data directory. It is deleted when
@@ -318,6 +322,7 @@ impl Config {
                 keep_bytes: get("log_retention_bytes").parsed("a number of bytes")?,
             },
             backups: BackupConfig::parse(settings)?,
+            lake_worker: LakeWorkerConfig::parse(settings)?,
             min_free_disk_bytes: get("min_free_disk_bytes").parsed("a number of bytes")?,
             ballast_bytes: get("ballast_bytes").parsed("a number of bytes")?,
             max_clock_delta: Duration::from_millis(

@@ -42,6 +42,7 @@ mod http;
 mod identity;
 mod kept;
 mod line_queue;
+mod local;
 mod permission;
 mod prepared;
 mod running;

@@ -49,6 +49,7 @@ impl Config {
             ("root_password_file", self.root_password_file.clone()),
             ("storage_keys_file", self.storage_keys_file.clone()),
             ("engine_keys_file", self.engine_keys_file.clone()),
+            ("lake_engines_file", self.lake_worker.engines_file.clone()),
         ];
         places.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
     }

@@ -41,7 +41,8 @@ pub(super) async fn metrics(State(services): Services) -> Response {
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
-    ([(CONTENT_TYPE, CONTENT)], facts.render() + &process.unwrap_or_default()).into_response()
+    let text = facts.render() + &services.added_metrics() + &process.unwrap_or_default();
+    ([(CONTENT_TYPE, CONTENT)], text).into_response()
 }
 
 /// Returns the metrics of a frontend that still starts.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
+use parking_lot::Mutex;
 use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
@@ -43,6 +44,7 @@ pub(super) struct LocalServices {
     pub backups: Backups,
     pub subscriptions: Subscriptions,
     pub readiness: Readiness,
+    pub added_metrics: Arc<Mutex<String>>,
 }
 
 impl FrontendServices for LocalServices {
@@ -60,6 +62,10 @@ impl FrontendServices for LocalServices {
 
     fn config(&self) -> Arc<Config> {
         self.health.cluster().config().get()
+    }
+
+    fn added_metrics(&self) -> String {
+        self.added_metrics.lock().clone()
     }
 
     fn not_ready(&self) -> Option<String> {

@@ -23,6 +23,7 @@ use super::flush::{flush_state, recover_state};
 use super::handover::hand_over;
 use super::identity::Arrival;
 use super::listeners::Listeners;
+use super::local::Local;
 use super::protection::{self, serve_protected};
 use super::readiness::Readiness;
 use super::root_password::RootPassword;
@@ -91,6 +92,7 @@ pub struct Frontend {
     /// clients refuse new statements.
     draining: CancellationToken,
     clients: ClientRuntime,
+    local: Local,
     audit: Audit,
     tasks: RunningTasks,
     /// Stops the server for other frontends.
@@ -168,9 +170,8 @@ impl Frontend {
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
         let protected = protection::begin(options.root_password, &cluster, &mut tasks);
         let (readiness, draining) = (Readiness::new(&health, &protected), CancellationToken::new());
-        let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
-        let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
-        super::backups::schedule(&mut tasks, &cluster, &backups);
+        let backups = scheduled_backups(&mut tasks, &cluster, snapshots, &log);
+        let local = Local::new(&cluster, &sessions, clients.handle());
         let services: Arc<dyn FrontendServices> = Arc::new(LocalServices {
             sessions: Arc::clone(&sessions),
             health: health.clone(),
@@ -181,6 +182,7 @@ impl Frontend {
             backups,
             subscriptions: Subscriptions::new(cluster.machine().clone(), draining.clone()),
             readiness: readiness.clone(),
+            added_metrics: Arc::clone(&local.metrics),
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
@@ -198,6 +200,7 @@ impl Frontend {
             left: OnceLock::new(),
             draining,
             clients,
+            local,
             audit: options.audit,
             tasks: tasks.start(),
             stop_peers,
@@ -207,6 +210,11 @@ impl Frontend {
     /// The cluster, generation and node id of the frontend.
     pub fn identity(&self) -> &Identity {
         self.cluster.identity()
+    }
+
+    /// Returns the access for other parts of this program.
+    pub fn local(&self) -> Local {
+        self.local.clone()
     }
 
     /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
@@ -289,6 +297,19 @@ impl Frontend {
         drop(self.directory);
         drop(self.pid_file);
     }
+}
+
+/// Returns the source of backups, and adds the task that takes them on a schedule.
+fn scheduled_backups(
+    tasks: &mut Tasks,
+    cluster: &Cluster,
+    snapshots: Arc<dyn Snapshots>,
+    log: &Log,
+) -> Backups {
+    let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
+    let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
+    super::backups::schedule(tasks, cluster, &backups);
+    backups
 }
 
 /// Returns the failure of a disk if there is one, because it caused the other error.

@@ -152,6 +152,11 @@ pub trait FrontendServices: Send + Sync + 'static {
     /// Returns the status of this frontend from memory, without asking other frontends.
     fn status(&self) -> FrontendStatus;
 
+    /// Returns the metrics that the program around the frontend has added, in Prometheus' format.
+    fn added_metrics(&self) -> String {
+        String::new()
+    }
+
     /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
     /// Details follow a colon, and are only for trusted clients.
     fn not_ready(&self) -> Option<String>;

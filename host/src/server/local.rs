@@ -1,0 +1,66 @@
+//! The access to a running frontend for other parts of the same program.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use quorate_wire::{Failure, Reply};
+use tokio::runtime::Handle;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::backend::interrupted;
+use crate::cluster::Cluster;
+use crate::session::{Consistency, Sessions};
+
+/// Runs statements in a frontend, and adds to its metrics. Works on any runtime. Drop all clones
+/// before the frontend stops.
+#[derive(Clone)]
+pub struct Local {
+    cluster: Cluster,
+    sessions: Arc<Sessions>,
+    /// The runtime of the clients. Statements share locks and connections with theirs, so they must
+    /// not run on a thread with a low priority.
+    runtime: Handle,
+    pub(super) metrics: Arc<Mutex<String>>,
+}
+
+impl Local {
+    pub(super) fn new(cluster: &Cluster, sessions: &Arc<Sessions>, runtime: Handle) -> Self {
+        let (cluster, sessions) = (cluster.clone(), Arc::clone(sessions));
+        Self { cluster, sessions, runtime, metrics: Arc::default() }
+    }
+
+    /// Runs a query or a statement of the module with all privileges. The module and the audit log
+    /// see the user `(name)`, which no account can have. The audit log gets only statements that
+    /// succeed and may have changed something. Dropping the future cancels the statement.
+    ///
+    /// # Errors
+    /// Those that a client would get.
+    pub async fn execute(
+        &self,
+        name: &'static str,
+        sql: &str,
+        consistency: Consistency,
+        timeout: Duration,
+    ) -> Result<Reply, Failure> {
+        let (sessions, sql) = (Arc::clone(&self.sessions), sql.to_owned());
+        let run = async move { sessions.execute_local(name, &sql, (consistency, timeout)).await };
+        let ended = AbortOnDropHandle::new(self.runtime.spawn(run)).await;
+        ended.unwrap_or_else(|error| Err(interrupted(&error)))
+    }
+
+    /// Returns the LSN that the frontend has applied.
+    pub fn applied_lsn(&self) -> u64 {
+        self.cluster.machine().lsn().0
+    }
+
+    /// Returns whether the applied state has an active module.
+    pub fn has_module(&self) -> bool {
+        self.cluster.machine().view().active().is_some()
+    }
+
+    /// Sets the text that `/metrics` adds to its own: whole lines in Prometheus' format.
+    pub fn set_metrics(&self, text: String) {
+        *self.metrics.lock() = text;
+    }
+}
