@@ -213,3 +213,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateUpgradeUnfinished",job="fe"}', value: 1}
           - {labels: '{alertname="QuorateUpgradeWaits",job="fe"}', value: 1}
+  - name: tasks of the lake keep failing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - series: 'quorate_lake_tasks_failing{job="fe",instance="a",catalog="lake",kind="merge"}'
+        values: 2x60
+      - series: 'quorate_lake_tasks_failing{job="fe",instance="a",catalog="lake",kind="clean"}'
+        values: 0x30 1x30
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - labels: '{alertname="QuorateLakeTasksFail",job="fe",catalog="lake",kind="merge"}'
+            value: 1

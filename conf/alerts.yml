@@ -196,3 +196,10 @@ groups:
         annotations:
           summary: A backup of {{ $labels.job }} has failed
           action: SHOW PROC '/backups' has the error.
+      - alert: QuorateLakeTasksFail
+        expr: max by (cluster, namespace, job, catalog, kind) (quorate_lake_tasks_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Tasks of the kind {{ $labels.kind }} keep failing in {{ $labels.catalog }}
+          action: SELECT * FROM quorate.maintenance WHERE Failures > 0 has the errors.

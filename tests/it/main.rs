@@ -41,6 +41,7 @@ mod lake_alter;
 mod lake_care;
 mod lake_faults;
 mod lake_guide;
+mod lake_workers;
 mod lifecycle;
 mod logs;
 mod membership;

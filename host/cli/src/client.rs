@@ -220,7 +220,8 @@ pub async fn execute(
     execute_with(client, statement, Consistency::Session, timeout).await
 }
 
-async fn execute_with(
+/// Runs a statement with a level of consistency, and returns the response.
+pub async fn execute_with(
     client: &mut Client,
     statement: &str,
     consistency: Consistency,

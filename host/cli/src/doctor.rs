@@ -11,6 +11,7 @@ use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
 use serde_json::json;
 
 use super::client::{Client, rows};
+use super::lake::worker::inside;
 use super::login::LoginArguments;
 use super::{Exit, exit, start, table};
 
@@ -71,6 +72,11 @@ async fn findings(
     let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
     found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
     found.extend(examine(config));
+    match inside::check(config) {
+        Ok(()) if config.lake_worker.engines_file.is_none() => {}
+        Ok(()) => found.push(Verdict::Ok.of("lake_worker", "lake_engines_file can be used")),
+        Err(error) => found.push(Verdict::Failed.of("lake_worker", format!("{error:#}"))),
+    }
     let (mut warehouses, mut is_listed) = (arguments.warehouse.clone(), false);
     let endpoints = endpoints(arguments, config);
     if endpoints.is_empty() {

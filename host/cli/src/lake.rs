@@ -10,7 +10,9 @@ mod files;
 mod import;
 mod inventory;
 mod register;
+mod remote;
 mod rest;
+pub mod worker;
 
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
@@ -40,6 +42,8 @@ enum Verb {
     Import(import::Arguments),
     /// Add a table whose metadata file exists
     Register(register::Arguments),
+    /// Run tasks of maintenance apart from the frontends, until stopped
+    Worker(worker::apart::Arguments),
 }
 
 /// Returns a function that shows the progress of a command on standard error.
@@ -63,5 +67,6 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         Verb::Check(arguments) => check::run(arguments).await,
         Verb::Import(arguments) => import::run(arguments).await,
         Verb::Register(arguments) => register::run(arguments).await,
+        Verb::Worker(arguments) => worker::apart::run(arguments).await,
     }
 }

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::daemon::Starter;
+use super::lake::worker::inside::{self, Inside};
 use super::settings::Source;
 use super::{Exit, allocator, exit, log, table};
 
@@ -129,7 +130,7 @@ async fn serve(
     let root_password = root_password(&config, reset_from).map_err(Exit::usage)?;
     let (progress, waits) = watch::channel(String::new());
     let options = StartOptions {
-        config,
+        config: config.clone(),
         helpers: arguments.helper,
         join_token: arguments.join_token,
         default_module: CATALOG.into(),
@@ -152,6 +153,7 @@ async fn serve(
     let identity = frontend.identity();
     let name = format!("frontend {} of cluster {}", identity.node, identity.cluster);
     tracing::info!("{name} serves clients");
+    let worker = Inside::start(&config, &frontend);
     let report_to_starter = async {
         starter.enters(&format!("{name} has joined and waits for the cluster's state"));
         frontend.usable().await;
@@ -163,6 +165,7 @@ async fn serve(
         () = stops.stop.cancelled() => None,
         reason = frontend.failed() => Some(reason),
     };
+    worker.stop().await;
     match failed {
         None => {
             tracing::info!("stopping");
@@ -204,6 +207,7 @@ fn root_password(
 pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
     let (config, mut warnings) = settings(arguments)?;
     warnings.extend(quorate::server::check_files(&config).map_err(Exit::usage)?);
+    inside::check(&config).map_err(Exit::usage)?;
     // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
     if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
         warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use anyhow::Context;
+use quorate::proto::client::Rows;
 
 use super::STATEMENT_TIMEOUT;
 use crate::client::{Client, execute, rows};
@@ -14,10 +15,13 @@ const NAME: &str = "lake";
 /// The file by which frontends mark a folder as theirs.
 const MARKER: &str = ".quorate.json";
 
-/// Creates the catalog, with a folder in `dir`, unless it exists.
+/// Creates the catalog, with a folder in `dir` and with maintenance, unless it exists.
 pub async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
     // Other modules have no catalogs.
-    if rows(client, "SHOW CATALOGS", STATEMENT_TIMEOUT).await.is_err() {
+    let Ok(catalogs) = rows(client, "SHOW CATALOGS", STATEMENT_TIMEOUT).await else {
+        return Ok(());
+    };
+    if has_lake(&catalogs) {
         return Ok(());
     }
     let folder = std::path::absolute(dir.join(NAME))?;
@@ -29,7 +33,17 @@ pub async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
         "CREATE EXTERNAL CATALOG IF NOT EXISTS {NAME} PROPERTIES (\"type\" = \"iceberg\", \
          \"iceberg.catalog.warehouse\" = \"{url}\")"
     );
-    execute(client, &statement, STATEMENT_TIMEOUT).await.map(drop)
+    execute(client, &statement, STATEMENT_TIMEOUT).await?;
+    // The catalog of an earlier release knows no maintenance, and still serves tables.
+    let statement = format!("ALTER CATALOG {NAME} SET (\"maintenance\" = \"on\")");
+    if let Err(error) = execute(client, &statement, STATEMENT_TIMEOUT).await {
+        table::print_error(&format!("maintenance of the catalog {NAME} is off: {error:#}"));
+    }
+    Ok(())
+}
+
+fn has_lake(catalogs: &Rows) -> bool {
+    catalogs.rows.iter().filter_map(|row| row.values.first()).any(|name| table::text(name) == NAME)
 }
 
 /// Prints how PyIceberg and DuckDB use the catalog through the port `rest`, if there is such a
@@ -39,8 +53,7 @@ pub async fn greet(client: &mut Client, rest: u16) -> anyhow::Result<()> {
     let Ok(catalogs) = rows(client, "SHOW CATALOGS", STATEMENT_TIMEOUT).await else {
         return Ok(());
     };
-    let mut names = catalogs.rows.iter().filter_map(|row| row.values.first());
-    if !names.any(|name| table::text(name) == NAME) {
+    if !has_lake(&catalogs) {
         return Ok(());
     }
     let url = format!("http://127.0.0.1:{rest}");

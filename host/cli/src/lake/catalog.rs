@@ -1,7 +1,5 @@
 //! Asks a frontend about a catalog.
 
-mod rows;
-
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +10,11 @@ use quorate::documents::{Documents, Stores};
 use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::types::{ClusterId, Generation};
-use quorate_lake::{Inventory, Place};
+use quorate_lake::{Inventory, Place, rows};
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
+use super::remote::Remote;
 use super::rest::Rest;
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, message, port};
@@ -61,7 +60,7 @@ impl Source {
         let Self { catalog: name, endpoints, keys_file } = self;
         let connector = endpoints.login.connector().await?;
         let (mut client, address) = endpoints.reach(&connector).await?;
-        let (name, warehouse) = warehouse(&mut client, &name).await?;
+        let (name, warehouse) = warehouse(&client, &name).await?;
         let stores = Stores::of_process(keys_file);
         let owner = owner(&mut client).await?;
         let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES);
@@ -71,8 +70,8 @@ impl Source {
 }
 
 /// Returns the name and the folder of a catalog.
-async fn warehouse(client: &mut Client, name: &str) -> anyhow::Result<(String, Place)> {
-    let (inventory, names) = rows::read(client).await?;
+async fn warehouse(client: &Client, name: &str) -> anyhow::Result<(String, Place)> {
+    let (inventory, names) = rows::read(&Remote(client.clone(), TIMEOUT)).await?;
     let similar = || names.iter().position(|known| known.eq_ignore_ascii_case(name));
     let at = names.iter().position(|known| known == name).or_else(similar).with_context(|| {
         format!("there is no Iceberg catalog '{name}'; SHOW CATALOGS lists all catalogs")
@@ -98,7 +97,7 @@ impl quorate_lake::Catalog for Catalog {
         if self.must_own {
             self.check_owner().await?;
         }
-        Ok(rows::read(&mut self.client).await?.0)
+        Ok(rows::read(&Remote(self.client.clone(), TIMEOUT)).await?.0)
     }
 }
 

@@ -10,10 +10,10 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use quorate::documents::{
-    Calls, DocumentStore, ListedPart, Location, StoreError, StoreErrorKind, Stores,
+    Calls, DocumentStore, ListedPart, Location, Scheme, StoreError, StoreErrorKind, Stores,
 };
 use quorate_lake::{Entry, FILE_BYTES_MAX, Listed, Place, Store};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 /// Time limit for a call, including all attempts.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,6 +23,8 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(5);
 const FAILURES_MAX: u32 = 16;
 /// Size in bytes of the parts in which a file is read that is too large for a frontend.
 const PART_BYTES: usize = 8 << 20;
+/// The name of the file that tells the time of a store. Clean-ups skip it, as they do markers.
+const CLOCK: &str = ".quorate-clock";
 
 /// The files that the keys of this machine open. Repeats calls that were not answered.
 #[derive(Clone)]
@@ -59,6 +61,33 @@ impl Files {
         answer
     }
 
+    /// Returns the location of a place, unless it leads into the folders of the frontend in which
+    /// this code runs, or contains them.
+    async fn outside_frontend(&self, place: &Place) -> anyhow::Result<Location> {
+        let at = location(place)?;
+        if let Some(stores) = self.real.as_ref().filter(|_| place.is_on_disk()) {
+            stores.check_folder(&at).await.with_context(|| format!("cannot use {at}"))?;
+        }
+        Ok(at)
+    }
+
+    /// Returns the time that the store gives to a new file in a folder, in microseconds since 1970.
+    pub async fn time_us(&self, folder: &Place) -> anyhow::Result<i64> {
+        let stores = self.real.as_ref().context("the store has no clock")?;
+        let probe = location(&Place::parse(&format!("{folder}/{CLOCK}"))?)?;
+        let folder = self.outside_frontend(folder).await?;
+        // A worker that was killed may have left one.
+        self.call(|| stores.delete(&probe)).await?;
+        match self.call(|| stores.create(&probe, Bytes::from_static(b"-"))).await {
+            Err(error) if error.kind != StoreErrorKind::Exists => return Err(error.into()),
+            _ => {}
+        }
+        let listed = timeout(TIMEOUT, stores.children(&folder)).await;
+        self.call(|| stores.delete(&probe)).await?;
+        let found = listed??.into_iter().find(|file| file.location == probe);
+        Ok(found.with_context(|| format!("the store does not list {probe}"))?.created_us)
+    }
+
     async fn content(&self, file: &Location) -> anyhow::Result<Option<Bytes>> {
         let is_final = |error: &StoreError| {
             use StoreErrorKind::{Throttled, Unavailable, Unknown};
@@ -83,7 +112,24 @@ impl Files {
 
 impl Store for Files {
     fn read<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<Bytes>>> {
-        async move { self.content(&location(file)?).await }.boxed()
+        async move { self.content(&self.outside_frontend(file).await?).await }.boxed()
+    }
+
+    fn size<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<u64>>> {
+        let size = async move {
+            let Some(stores) = &self.real else { return Ok(None) };
+            let file = self.outside_frontend(file).await?;
+            if file.scheme() == Scheme::File {
+                // The read tells of errors. Opening a named pipe would wait for a writer.
+                return Ok(tokio::fs::metadata(file.path()).await.ok().map(|found| found.len()));
+            }
+            let length = || {
+                let (stores, file) = (stores.clone(), file.clone());
+                async move { stores.length(&file).await }.boxed()
+            };
+            Ok(self.call(length).await?)
+        };
+        size.boxed()
     }
 
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>> {
@@ -106,7 +152,7 @@ impl Store for Files {
 
     fn delete<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<()>> {
         let delete = async move {
-            let file = location(file)?;
+            let file = self.outside_frontend(file).await?;
             let deleted = self.call(|| self.store.delete(&file)).await;
             deleted.with_context(|| format!("cannot delete {file}"))
         };

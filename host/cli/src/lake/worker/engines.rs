@@ -1,0 +1,139 @@
+//! The engines that merge small files.
+
+mod command;
+mod dialect;
+mod file;
+mod trino;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use quorate::config::reader;
+use quorate::mysql::client::{Connection, Login};
+use quorate_lake::worker::{Ending, Engines, Outcome, Task};
+use tokio::time::{Instant, timeout};
+use tokio_util::task::TaskTracker;
+
+use crate::client::tls;
+use file::{ALL, Engine, Kind};
+
+/// Time after which the file is read again.
+const FRESH: Duration = Duration::from_secs(5);
+/// Time limit for a connection to an engine, with its login.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The MySQL port of StarRocks.
+const STARROCKS_PORT: u16 = 9030;
+/// Parts of the errors of a merge that has lost against a writer.
+const LOST_RACE: [&str; 6] = [
+    "CommitFailedException",
+    "Cannot commit, found new",
+    "Found conflicting",
+    "Missing required files to delete",
+    "Requirement failed",
+    "TRANSACTION_CONFLICT",
+];
+
+type Sections = BTreeMap<String, Arc<Engine>>;
+
+/// The file with the engines.
+pub struct File {
+    path: Option<PathBuf>,
+    read: Mutex<Read>,
+    /// The requests that cancel merges.
+    cancels: TaskTracker,
+}
+
+struct Read {
+    sections: Sections,
+    at: Instant,
+    has_failed: bool,
+}
+
+impl File {
+    /// Reads the file, if there is one. An error contains no value of it.
+    pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
+        let sections = path.as_deref().map(read).transpose()?.unwrap_or_default();
+        let read = Mutex::new(Read { sections, at: Instant::now(), has_failed: false });
+        Ok(Self { path, read, cancels: TaskTracker::new() })
+    }
+
+    /// Waits until engines were told of the merges that were dropped.
+    pub async fn cancelled(&self) {
+        self.cancels.close();
+        self.cancels.wait().await;
+    }
+
+    fn engine(&self, catalog: &str) -> Option<Arc<Engine>> {
+        let (path, mut known) = (self.path.as_deref()?, self.read.lock());
+        if known.at.elapsed() >= FRESH {
+            let again = read(path);
+            let had_failed = std::mem::replace(&mut known.has_failed, again.is_err());
+            match again {
+                Ok(sections) => known.sections = sections,
+                Err(error) if !had_failed => tracing::warn!("the engines stay the same: {error:#}"),
+                Err(_) => {}
+            }
+            known.at = Instant::now();
+        }
+        let found = known.sections.get(&catalog.to_lowercase()).or_else(|| known.sections.get(ALL));
+        found.filter(|engine| engine.kind != Kind::None).cloned()
+    }
+}
+
+fn read(path: &Path) -> anyhow::Result<Sections> {
+    let sections = reader::read(path).map_err(anyhow::Error::from).and_then(|it| file::parse(&it));
+    let sections =
+        sections.with_context(|| format!("cannot use the engines in {}", path.display()))?;
+    Ok(sections.into_iter().map(|(title, engine)| (title, Arc::new(engine))).collect())
+}
+
+impl Engines for File {
+    fn serves(&self, catalog: &str) -> bool {
+        self.engine(catalog).is_some()
+    }
+
+    fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+        let merge = async move {
+            let engine = self.engine(&task.catalog).context("the engine was removed")?;
+            let merge = async {
+                match engine.kind {
+                    Kind::Trino => trino::merge(&engine, task, &self.cancels).await,
+                    Kind::StarRocks => starrocks(&engine, task).await,
+                    Kind::Command | Kind::None => command::merge(&engine, task).await,
+                }
+            };
+            let limit = humantime::format_duration(engine.timeout);
+            let late = |_| Err(anyhow!("the merge took more than {limit}; raise its timeout"));
+            let ended = timeout(engine.timeout, merge).await.unwrap_or_else(late);
+            let ended =
+                ended.unwrap_or_else(|error| Outcome::of(Ending::Failed, format!("{error:#}")));
+            Ok(Outcome { message: engine.without_secrets(&ended.message), ..ended })
+        };
+        merge.boxed()
+    }
+}
+
+/// Returns the ending of a merge that an engine has refused with this text.
+fn ending(error: &str) -> Ending {
+    if LOST_RACE.iter().any(|part| error.contains(part)) { Ending::Yielded } else { Ending::Failed }
+}
+
+async fn starrocks(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
+    let (statement, url) = (dialect::starrocks(engine.catalog(task), task)?, engine.url()?);
+    let tls = engine.has_tls().then(|| tls::config(engine.ca_file.as_deref(), None)).transpose()?;
+    let password = engine.password.clone().unwrap_or_default();
+    let login = Login { user: engine.user().to_owned(), password, tls: tls.map(Arc::new) };
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let connect = Connection::connect((host, url.port().unwrap_or(STARROCKS_PORT)), &login);
+    let connected = timeout(CONNECT_TIMEOUT, connect).await.context("StarRocks does not answer")?;
+    Ok(match connected.context("cannot log in to StarRocks")?.run(&statement).await {
+        Ok(()) => Outcome::of(Ending::Done, "merged by StarRocks"),
+        Err(error) => Outcome::of(ending(&error.to_string()), format!("StarRocks: {error:#}")),
+    })
+}

@@ -1,0 +1,231 @@
+//! Parses the file with the engines: a section for each catalog, and `[*]` for all others.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use quorate::config::reader::{self, Entry};
+use quorate_lake::worker::Task;
+use reqwest::Url;
+
+use crate::client::tls;
+
+/// The title of the section for all catalogs without one of their own.
+pub const ALL: &str = "*";
+/// The usual time limit for a merge.
+const TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
+/// Length in bytes from which the value of a command's variable counts as a secret.
+const SECRET_BYTES_MIN: usize = 6;
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum Kind {
+    #[default]
+    None,
+    Trino,
+    StarRocks,
+    Command,
+}
+
+/// The types of engines, each with the names that its section may have besides `type`.
+const TYPES: [(&str, Kind, &[&str]); 4] = [
+    ("trino", Kind::Trino, &["url", "user", "password", "token", "ca_file", "catalog", "timeout"]),
+    ("starrocks", Kind::StarRocks, &["url", "user", "password", "ca_file", "catalog", "timeout"]),
+    ("command", Kind::Command, &["command", "argument", "variable", "catalog", "timeout"]),
+    ("none", Kind::None, &[]),
+];
+
+/// One section. There is no `Debug`, so that it cannot be logged.
+#[derive(Default)]
+pub struct Engine {
+    pub kind: Kind,
+    url: Option<Url>,
+    pub user: Option<String>,
+    pub password: Option<String>,
+    pub token: Option<String>,
+    pub ca_file: Option<PathBuf>,
+    catalog: Option<String>,
+    pub timeout: Duration,
+    pub command: PathBuf,
+    pub arguments: Vec<String>,
+    pub variables: Vec<(String, String)>,
+}
+
+/// The number of a line, its name and its value.
+type Line = (usize, String, String);
+
+/// Returns the engines by the titles of their sections, in lower case.
+pub fn parse(text: &str) -> anyhow::Result<BTreeMap<String, Engine>> {
+    let mut sections: Vec<(usize, String, Vec<Line>)> = Vec::new();
+    for (number, entry) in reader::entries(text) {
+        match entry {
+            Entry::Section(title) => sections.push((number, title.to_lowercase(), Vec::new())),
+            Entry::Other => bail!("line {number} is neither [catalog] nor name = value"),
+            Entry::Pair(name, value) => {
+                if let Some(doubt) = value.doubt {
+                    bail!("the value in line {number} {}", doubt.advice());
+                }
+                let outside =
+                    || format!("line {number} needs a section: [catalog], or [*] for all");
+                let (.., lines) = sections.last_mut().with_context(outside)?;
+                lines.push((number, name.to_lowercase(), value.text));
+            }
+        }
+    }
+    let mut engines = BTreeMap::new();
+    for (number, title, lines) in sections {
+        let engine = section(&lines).with_context(|| format!("the section in line {number}"))?;
+        ensure!(engines.insert(title, engine).is_none(), "line {number} repeats a section");
+    }
+    Ok(engines)
+}
+
+fn section(lines: &[Line]) -> anyhow::Result<Engine> {
+    let wanted = lines.iter().find(|(_, name, _)| name == "type").map(|(.., value)| value);
+    let found =
+        TYPES.iter().find(|(name, ..)| wanted.is_some_and(|it| it.eq_ignore_ascii_case(name)));
+    let (_, kind, names) = found.context("it needs type = trino, starrocks, command or none")?;
+    let mut engine = Engine { kind: *kind, timeout: TIMEOUT, ..Engine::default() };
+    for (at, (number, name, value)) in lines.iter().enumerate() {
+        let is_known = name == "type" || names.contains(&name.as_str());
+        ensure!(is_known, "line {number} has an unknown name; this type has: {}", names.join(", "));
+        let is_repeated = lines[..at].iter().any(|(_, earlier, _)| earlier == name);
+        let may_repeat = name == "argument" || name == "variable";
+        ensure!(may_repeat || !is_repeated, "line {number} repeats {name}");
+        engine.set(name, value.clone()).with_context(|| format!("line {number}"))?;
+    }
+    engine.check()?;
+    Ok(engine)
+}
+
+impl Engine {
+    fn set(&mut self, name: &str, value: String) -> anyhow::Result<()> {
+        ensure!(!value.contains(char::is_control), "it has a control character");
+        let filled = Some(value.clone()).filter(|value| !value.is_empty());
+        match name {
+            "url" => self.url = Some(Url::parse(&value).ok().context("it is no URL")?),
+            "user" => self.user = filled,
+            "password" => self.password = filled,
+            "token" => self.token = filled,
+            "ca_file" => self.ca_file = filled.map(PathBuf::from),
+            "catalog" => self.catalog = filled,
+            "timeout" => {
+                let time = humantime::parse_duration(&value).ok().filter(|time| !time.is_zero());
+                self.timeout = time.context("it is no time such as 30m or 6h")?;
+            }
+            "command" => self.command = value.into(),
+            "argument" => {
+                let is_part = |(name, _): &(&str, &str)| value.contains(name) && value != *name;
+                let is_whole = !super::command::PLACEHOLDERS.iter().any(is_part);
+                ensure!(is_whole, "a name in braces must be a whole argument");
+                self.arguments.push(value);
+            }
+            "variable" => {
+                let pair = value.split_once('=').filter(|(name, _)| !name.is_empty());
+                let (name, value) = pair.context("write variable = NAME=value")?;
+                self.variables.push((name.to_owned(), value.to_owned()));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn check(&self) -> anyhow::Result<()> {
+        let schemes = match self.kind {
+            Kind::None => return Ok(()),
+            Kind::Command => {
+                let is_usable = self.command.is_absolute() && self.command.is_file();
+                ensure!(is_usable, "command must be the absolute path of a program that exists");
+                return Ok(());
+            }
+            Kind::Trino => ["http", "https"],
+            Kind::StarRocks => ["mysql", "mysqls"],
+        };
+        let [plain, secure] = schemes;
+        let url = self.url.as_ref().filter(|url| {
+            schemes.contains(&url.scheme())
+                && url.has_host()
+                && ["", "/"].contains(&url.path())
+                && (url.username(), url.password(), url.query()) == ("", None, None)
+        });
+        let url =
+            url.with_context(|| format!("url must be {plain}://host:port or {secure}://.."))?;
+        ensure!(self.password.is_none() || self.token.is_none(), "give a password or a token");
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        let is_here = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        let has_secret = self.password.is_some() || self.token.is_some();
+        ensure!(
+            self.kind != Kind::Trino || self.has_tls() || is_here || !has_secret,
+            "the password or token could be read on the way; use {secure}://"
+        );
+        ensure!(self.has_tls() || self.ca_file.is_none(), "ca_file needs {secure}://");
+        if self.has_tls() {
+            tls::config(self.ca_file.as_deref(), None).context("ca_file")?;
+        }
+        Ok(())
+    }
+
+    pub fn url(&self) -> anyhow::Result<&Url> {
+        self.url.as_ref().context("the engine has no url")
+    }
+
+    pub fn has_tls(&self) -> bool {
+        self.url.as_ref().is_some_and(|url| ["https", "mysqls"].contains(&url.scheme()))
+    }
+
+    pub fn user(&self) -> &str {
+        self.user.as_deref().unwrap_or("quorate")
+    }
+
+    /// Returns the name that the engine has for the catalog of a task.
+    pub fn catalog<'a>(&'a self, task: &'a Task) -> &'a str {
+        self.catalog.as_deref().unwrap_or(&task.catalog)
+    }
+
+    /// Removes passwords, tokens and the values of variables from the text of an engine.
+    pub fn without_secrets(&self, text: &str) -> String {
+        let basic =
+            self.password.as_ref().map(|it| STANDARD.encode(format!("{}:{it}", self.user())));
+        let values = self.variables.iter().map(|(_, value)| value);
+        let values = values.filter(|value| value.len() >= SECRET_BYTES_MIN);
+        let secrets = basic.iter().chain(&self.password).chain(&self.token).chain(values);
+        secrets.fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), "***"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn each_section_is_an_engine() {
+        let text = "[*]\ntype = trino\nurl = http://127.0.0.1:8080\npassword = hidden\n\
+                    [Raw]\ntype = command\ncommand = /bin/sh\nargument = -c\nargument = {table}";
+        let engines = parse(text).unwrap();
+        assert_eq!(engines["raw"].arguments, ["-c", "{table}"]);
+        assert_eq!(engines[ALL].without_secrets("not hidden"), "not ***");
+    }
+
+    #[test]
+    fn a_wrong_line_is_named_without_its_text() {
+        for (text, wanted) in [
+            ("password = hidden", "line 1 needs a section"),
+            ("[*]\nhidden", "line 2 is neither"),
+            ("[*]\ntype = hidden", "type = trino"),
+            ("[*]\ntype = trino\nhidden = x", "line 3 has an unknown name"),
+            ("[*]\ntype = trino\nurl = http://a:hidden@b", "url must be"),
+            ("[*]\ntype = trino\nurl = http://far\ntoken = hidden", "use https://"),
+            ("[*]\ntype = starrocks\nurl = http://hidden", "mysql://"),
+            ("[*]\ntype = command\ncommand = hidden", "absolute path"),
+            ("[*]\ntype = command\nargument = hidden {table}", "whole argument"),
+            ("[a]\ntype = none\n[A]\ntype = none", "line 3 repeats"),
+        ] {
+            let error = format!("{:#}", parse(text).err().unwrap());
+            assert!(error.contains(wanted) && !error.contains("hidden"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! The metrics of maintenance. They are those of the cluster, on every frontend.
+
+use quorate_lake::worker::Count;
+
+/// The end of a name, the type, the help and the value of a metric.
+type Metric = (&'static str, &'static str, &'static str, fn(&Count) -> u64);
+
+const METRICS: [Metric; 7] = [
+    ("tasks_due", "gauge", "Tasks that wait for a worker.", |count| count.due),
+    ("tasks_running", "gauge", "Tasks that a worker has claimed.", |count| count.running),
+    ("tasks_failing", "gauge", "Tasks that have failed three times in a row.", |it| it.failing),
+    ("tasks_done_total", "counter", "Tasks that were done.", |count| count.done),
+    ("tasks_failed_total", "counter", "Attempts that have failed.", |count| count.failed),
+    ("files_total", "counter", "Files that tasks have deleted.", |count| count.amount.files),
+    ("bytes_total", "counter", "Bytes that tasks have deleted.", |count| count.amount.bytes),
+];
+
+/// Returns the metrics in Prometheus' format.
+pub fn render(counts: &[Count]) -> String {
+    let mut text = String::new();
+    for (name, kind, help, value) in METRICS {
+        let name = format!("quorate_lake_{name}");
+        text += &format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
+        for count in counts {
+            let catalog =
+                count.catalog.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+            let (kind, value) = (count.kind.name(), value(count));
+            text += &format!("{name}{{catalog=\"{catalog}\",kind=\"{kind}\"}} {value}\n");
+        }
+    }
+    text
+}

@@ -1,0 +1,242 @@
+//! The workers of maintenance, inside frontends and apart, with engines that these tests play.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
+use quorate_tests::{Cluster, Frontend, Mariadb, Server, binary, eventually, lake};
+use serde_json::json;
+use tempfile::TempDir;
+
+const CLEAN: &str = "ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()";
+const MERGE: &str = "ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()";
+
+/// A cluster with the table `lake.shop.orders`.
+struct Site {
+    cluster: Cluster,
+    dir: TempDir,
+}
+
+impl Site {
+    fn start(size: usize, engines: &str, is_inside: bool) -> Self {
+        let dir = crate::folder();
+        let file = dir.path().join("engines.conf");
+        fs::write(&file, engines).expect("a test may write files");
+        let cluster = Cluster::start_prepared(dir.path(), size, None, |_, frontend| {
+            frontend.configure("lake_engines_file", file.display());
+            frontend.configure("lake_worker", is_inside);
+        });
+        lake::create(&cluster, &dir.path().join("lake"));
+        let site = Self { cluster, dir };
+        site.sql().ok("CREATE DATABASE lake.shop; CREATE TABLE lake.shop.orders (id INT)");
+        site
+    }
+
+    /// Returns a client of the last frontend.
+    fn sql(&self) -> Mariadb {
+        self.cluster.frontends.last().expect("there is a frontend").mariadb()
+    }
+
+    /// Returns the path in a column of the table's row in the inventory.
+    fn path(&self, column: &str) -> PathBuf {
+        let found = self.sql().ok("SELECT * FROM quorate.warehouse_tables");
+        found.column(column)[0].trim_start_matches("file://").into()
+    }
+
+    /// Writes a file that is a week old into the folder of the table.
+    fn garbage(&self) -> PathBuf {
+        let path = self.path("Location").join("lost.parquet");
+        let file = File::create(&path).expect("a test may write files");
+        let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
+        file.set_modified(week_ago).expect("a test may change times");
+        path
+    }
+}
+
+/// Serves each connection to a port of the loopback address, and returns the port.
+fn listen(serve: impl Fn(TcpStream, u16) -> std::io::Result<()> + Send + 'static) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a test may listen");
+    let port = listener.local_addr().expect("it has an address").port();
+    std::thread::spawn(move || {
+        listener.incoming().flatten().for_each(|one| drop(serve(one, port)))
+    });
+    port
+}
+
+type Seen = Arc<Mutex<Vec<String>>>;
+
+/// Plays Trino. `answer` gets the requests so far, and the URL for `nextUri`.
+fn trino(answer: impl Fn(&[String], &str) -> serde_json::Value + Send + 'static) -> (String, Seen) {
+    let seen = Seen::default();
+    let requests = Arc::clone(&seen);
+    let port = listen(move |mut stream, port| {
+        let (mut reader, mut request) = (BufReader::new(&stream), String::new());
+        while reader.read_line(&mut request)? > 2 {}
+        let length = request.lines().find_map(|line| line.strip_prefix("content-length: "));
+        let length = length.and_then(|text| text.parse().ok()).unwrap_or(0);
+        reader.take(length).read_to_string(&mut request)?;
+        let mut requests = requests.lock();
+        requests.push(request);
+        let body = answer(&requests, &format!("http://127.0.0.1:{port}/next")).to_string();
+        let head =
+            format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}", body.len());
+        write!(stream, "{head}\r\n\r\n{body}")
+    });
+    (
+        format!("[*]\ntype = trino\nurl = http://127.0.0.1:{port}\ntoken = hidden\ncatalog = ice"),
+        seen,
+    )
+}
+
+fn count(requests: &[String], method: &str) -> usize {
+    requests.iter().filter(|request| request.starts_with(method)).count()
+}
+
+#[test]
+fn trino_merges_again_after_a_lost_race_and_its_errors_show_no_secret() {
+    let (engines, seen) = trino(|requests, next| {
+        let is_post = requests.last().is_some_and(|last| last.starts_with("POST"));
+        match (is_post, count(requests, "POST")) {
+            (true, _) => json!({"id": "q", "nextUri": next}),
+            (_, 1) => json!({"id": "q", "error": {"message": "Missing required files to delete"}}),
+            (_, 2) => json!({"id": "q"}),
+            (_, 3) => json!({"id": "q", "error": {"message": "the token hidden has expired"}}),
+            _ => json!({"id": "q", "nextUri": next.replace("127.0.0.1", "localhost")}),
+        }
+    });
+    let site = Site::start(1, &engines, true);
+    assert_eq!(site.sql().ok(MERGE).column("Message"), ["merged by Trino, in query q"]);
+    let first = seen.lock()[0].clone();
+    assert!(first.ends_with(r#"ALTER TABLE "ice"."shop"."orders" EXECUTE optimize"#), "{first}");
+    assert!(first.contains("Bearer hidden"), "{first}");
+    site.sql().error(MERGE, "the token *** has expired");
+    site.sql().error(MERGE, "another address");
+    let frontend = &site.cluster.frontends[0];
+    let failed = "quorate_lake_tasks_failed_total{catalog=\"lake\",kind=\"merge\"}";
+    eventually("the metrics count both", || (frontend.metric(failed) == Some(2.0)).then_some(()));
+    assert!(!frontend.log().contains("hidden"));
+}
+
+#[test]
+fn a_pause_cancels_the_statement_in_trino() {
+    let (engines, seen) = trino(|_, next| json!({"id": "q", "nextUri": next}));
+    let site = Site::start(1, &engines, true);
+    let client = site.sql();
+    let merge = std::thread::spawn(move || client.error(MERGE, "paused"));
+    eventually("Trino works", || (count(&seen.lock(), "GET") > 0).then_some(()));
+    site.sql().ok("PAUSE MAINTENANCE");
+    eventually("Trino is told", || (count(&seen.lock(), "DELETE") > 0).then_some(()));
+    merge.join().expect("the statement ends with the reason");
+    assert_eq!(count(&seen.lock(), "POST"), 1);
+}
+
+#[test]
+fn starrocks_gets_its_own_statement() {
+    const OK: &[u8] = &[0, 0, 0, 2, 0, 0, 0];
+    let greeting = [
+        &b"\x0a8.0.33\0\x01\0\0\x00abcdefgh\0\x00\x82\x21\x02\0\x08\0\x15"[..],
+        &[0; 10],
+        b"123456789012\0mysql_native_password\0",
+    ];
+    let (greeting, seen) = (greeting.concat(), Seen::default());
+    let packets = Arc::clone(&seen);
+    let port = listen(move |mut stream, _| {
+        for (number, packet) in [(0, &greeting[..]), (2, OK), (1, OK)] {
+            stream.write_all(&[&[packet.len() as u8, 0, 0, number][..], packet].concat())?;
+            let mut head = [0; 4];
+            stream.read_exact(&mut head)?;
+            let mut payload = vec![0; usize::from(u16::from_le_bytes([head[0], head[1]]))];
+            stream.read_exact(&mut payload)?;
+            packets.lock().push(String::from_utf8_lossy(&payload).into_owned());
+        }
+        Ok(())
+    });
+    let engines = format!("[lake]\ntype = starrocks\nurl = mysql://127.0.0.1:{port}\nuser = etl");
+    let site = Site::start(1, &engines, true);
+    site.sql().ok(&MERGE.replace("()", "(rewrite_all = true)"));
+    let wanted =
+        "\x03ALTER TABLE `lake`.`shop`.`orders` EXECUTE rewrite_data_files(rewrite_all = true)";
+    let seen = seen.lock().clone();
+    assert!(seen[0].contains("etl\0") && seen[1] == wanted, "{seen:?}");
+}
+
+#[test]
+fn a_command_gets_names_as_arguments_and_a_clean_environment_and_has_a_time_limit() {
+    let dir = crate::folder();
+    let (script, told) = (dir.path().join("merge.sh"), dir.path().join("told"));
+    let text = r#"[ "$QUORATE_TASK_TABLE" = orders ] && exec sleep 600
+        echo "$2|$HOME|$OWN" > "$1""#;
+    fs::write(&script, text).expect("a test may write files");
+    let engines = format!(
+        "[*]\ntype = command\ncommand = /bin/sh\nargument = {}\nargument = {}\n\
+         argument = {{table}}\nvariable = OWN=yes\ntimeout = 3s",
+        script.display(),
+        told.display()
+    );
+    let site = Site::start(1, &engines, true);
+    site.sql().ok("CREATE TABLE lake.shop.`a $b` (id INT)");
+    site.sql().ok(&MERGE.replace("orders", "`a $b`"));
+    assert_eq!(fs::read_to_string(told).expect("the command has run"), "a $b||yes\n");
+    site.sql().error(&format!("{MERGE} WHERE id = 1"), "takes no arguments");
+    site.sql().error(MERGE, "more than 3s");
+}
+
+#[test]
+fn a_worker_apart_deletes_garbage_also_after_the_loss_of_its_frontend() {
+    let mut site = Site::start(3, "", false);
+    let endpoints: Vec<_> = site.cluster.frontends.iter().map(Frontend::rpc).collect();
+    let mut command = Command::new(binary());
+    command.args(["lake", "worker", "--name", "apart", "--lease", "5s", "--endpoints"]);
+    let mut worker = Server::start(command.arg(endpoints.join(","))).expect("the program starts");
+    let garbage = site.garbage();
+    assert_eq!(site.sql().ok(CLEAN).column("Files"), ["1"]);
+    assert!(!garbage.exists());
+    site.garbage();
+    site.cluster.frontends[0].kill();
+    eventually("the worker uses another frontend", || site.sql().run(CLEAN).ok());
+    assert!(!garbage.exists() && worker.runs());
+    let found = site.sql().ok("SELECT DISTINCT Worker FROM quorate.maintenance WHERE Files > 0");
+    assert_eq!(found.column("Worker"), ["apart"]);
+}
+
+#[test]
+fn nothing_is_deleted_in_a_pause_with_a_store_that_fails_or_after_a_take_over() {
+    let site = Site::start(1, "", true);
+    let (garbage, document) = (site.garbage(), site.path("MetadataLocation"));
+    site.sql().ok("PAUSE MAINTENANCE");
+    site.sql().error(CLEAN, "paused");
+    site.sql().ok("RESUME MAINTENANCE");
+
+    // A link to itself cannot be opened, also not by the user root.
+    let aside = site.dir.path().join("aside");
+    fs::rename(&document, &aside).expect("a test may move files");
+    std::os::unix::fs::symlink(&document, &document).expect("a test may create links");
+    site.sql().error(CLEAN, "has failed");
+    fs::rename(&aside, &document).expect("a test may move files");
+    assert!(garbage.exists());
+    assert_eq!(site.sql().ok(CLEAN).column("Files"), ["1"]);
+
+    let (other, warehouse) = (Cluster::start(1), site.dir.path().join("lake"));
+    site.garbage();
+    let take_over = format!("ALTER SYSTEM TAKE OVER WAREHOUSE 'file://{}'", warehouse.display());
+    other.frontends[0].mariadb().ok(&take_over);
+    site.sql().error(CLEAN, "TAKE OVER");
+    assert!(garbage.exists());
+}
+
+#[test]
+fn a_wrong_file_of_engines_stops_the_start_and_is_not_quoted() {
+    let dir = crate::folder();
+    let file = dir.path().join("engines.conf");
+    fs::write(&file, "[*]\ntype = trino\npasword = hidden").expect("a test may write files");
+    let mut frontend = Frontend::new(&dir.path().join("fe"), None, None);
+    frontend.configure("lake_engines_file", file.display());
+    frontend.start();
+    frontend.expect_end(2, &["line 3 has an unknown name"]);
+    assert!(!frontend.log().contains("hidden"));
+}
