@@ -146,6 +146,10 @@ pub enum Defect {
     EarlyPurge,
     /// An initial member that does not answer counts as empty.
     SilentIsEmpty,
+    /// The simulated catalog does not see the earlier states of a table when snapshots expire.
+    IgnoredHistory,
+    /// The simulated catalog does not see its tags when snapshots expire.
+    IgnoredTags,
 }
 
 thread_local! {

@@ -55,7 +55,12 @@ fn a_defect_put_in_on_purpose_is_found() {
 #[test]
 fn a_seed_is_one_history() {
     // Seed 32 runs the module as WebAssembly.
-    for options in ["--seed=7", "--seed=32", "--seed=1 --scenario=chained-observers"] {
+    for options in [
+        "--seed=7",
+        "--seed=32",
+        "--seed=1 --scenario=maintenance",
+        "--seed=1 --scenario=chained-observers",
+    ] {
         let trace = || {
             Ended::of(Command::new(SIM[0]).args(&SIM[1..]).args(options.split(' '))).expect(0, &[])
         };
@@ -91,6 +96,11 @@ fn a_frontend_is_found_at_a_new_address_even_if_it_moved_before_its_first_entry(
 #[test]
 fn initial_members_form_one_cluster_whatever_disks_they_lose() {
     reach(Scenario::InitialMembers);
+}
+
+#[test]
+fn maintenance_deletes_all_garbage_and_no_file_of_a_table_or_moment() {
+    reach(Scenario::Maintenance);
 }
 
 #[test]
@@ -130,6 +140,7 @@ fn all_invariants_hold_over_many_seeds() {
         "lists of tables read",
         "clean-ups of the warehouse",
         "tables purged",
+        "maintenance: warehouses without garbage",
         "warehouse: calls without an answer",
     ];
     assert_reached(&tally, &events);

@@ -8,6 +8,7 @@
 //! | state | machine, registry, deduplication, digests, sessions, read barrier | the store below |
 //! | module | kv with the Iceberg catalog, compiled in, in five versions; or kv as WebAssembly | – |
 //! | documents | the calls of the store, claims, the memory for documents | the store |
+//! | maintenance | the worker with its rule for deleting files | its two queries, and the engines |
 //! | time | tokio's timers | the clock of each host |
 //!
 //! [`World`] runs a seed. `oracle.rs` checks invariants at every step, and `history.rs` checks the
@@ -21,10 +22,12 @@ mod cleaning;
 mod clients;
 mod confirmation;
 mod context;
+mod curator;
 mod dice;
 mod disk;
 mod divergence;
 mod ending;
+mod engines;
 mod fault_injection;
 mod faults;
 mod founding;
@@ -36,6 +39,7 @@ mod initial;
 mod installed;
 mod ledger;
 mod level;
+mod maintenance;
 mod model;
 mod mutation;
 mod native;
@@ -44,14 +48,17 @@ mod observer;
 mod old_copy;
 mod oracle;
 mod plan;
+mod queries;
 mod release;
 mod scenario;
+mod snapshots;
 mod stalls;
 mod standing;
 mod subscriber;
 mod swaps;
 mod tables;
 mod warehouse;
+mod workers;
 mod world;
 mod writer;
 

@@ -17,7 +17,7 @@ use super::writer;
 /// Probability of the second clean-up, in millionths.
 const DAY_RATE: u64 = 300_000;
 /// Time after which a dropped table cannot be recovered any more, in milliseconds.
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// Time within which the catalog must then forget or purge all dropped tables, in milliseconds.
 const FORGETTING_MS: u64 = 10_000;
 /// Time after the last fault within which calls of the warehouse can take effect, in milliseconds.

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::changes::execute;
 use super::disk::DiskCondition;
+use super::maintenance;
 use super::plan::{Fault, weather};
 use super::world::World;
 
@@ -69,7 +70,9 @@ pub(super) fn happen(world: &mut World) {
         Fault::Heal => world.network.heal(),
         Fault::Pause => pause(world, host, dice.within(&(20..=1500))),
         Fault::ClockJump => {
-            let skew = dice.below(2 * JUMP_MS_MAX).cast_signed() - JUMP_MS_MAX.cast_signed();
+            let most =
+                if world.plan.has_maintenance { maintenance::JUMP_MS_MAX } else { JUMP_MS_MAX };
+            let skew = dice.below(2 * most).cast_signed() - most.cast_signed();
             world.hosts[host].skew_ms.store(skew, Ordering::Relaxed);
         }
         Fault::SlowDisk => {

@@ -65,7 +65,8 @@ impl Model {
         voters: &Electorate,
         attempt: impl Fn() -> Option<Outcome>,
     ) -> Result<Vec<Expected>, String> {
-        let Ok((_, commands)) = batch.unpack() else { return Ok(Vec::new()) };
+        let Ok((header, commands)) = batch.unpack() else { return Ok(Vec::new()) };
+        self.tables.moments.time_us = self.tables.moments.time_us.max(header.time_us);
         self.ledger.begin(lsn, voters, attempt)?;
         let mut expected = Vec::new();
         for (at, command) in commands.iter().enumerate() {

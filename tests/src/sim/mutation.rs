@@ -59,6 +59,14 @@ pub enum Mutation {
     EarlyPurge,
     /// An initial member that does not answer counts as empty, so a second cluster is founded.
     SilentIsEmpty,
+    /// An expiry of snapshots does not see the earlier states of a table.
+    IgnoredHistory,
+    /// An expiry of snapshots does not see the tags of the catalog.
+    IgnoredTags,
+    /// A worker takes dropped tables that can be recovered for purged ones.
+    ForgottenDrop,
+    /// A worker takes all files for old ones.
+    IgnoredAge,
 }
 
 impl Mutation {
@@ -75,6 +83,8 @@ impl Mutation {
             Self::EmptyVoter => Some(Defect::UncheckedLog),
             Self::EarlyPurge => Some(Defect::EarlyPurge),
             Self::SilentIsEmpty => Some(Defect::SilentIsEmpty),
+            Self::IgnoredHistory => Some(Defect::IgnoredHistory),
+            Self::IgnoredTags => Some(Defect::IgnoredTags),
             _ => None,
         }
     }
@@ -87,6 +97,14 @@ impl Mutation {
     /// Returns whether the defect concerns the committed log feed.
     pub fn is_of_feeds(self) -> bool {
         matches!(self, Self::FeedUncommitted | Self::FeedSkipsPurged | Self::FeedUnchecked)
+    }
+
+    /// Returns whether the defect concerns the maintenance of tables.
+    pub fn is_of_maintenance(self) -> bool {
+        matches!(
+            self,
+            Self::IgnoredHistory | Self::IgnoredTags | Self::ForgottenDrop | Self::IgnoredAge
+        )
     }
 
     /// Returns whether a few seeds are enough to find the defect.

@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use catalog::Catalog;
+use catalog::iceberg::moments::{TAG_ORDER, UNDO};
+use quorate::faults::{Defect, has_defect};
 use quorate::wasm::{
     self, CallAccounts, ClientSession, EntryContext, Evaluation, Fault, JobChange, Native,
     NativeStore, Page,
@@ -22,6 +24,7 @@ use quorate_wire::{
 };
 
 use super::installed::InstalledReleases;
+use super::queries::Query;
 use super::release::Release;
 
 /// Number of rows per migration step. So small that even a few keys need several steps.
@@ -60,11 +63,24 @@ struct Store<'a, 'b> {
     rows_max: u32,
     /// True if a scan has returned a value that contains [`NOT_MIGRATED`].
     has_refused: Cell<bool>,
+    /// The first byte of the keys that scans do not find, because of an injected defect.
+    hidden: Option<u8>,
 }
 
 impl<'a, 'b> Store<'a, 'b> {
     fn new(inner: &'a mut NativeStore<'b>, prefix: &'static [u8]) -> Self {
-        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused: Cell::new(false) }
+        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused: Cell::new(false), hidden: None }
+    }
+
+    /// Returns the store of the catalog for one request. If that may remove snapshots, a defect
+    /// hides rows that tell which of them moments need.
+    fn of_catalog(inner: &'a mut NativeStore<'b>, may_expire: bool) -> Self {
+        let tables = [
+            (Defect::IgnoredHistory, UNDO.prefix(&0_u64)[0]),
+            (Defect::IgnoredTags, TAG_ORDER.prefix(&0_u64)[0]),
+        ];
+        let hidden = tables.into_iter().find(|(defect, _)| may_expire && has_defect(*defect));
+        Self { hidden: hidden.map(|(_, first)| first), ..Self::new(inner, CATALOG) }
     }
 
     /// Returns a key or a command with the prefix.
@@ -83,6 +99,9 @@ impl ReadStore for Store<'_, '_> {
     }
 
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> store::Page {
+        if self.hidden.is_some_and(|first| low.starts_with(&[first])) {
+            return store::Page { pairs: Vec::new(), next: None };
+        }
         let (low, high) = (self.full(low), self.full(high));
         let scan = self.inner.scan(&low, &high, reverse, max_rows.min(self.rows_max) as usize);
         let is_refused =
@@ -278,17 +297,21 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
                 Ok(Evaluation::Reply(Reply::bytes(pack_rows(&page.rows))))
             }
             wasm::Request::Bytes(bytes) => {
+                if let Some(query) = Query::of_request(bytes) {
+                    let rows = query.run(&context(entry), &Store::new(store, CATALOG))?;
+                    return Ok(Evaluation::Reply(Reply::bytes(pack_rows(&rows))));
+                }
                 let (store, request) = (Store::new(store, MACHINE), Request::Bytes(bytes));
                 evaluate::<M>(&store, entry, session, request, documents)
             }
             wasm::Request::Text(text) => {
-                let (store, request) = (Store::new(store, CATALOG), Request::Text(text));
-                evaluate::<Catalog>(&store, entry, session, request, documents)
+                let store = Store::of_catalog(store, text.starts_with("RUN TASK"));
+                evaluate::<Catalog>(&store, entry, session, Request::Text(text), documents)
             }
             wasm::Request::Http(packed) => {
                 let http = HttpRequest::unpack(packed).map_err(malformed)?;
-                let (store, request) = (Store::new(store, CATALOG), Request::Http(&http));
-                evaluate::<Catalog>(&store, entry, session, request, documents)
+                let store = Store::of_catalog(store, http.method == "POST");
+                evaluate::<Catalog>(&store, entry, session, Request::Http(&http), documents)
             }
         }
     }

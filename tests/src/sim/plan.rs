@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::batch::Variant;
 use super::dice::Dice;
 use super::mutation::Mutation;
 use super::network::Weather;
@@ -115,6 +116,8 @@ pub(super) struct Plan {
     pub warehouse_fault_rate: u64,
     /// True if the frontends have `initial_members`, and no operator.
     pub has_initial_members: bool,
+    /// True if the catalog has maintenance and history.
+    pub has_maintenance: bool,
     /// The scenario that has shaped this plan.
     pub scenario: Option<Scenario>,
 }
@@ -125,6 +128,8 @@ const WASM_EVERY: u64 = 32;
 const CHANGES_EVERY: u64 = 2;
 /// Every n-th seed, from the third, has `initial_members`.
 const INITIAL_EVERY: u64 = 16;
+/// Every n-th seed has maintenance, if its plan allows that.
+const MAINTENANCE_EVERY: u64 = 5;
 /// Shares in millionths: of the seeds that change the registry, those with observers; of the seeds
 /// with observers, those that change roles; of the seeds that change the registry, those in which
 /// frontends move.
@@ -186,6 +191,7 @@ impl Plan {
             writers: if wasm { 0 } else { own.within(&(1..=2)) },
             warehouse_fault_rate: own.below(150_000),
             has_initial_members: false,
+            has_maintenance: false,
             scenario: None,
         }
     }
@@ -212,6 +218,25 @@ impl Plan {
             wasm: false,
             ..self
         }
+    }
+
+    /// Returns whether a seed has maintenance, if its plan allows that.
+    pub fn wants_maintenance(seed: u64, variant: Variant) -> bool {
+        match (variant.scenario, variant.mutate) {
+            (Some(scenario), _) => scenario == Scenario::Maintenance,
+            (None, Some(mutation)) => mutation.is_of_maintenance(),
+            (None, None) => seed % MAINTENANCE_EVERY == 2,
+        }
+    }
+
+    /// Returns this plan with maintenance and history, unless it has no catalog or no operator, or
+    /// begins at the first level.
+    pub fn with_maintenance(self) -> Self {
+        if self.wasm || self.has_initial_members || self.release_rate > 0 {
+            return self;
+        }
+        // Fewer clients of `kv` make up for the time that the longer end takes.
+        Self { has_maintenance: true, writers: 2, clients: 2, ..self }
     }
 
     /// Creates the plan of a cluster that gets this many observers and has no random faults.

@@ -28,6 +28,8 @@ pub enum Scenario {
     Moves,
     /// Frontends with `initial_members` found a cluster, lose disks, come and go.
     InitialMembers,
+    /// Workers and engines delete files, while tags are made and moments are read and restored.
+    Maintenance,
 }
 
 impl Scenario {
@@ -52,6 +54,33 @@ impl Scenario {
                 "initial members: scaled down",
                 "initial members: absent frontends dropped",
             ],
+            Self::Maintenance => &[
+                "workers: expiries",
+                "workers: clean-ups",
+                "workers: merges",
+                "workers: files deleted",
+                "workers: killed",
+                "workers: frozen past a lease",
+                "workers: frozen between a look and a deletion",
+                "workers: statements run twice",
+                "workers: answers lost",
+                "engines: expiries that the catalog has held back",
+                "engines: files of expired snapshots deleted",
+                "engines: orphans deleted",
+                "moments: tags created",
+                "moments: tags created for the past",
+                "moments: tags dropped",
+                "moments: tags read after a day",
+                "moments: tables read at a tag",
+                "moments: tables read at a position",
+                "moments: not kept any more",
+                "moments: tables restored",
+                "moments: all tables restored",
+                "moments: tables erased",
+                "tables recovered",
+                "tables purged",
+                "maintenance: warehouses without garbage",
+            ],
             Self::Moves => {
                 &["frontends moved to another address", "frontends moved with an empty log"]
             }
@@ -67,7 +96,7 @@ impl Scenario {
         match self {
             Self::ModuleChanges => swaps(plan),
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
-            Self::HangingDisk => plan,
+            Self::HangingDisk | Self::Maintenance => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::Moves => Plan { moves: true, ..changes(plan) },

@@ -1,13 +1,17 @@
 //! A model of the Iceberg tables, computed from the committed log independently of the catalog.
 //!
-//! Nothing deletes files before `cleaning.rs` does at the end. So until then, every metadata file
-//! that was ever committed must stay as it was.
+//! Without maintenance, nothing deletes files before `cleaning.rs` does at the end. So until then,
+//! every metadata file that was ever committed must stay as it was. With maintenance, `moments`
+//! tells which files must exist.
 
-use std::collections::BTreeMap;
+mod moments;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use catalog::iceberg::command::{Action, Swap, Target};
+use catalog::iceberg::command::{Action, Named, Swap, Target};
 use catalog::iceberg::digest::digest;
+use catalog::iceberg::maintenance::model::Step;
 use quorate::documents::{Location, MemoryDocuments};
 use quorate::types::Lsn;
 use quorate_wire::Codec;
@@ -16,6 +20,7 @@ use serde_json::Value;
 use super::context::Context;
 use super::history::History;
 use super::writer::{MANIFEST_LIST, Outcome, manifest_list};
+use moments::Moments;
 
 /// All tables of one state, by the locations of their metadata files.
 pub(super) type Listing = BTreeMap<String, Listed>;
@@ -35,13 +40,30 @@ pub(super) struct Listed {
 #[derive(Debug, Default)]
 struct Table {
     name: String,
-    /// The id of a dropped table in the catalog.
-    dropped: Option<u64>,
+    /// The id in the catalog, once a command has named it.
+    id: Option<u64>,
+    /// The LSN of its creation.
+    created: u64,
+    dropped: Option<Dropped>,
+    /// The LSN before which no moment has the table.
+    erased_before: u64,
+    /// True if it was erased while it was dropped.
+    is_purged: bool,
     folder: String,
     /// The location of the metadata file.
     document: String,
-    /// The ids of all snapshots, oldest first.
+    /// The ids of the snapshots that have not expired, oldest first.
     snapshots: Vec<i64>,
+    current: Option<i64>,
+}
+
+/// The drop of a table.
+#[derive(Debug, Clone, Copy)]
+struct Dropped {
+    lsn: u64,
+    time_us: u64,
+    /// True if its files must go in the end.
+    purge: bool,
 }
 
 /// The state of the model.
@@ -55,6 +77,9 @@ pub(super) struct Tables {
     tables: BTreeMap<String, Table>,
     /// By LSN, the tables after each change.
     listings: BTreeMap<Lsn, Listing>,
+    /// The ids of all snapshots that were committed.
+    committed: BTreeSet<i64>,
+    pub moments: Moments,
 }
 
 impl Tables {
@@ -71,60 +96,119 @@ impl Tables {
     pub fn apply(&mut self, lsn: Lsn, command: &[u8]) -> Result<(), String> {
         let command = catalog::Command::unpack(command).map_err(|error| error.to_string())?;
         let catalog::Command::Iceberg(command) = command else { return Ok(()) };
+        self.moments.commands += 1;
         match command.action {
-            Action::Commit(swap) => self.swap(*swap)?,
+            Action::Commit(swap) => self.swap(lsn, *swap)?,
             Action::Transaction { swaps, .. } => {
-                swaps.into_iter().try_for_each(|swap| self.swap(swap))?;
+                swaps.into_iter().try_for_each(|swap| self.swap(lsn, swap))?;
             }
-            Action::Rename { object, name, .. } => self.live(&object.name)?.name = name,
-            Action::Drop { object, .. } => self.live(&object.name)?.dropped = Some(object.id),
-            Action::Recover { id, to: (_, name), .. } => {
-                let table = self.tables.values_mut().find(|table| table.dropped == Some(id));
-                let table = table.ok_or_else(|| format!("table {id} is back without a drop"))?;
-                (table.name, table.dropped) = (name, None);
+            Action::Maintain(step) => {
+                let Step::Expire(_, round) = *step else { return Ok(()) };
+                let Some(swap) = round.swap else { return Ok(()) };
+                self.swap(lsn, *swap)?;
+            }
+            Action::Rename { object, name, .. } => self.live(&object)?.name = name,
+            Action::Drop { object, purge } => {
+                let dropped = Dropped { lsn: lsn.0, time_us: self.moments.time_us, purge };
+                self.live(&object)?.dropped = Some(dropped);
+            }
+            Action::Recover { id, from: (_, from), to: (_, name), .. } => {
+                let table = self.identify(id, &from, |table| Some(table.dropped?.lsn))?;
+                table.dropped.take().ok_or_else(|| format!("table {id} is back without a drop"))?;
+                table.name = name;
+            }
+            Action::Restore(step) => self.restore(lsn, *step)?,
+            Action::Erase { name, tables, .. } => {
+                tables.into_iter().try_for_each(|id| self.erase(lsn, id, &name))?;
+            }
+            Action::CreateTag { name, at, .. } => {
+                self.moments.tags.insert(name, at.map_or(lsn.0, |at| at.lsn));
+                return self.check_files();
+            }
+            Action::DropTag { name, .. } => {
+                self.moments.tags.remove(&name);
+                return Ok(());
             }
             _ => return Ok(()),
         }
         self.listings.insert(lsn, self.list());
+        self.record(lsn);
         self.check_files()
     }
 
     /// Replaces the metadata file of a table, or creates the table.
-    fn swap(&mut self, swap: Swap) -> Result<(), String> {
+    fn swap(&mut self, lsn: Lsn, swap: Swap) -> Result<(), String> {
         let Swap { target, metadata, uuid, location: folder, summary } = swap;
-        let location = parse(&metadata.location)?;
-        let content = self.stored.all().remove(&location).unwrap_or_default();
+        let (location, mut stored) = (parse(&metadata.location)?, self.stored.all());
+        let content = stored.remove(&location).unwrap_or_default();
         if digest(&content) != metadata.digest {
             return Err(format!("the file {location} was committed, but is missing or another"));
         }
         self.files.insert(location, content);
+        let written = &mut self.moments.written;
+        written.decide_document(&metadata.location);
         let table = self.tables.entry(uuid).or_default();
-        if let Target::New { name, .. } = target {
-            table.name = name;
+        match target {
+            Target::New { name, .. } => (table.name, table.created) = (name, lsn.0),
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => table.id = Some(id),
         }
         (table.folder, table.document) = (folder, metadata.location);
         for snapshot in summary.added {
-            let before = &mut table.snapshots;
-            if snapshot.parent_id != before.last().copied() || before.contains(&snapshot.id) {
-                return Err(format!("{snapshot:?} was committed after {before:?}"));
+            if snapshot.parent_id != table.current || !self.committed.insert(snapshot.id) {
+                return Err(format!("{snapshot:?} was committed to {table:?}"));
             }
-            before.push(snapshot.id);
-            let list = parse(&manifest_list(snapshot.id))?;
-            self.files.insert(list, Bytes::from_static(MANIFEST_LIST));
+            table.snapshots.push(snapshot.id);
+            table.current = Some(snapshot.id);
+            written.decide(snapshot.id);
+            let (list, content) = match written.files(snapshot.id).next() {
+                Some(list) => (parse(list)?, stored.remove(&parse(list)?).unwrap_or_default()),
+                None => (parse(&manifest_list(snapshot.id))?, Bytes::from_static(MANIFEST_LIST)),
+            };
+            self.files.insert(list, content);
+        }
+        if self.moments.is_on {
+            table.snapshots.retain(|id| !summary.removed.contains(id));
+        }
+        let is_there = table.current.is_none_or(|id| table.snapshots.contains(&id));
+        if summary.current != table.current || !is_there {
+            return Err(format!("{table:?} was committed with the snapshot {:?}", summary.current));
         }
         Ok(())
     }
 
-    /// Returns the table that has this name.
-    fn live(&mut self, name: &str) -> Result<&mut Table, String> {
+    /// Returns the table that has this name, and notes its id.
+    fn live(&mut self, Named { id, name, .. }: &Named) -> Result<&mut Table, String> {
         let mut tables = self.tables.values_mut();
-        let found = tables.find(|table| table.dropped.is_none() && table.name == name);
-        found.ok_or_else(|| format!("the table {name} was changed, but does not exist"))
+        let found = tables.find(|table| table.dropped.is_none() && table.name == *name);
+        let table =
+            found.ok_or_else(|| format!("the table {name} was changed, but does not exist"))?;
+        table.id = Some(*id);
+        Ok(table)
+    }
+
+    /// Returns the table with an id. No command has named the id of a table that a restore has
+    /// dropped as it was created. Of such tables with this name, it is that with the highest `rank`.
+    fn identify(
+        &mut self,
+        id: u64,
+        name: &str,
+        rank: impl Fn(&Table) -> Option<u64>,
+    ) -> Result<&mut Table, String> {
+        let may_be = |table: &Table| table.id.map_or(table.name == name, |own| own == id);
+        let all = self.tables.values_mut().filter(|table| may_be(table));
+        let found = all.max_by_key(|table| (table.id, rank(table), table.created));
+        let table = found.ok_or_else(|| format!("there is no table {name} with the id {id}"))?;
+        table.id = Some(id);
+        Ok(table)
     }
 
     fn list(&self) -> Listing {
         let listed = |table: &Table| {
-            let state = if table.dropped.is_some() { "DROPPED" } else { "LIVE" };
+            let state = match table.dropped {
+                None => "LIVE",
+                Some(_) if table.is_purged => "PURGED",
+                Some(_) => "DROPPED",
+            };
             let name = format!("lake.shop.{}", table.name);
             let listed = Listed { name, state: state.to_owned(), folder: table.folder.clone() };
             (table.document.clone(), listed)
@@ -134,6 +218,11 @@ impl Tables {
 
     fn check_files(&self) -> Result<(), String> {
         let stored = self.stored.all();
+        if self.moments.is_on {
+            let names: BTreeSet<_> = stored.keys().map(Location::as_str).collect();
+            let missing = self.find_needed(|file| !names.contains(file));
+            return missing.map_or(Ok(()), |needed| Err(format!("the warehouse lacks {needed}")));
+        }
         let mut files = self.files.iter();
         match files.find(|(location, content)| stored.get(*location) != Some(*content)) {
             None => Ok(()),
@@ -156,8 +245,7 @@ impl Tables {
                 Outcome::Unknown => ("commits to tables with unknown outcome", None),
             };
             context.count(event);
-            let mut all = self.tables.values().flat_map(|table| &table.snapshots);
-            let is_there = all.any(|snapshot| *snapshot == commit.snapshot);
+            let is_there = self.committed.contains(&commit.snapshot);
             if wanted.is_some_and(|wanted| wanted != is_there) {
                 return Err(format!("{commit:?}, but the log has it: {is_there}"));
             }

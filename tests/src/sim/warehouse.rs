@@ -62,7 +62,7 @@ pub(super) struct Warehouse(pub Arc<Context>);
 
 impl Warehouse {
     /// Makes a call, with a fault if the dice want one.
-    fn call<T: Send + 'static>(
+    pub fn call<T: Send + 'static>(
         &self,
         act: impl Fn(&MemoryDocuments) -> Answer<T> + Send + Sync + 'static,
     ) -> Answer<T> {

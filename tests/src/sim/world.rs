@@ -29,7 +29,6 @@ use super::oracle::Oracle;
 use super::plan::Plan;
 use super::release::Release;
 use super::subscriber::Subscriber;
-use super::writer::Writer;
 use super::{changes, ending, faults, stalls, subscriber, swaps};
 
 /// Time within which the cluster must be founded, in milliseconds.
@@ -79,8 +78,8 @@ pub struct World {
     pub(super) hosts: Vec<Host>,
     /// True if restarted frontends get the current addresses of all members as helpers.
     pub(super) gives_addresses: bool,
-    reachable: ReachableFrontends,
-    clients: tokio::runtime::Runtime,
+    pub(super) reachable: ReachableFrontends,
+    pub(super) clients: tokio::runtime::Runtime,
     clients_epoch: Instant,
     pub(super) history: Arc<Mutex<History>>,
     pub(super) stop_clients: Arc<AtomicBool>,
@@ -112,6 +111,9 @@ impl World {
             plan = scenario.shape(plan);
         } else if Plan::wants_initial_members(seed, mutation) {
             plan = plan.with_initial_members();
+        }
+        if Plan::wants_maintenance(seed, variant) {
+            plan = plan.with_maintenance();
         }
         context.say(&format!("seed {seed}: {plan:?}"));
         Self::new(Arc::clone(&context), plan).live();
@@ -205,8 +207,9 @@ impl World {
         if self.plan.has_changes() && !self.hand_over_to_nobody() {
             return;
         }
-        if self.heal() {
+        if self.heal() && self.finish_maintenance() {
             self.check_at_the_end();
+            self.check_maintenance();
             self.clean_the_warehouse();
             self.check_quarantine();
             self.check_confirmation();
@@ -217,6 +220,9 @@ impl World {
     /// Lets clients and the operator use the founded cluster.
     pub(super) fn open(&mut self) {
         self.is_founded = true;
+        if self.plan.has_maintenance {
+            self.begin_maintenance();
+        }
         self.let_clients_in();
     }
 
@@ -385,25 +391,20 @@ impl World {
                 carries_token: self.plan.has_changes(),
                 think_ms: self.plan.think_ms.clone(),
             };
-            let (stop, runs) = (Arc::clone(&self.stop_clients), Arc::clone(&self.clients_run));
-            self.clients.spawn(async move {
-                client.run(stop).await;
-                drop(runs);
-            });
+            self.start_client(client.run(Arc::clone(&self.stop_clients)));
         }
         for _ in 0..self.plan.writers {
-            let writer = Writer {
-                context: Arc::clone(&self.context),
-                reachable: Arc::clone(&self.reachable),
-                history: Arc::clone(&self.history),
-                stop: Arc::clone(&self.stop_clients),
-            };
-            let runs = Arc::clone(&self.clients_run);
-            self.clients.spawn(async move {
-                writer.run().await;
-                drop(runs);
-            });
+            self.start_client(self.writer().run());
         }
+    }
+
+    /// Starts a client for whose end the healing waits.
+    pub(super) fn start_client(&self, client: impl Future<Output = ()> + Send + 'static) {
+        let runs = Arc::clone(&self.clients_run);
+        self.clients.spawn(async move {
+            client.await;
+            drop(runs);
+        });
     }
 
     /// Returns the hosts that faults may affect.

@@ -12,7 +12,9 @@ use parking_lot::Mutex;
 use quorate::documents::{DocumentStore, Location};
 use quorate::session::Request;
 use quorate::types::Lsn;
-use quorate_wire::{Body, BodyPart, Codec, Header, HttpRequest, Reply, Value as Cell, unpack_rows};
+use quorate_wire::{
+    Body, BodyPart, Codec, Failure, Header, HttpRequest, Reply, Value as Cell, unpack_rows,
+};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
@@ -20,29 +22,33 @@ use super::clients::{PATIENCE, QUERY_TIMEOUT_S, ReachableFrontends};
 use super::context::Context;
 use super::frontend::{Connection, Running};
 use super::history::History;
+use super::maintenance::LONGEST_WRITE_MS;
 use super::native::CATALOG;
+use super::oracle::Oracle;
 use super::tables::{Listed, Listing};
 use super::world::World;
 
 /// Number of tables, which all writers share.
-const TABLES: u64 = 4;
+pub(super) const TABLES: u64 = 4;
 /// Pause between two commits of a writer, in milliseconds.
 const THINK_MS: RangeInclusive<u64> = 10..=500;
 /// Pause before a request is repeated, in milliseconds.
 const REPEAT_MS: RangeInclusive<u64> = 10..=1_000;
 /// Number of attempts after which a writer gives up.
 const ATTEMPTS: RangeInclusive<u64> = 1..=8;
+/// The operations of snapshots in seeds with maintenance. Most of them free files.
+const OPERATIONS: [&str; 5] = ["append", "append", "overwrite", "overwrite", "delete"];
 /// Number of columns of `quorate.warehouse_tables`.
 const LISTED_COLUMNS: usize = 6;
 
 /// The statement that creates the warehouse.
-const CREATE: &str = "CREATE EXTERNAL CATALOG IF NOT EXISTS lake PROPERTIES \
+pub(super) const CREATE: &str = "CREATE EXTERNAL CATALOG IF NOT EXISTS lake PROPERTIES \
                       ('type' = 'iceberg', 'iceberg.catalog.warehouse' = 's3://bucket/lake')";
 const NAMESPACES: &str = "/v1/lake/namespaces";
 const ALL_TABLES: &str = "/v1/lake/namespaces/shop/tables";
 const RENAME: &str = "/v1/lake/tables/rename";
 const TRANSACTION: &str = "/v1/lake/transactions/commit";
-/// The content of all manifest lists: an Avro file without records.
+/// The content of manifest lists in seeds without maintenance: an Avro file without records.
 pub(super) const MANIFEST_LIST: &[u8] = b"Obj\x01\x02\x16avro.schema\
     \x50{\"type\":\"record\",\"name\":\"m\",\"fields\":[]}\x00a mark of 16 byt";
 
@@ -64,27 +70,33 @@ pub(super) enum Outcome {
     Unknown,
 }
 
-/// A writer.
+/// A client of the Iceberg catalog. In seeds with maintenance, the curator, the engine and the
+/// workers are such clients, too.
+#[derive(Clone)]
 pub(super) struct Writer {
     pub context: Arc<Context>,
     pub reachable: ReachableFrontends,
     pub history: Arc<Mutex<History>>,
     /// Set when the writer must end.
     pub stop: Arc<AtomicBool>,
+    pub oracle: Arc<Mutex<Oracle>>,
+    /// True if the catalog has maintenance and history. Then snapshots have files.
+    pub has_maintenance: bool,
 }
 
 impl Writer {
     /// Changes random tables until `stop` is set.
     pub async fn run(self) {
         let dice = &self.context.dice;
-        while !self.stop.load(Ordering::Relaxed) {
+        while !self.is_stopped() {
             sleep(Duration::from_millis(dice.within(&THINK_MS))).await;
             let number = dice.below(TABLES);
             let other = name((number + dice.within(&(1..=TABLES - 1))) % TABLES);
             let one = name(number);
+            let operation = if self.has_maintenance { *dice.pick(&OPERATIONS) } else { "append" };
             match dice.below(20) {
-                0..=8 => self.append(&[one]).await,
-                9..=12 => self.append(&[one, other]).await,
+                0..=8 => _ = self.commit(&[one], operation).await,
+                9..=12 => _ = self.commit(&[one, other], operation).await,
                 13 => self.rename(&one, &other).await,
                 14..=15 => self.drop_table(&one).await,
                 16..=17 => self.recover(&one).await,
@@ -93,21 +105,42 @@ impl Writer {
         }
     }
 
-    /// Appends a snapshot to each of these tables: to all or to none. Creates a table instead if it
-    /// is missing.
-    async fn append(&self, names: &[String]) {
+    pub fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether a request that began at this time takes longer than the catalog allows for.
+    pub fn is_overdue(&self, began_ms: u64) -> bool {
+        self.has_maintenance && self.context.now_ms() > began_ms + LONGEST_WRITE_MS
+    }
+
+    /// Returns the name of a random table.
+    pub fn any_name(&self) -> String {
+        name(self.context.dice.below(TABLES))
+    }
+
+    /// Adds a snapshot to each of these tables: to all or to none. Creates a table instead if it is
+    /// missing, except for a merge.
+    pub async fn commit(&self, names: &[String], operation: &str) -> Outcome {
         let (mut changes, mut snapshots) = (Vec::new(), Vec::new());
         for name in names {
             let table = match self.send("GET", &path(name), None, "").await {
                 Some((200, table)) => table,
-                Some((404, _)) => return self.create(name).await,
-                _ => return,
+                Some((404, _)) if operation != "replace" => {
+                    self.create(name).await;
+                    return Outcome::Refused;
+                }
+                _ => return Outcome::Refused,
             };
             let snapshot = i64::try_from(self.context.moment() + 1).expect("the number is small");
-            let list = Location::parse(&manifest_list(snapshot)).expect("the URL is valid");
-            // Engines write this file themselves, before the commit.
-            drop(self.context.documents.create(&list, Bytes::from_static(MANIFEST_LIST)));
-            let mut change = append(&table["metadata"], snapshot, self.context.now_ms());
+            let mut change = append(&table["metadata"], snapshot, self.context.wall_ms());
+            // Engines write these files themselves, before the commit.
+            if self.has_maintenance {
+                self.write_files(&mut change, &table["metadata"], operation).await;
+            } else {
+                let list = Location::parse(&manifest_list(snapshot)).expect("the URL is valid");
+                drop(self.context.documents.create(&list, Bytes::from_static(MANIFEST_LIST)));
+            }
             change["identifier"] = json!({ "namespace": ["shop"], "name": name });
             changes.push(change);
             snapshots.push(snapshot);
@@ -121,8 +154,13 @@ impl Writer {
                 outcome
             }
         };
-        let commits = snapshots.into_iter().map(|snapshot| Commit { snapshot, outcome });
-        self.history.lock().commits.extend(commits);
+        for snapshot in snapshots {
+            self.history.lock().commits.push(Commit { snapshot, outcome });
+            if outcome == Outcome::Refused {
+                self.oracle.lock().model.tables.moments.written.decide(snapshot);
+            }
+        }
+        outcome
     }
 
     async fn rename(&self, from: &str, to: &str) {
@@ -183,10 +221,12 @@ impl Writer {
         let digits = format!("{:016x}{:016x}", dice.next(), dice.next());
         let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
         let (key, body) = (parts.join("-"), body.to_string());
-        let mut outcome = Outcome::Refused;
+        let (mut outcome, began_ms) = (Outcome::Refused, self.context.now_ms());
         for _ in 0..dice.within(&ATTEMPTS) {
             match self.send(method, path, Some(&key), &body).await {
                 Some((200 | 204, _)) => return Outcome::Done,
+                // The metadata file in the answer to an earlier attempt may be garbage by now.
+                Some((404, _)) if self.is_overdue(began_ms) => return Outcome::Unknown,
                 Some((404 | 409, _)) => return Outcome::Refused,
                 // This attempt has changed nothing, but an earlier one may still do so.
                 Some((503, _)) => {}
@@ -199,7 +239,7 @@ impl Writer {
                 }
             }
             self.context.count("attempts to change tables that failed");
-            if self.stop.load(Ordering::Relaxed) {
+            if self.is_stopped() || self.is_overdue(began_ms) {
                 break;
             }
             sleep(Duration::from_millis(dice.within(&REPEAT_MS))).await;
@@ -208,7 +248,7 @@ impl Writer {
     }
 
     /// Sends a request through a random frontend. Works as [`send`].
-    async fn send(
+    pub async fn send(
         &self,
         method: &str,
         path: &str,
@@ -216,6 +256,17 @@ impl Writer {
         body: &str,
     ) -> Option<(u16, Value)> {
         send(&self.connect().await?, method, path, key, body).await
+    }
+
+    /// Sends a request through a random frontend, with `is_latest` as a linearizable one. Returns
+    /// `None` if no answer came.
+    pub async fn ask(&self, request: Request, is_latest: bool) -> Option<Result<Reply, Failure>> {
+        let connection = self.connect().await?;
+        if is_latest {
+            let level = Request::Text("SET read_consistency = 'linearizable'".to_owned());
+            timeout(PATIENCE, connection.ask(level)).await.ok()??.0.ok()?;
+        }
+        Some(timeout(PATIENCE, connection.ask(request)).await.ok()??.0)
     }
 
     async fn connect(&self) -> Option<Connection> {
@@ -277,11 +328,11 @@ pub(super) async fn list(connection: &Connection) -> Option<(Lsn, Listing)> {
     Some((Lsn(lsn), rows.into_iter().map(row).collect()))
 }
 
-fn name(number: u64) -> String {
+pub(super) fn name(number: u64) -> String {
     format!("t{number}")
 }
 
-fn path(name: &str) -> String {
+pub(super) fn path(name: &str) -> String {
     format!("{ALL_TABLES}/{name}")
 }
 
@@ -335,6 +386,18 @@ async fn load_all(running: Running) -> Vec<Value> {
 }
 
 impl World {
+    /// Returns a client of the Iceberg catalog.
+    pub(super) fn writer(&self) -> Writer {
+        Writer {
+            context: Arc::clone(&self.context),
+            reachable: Arc::clone(&self.reachable),
+            history: Arc::clone(&self.history),
+            stop: Arc::clone(&self.stop_clients),
+            oracle: Arc::clone(&self.oracle),
+            has_maintenance: self.plan.has_maintenance,
+        }
+    }
+
     /// Checks that every member serves all tables as the log describes them.
     pub(super) fn check_tables(&mut self) {
         for at in self.members() {

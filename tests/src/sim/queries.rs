@@ -1,0 +1,91 @@
+//! The two queries of a worker. The host runs no `SELECT` on a module that is compiled in, so a
+//! request in bytes gets the same rows from the relations of the catalog, at one LSN.
+
+use catalog::Catalog;
+use quorate_guest::{Context, Machine, ReadStore};
+use quorate_wire::{Column, Failure, RelationName, Rows, Value, unpack_rows};
+
+/// A query.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Query {
+    /// The numbers of tasks.
+    Counts,
+    /// All warehouses, tables and folders.
+    Inventory,
+}
+
+impl Query {
+    /// Returns the query for which a statement stands.
+    pub fn of_statement(sql: &str) -> Option<Self> {
+        let query = if sql.contains("maintenance_counts") { Self::Counts } else { Self::Inventory };
+        sql.starts_with("SELECT").then_some(query)
+    }
+
+    /// Returns the query that a request asks for.
+    pub fn of_request(bytes: &[u8]) -> Option<Self> {
+        [Self::Counts, Self::Inventory].into_iter().find(|query| query.request() == bytes)
+    }
+
+    /// Returns the request. It begins with the first byte of the catalog's keys.
+    pub fn request(self) -> [u8; 2] {
+        [super::native::CATALOG[0], self as u8]
+    }
+
+    /// Returns the rows.
+    pub fn run(self, context: &Context, store: &dyn ReadStore) -> Result<Vec<Vec<Value>>, Failure> {
+        if self == Self::Counts {
+            return scan(context, store, "maintenance_counts");
+        }
+        let mut rows: Vec<Vec<Value>> = Vec::new();
+        for row in scan(context, store, "warehouses")? {
+            let none = || Value::from("-");
+            rows.push(vec![
+                "WAREHOUSE".into(),
+                row[0].clone(),
+                none(),
+                none(),
+                row[1].clone(),
+                none(),
+            ]);
+        }
+        for mut row in scan(context, store, "warehouse_tables")? {
+            row[0] = "TABLE".into();
+            rows.push(row);
+        }
+        for row in scan(context, store, "warehouse_folders")? {
+            // No client chooses a folder, so no role is followed by a time.
+            let [_, name, kind, state, role, location, _, cleaned] =
+                <[Value; 8]>::try_from(row).expect("warehouse_folders has eight columns");
+            let part = if cleaned == Value::Int(1) { "CLEANED" } else { "FOLDER" };
+            rows.push(vec![part.into(), name, kind, state, location, role]);
+        }
+        Ok(rows)
+    }
+
+    /// Returns the result set with these packed rows, and with their number in each.
+    pub fn result(self, packed: &[u8]) -> Rows {
+        let names = match self {
+            Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes Total",
+            Self::Inventory => "Part Name Type State Location Detail Total",
+        };
+        let columns: Vec<_> = names.split(' ').map(Column::text).collect();
+        let mut rows = unpack_rows(packed, columns.len() - 1).expect("the catalog sends rows");
+        let total = Value::UInt(rows.len() as u64);
+        rows.iter_mut().for_each(|row| row.push(total.clone()));
+        Rows { columns, rows }
+    }
+}
+
+/// Returns all rows of a relation of the database `quorate`.
+fn scan(context: &Context, store: &dyn ReadStore, name: &str) -> Result<Vec<Vec<Value>>, Failure> {
+    let (name, mut rows) = (RelationName::new("quorate", name), Vec::new());
+    let mut cursor: Option<Vec<u8>> = None;
+    loop {
+        let page = Catalog::scan(context, store, &name, &[], cursor.as_deref())?;
+        rows.extend(page.rows);
+        cursor = page.next;
+        if cursor.is_none() {
+            return Ok(rows);
+        }
+    }
+}

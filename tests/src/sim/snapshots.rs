@@ -1,0 +1,195 @@
+//! The files that writers make for their snapshots in seeds with maintenance, and their ages.
+//!
+//! The catalog relies on `maintenance.longest-write`, but no writer can call back a request that a
+//! cut link holds. So the store dates files as if each write took just that long: a file does not
+//! age beyond it until its commit is in the log or refused.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use bytes::Bytes;
+use quorate::documents::{DocumentStore, Location};
+use quorate_lake::{Listed, Place};
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::maintenance::LONGEST_WRITE_MS;
+use super::writer::Writer;
+
+/// Time between the files of a snapshot and its commit, in milliseconds.
+const WRITING_MS: RangeInclusive<u64> = 0..=200;
+/// The content of all data files.
+const ROWS: &[u8] = b"rows";
+/// The mark between the blocks of Avro files.
+const SYNC: &[u8] = b"a mark of 16 byt";
+/// The schemas of manifest lists and manifests, with the fields that lead to files.
+const LIST_SCHEMA: &str = r#"{"type":"record","name":"manifest_file","fields":[
+    {"name":"manifest_path","type":"string","field-id":500},
+    {"name":"manifest_length","type":"long","field-id":501}]}"#;
+const MANIFEST_SCHEMA: &str = r#"{"type":"record","name":"manifest_entry","fields":[
+    {"name":"status","type":"int","field-id":0},
+    {"name":"data_file","field-id":2,"type":{"type":"record","name":"r2","fields":[
+        {"name":"file_path","type":"string","field-id":100}]}}]}"#;
+/// The status of a file that its snapshot has added.
+const ADDED: usize = 1;
+
+/// A manifest, and the one data file that it names.
+#[derive(Clone)]
+struct Part {
+    manifest: String,
+    bytes: usize,
+    data: String,
+}
+
+/// The files of all snapshots, committed or not.
+#[derive(Default)]
+pub(super) struct Written {
+    /// By snapshot id, the manifest list and its entries.
+    snapshots: BTreeMap<i64, (String, Vec<Part>)>,
+    /// The files whose commit is in the log or was refused.
+    decided: BTreeSet<String>,
+    /// The times of the files that age, in milliseconds.
+    dates: BTreeMap<String, i64>,
+    /// True once no request is held up any more, so that all files age.
+    pub is_calm: bool,
+}
+
+impl Written {
+    /// Returns the manifest list, the manifests and the data files of a snapshot.
+    pub fn files(&self, snapshot: i64) -> impl Iterator<Item = &str> {
+        self.snapshots.get(&snapshot).into_iter().flat_map(|(list, parts)| {
+            let parts = parts.iter().flat_map(|part| [part.manifest.as_str(), part.data.as_str()]);
+            std::iter::once(list.as_str()).chain(parts)
+        })
+    }
+
+    /// Records that the commit of a snapshot is in the log or was refused.
+    pub fn decide(&mut self, snapshot: i64) {
+        let files: Vec<_> = self.files(snapshot).map(str::to_owned).collect();
+        self.decided.extend(files);
+    }
+
+    /// Records that a metadata file was committed.
+    pub fn decide_document(&mut self, document: &str) {
+        self.decided.insert(document.to_owned());
+    }
+
+    /// Returns the time of a file in a listing at `now_ms`.
+    fn date_ms(&mut self, file: &str, now_ms: i64) -> i64 {
+        if let Some(known) = self.dates.get(file) {
+            return *known;
+        }
+        // A metadata file is the last step of a write.
+        let is_fresh = self.is_calm || file.ends_with(".json");
+        let date_ms = if is_fresh { now_ms } else { now_ms - LONGEST_WRITE_MS.cast_signed() };
+        if self.is_calm || self.decided.contains(file) {
+            self.dates.insert(file.to_owned(), date_ms);
+        }
+        date_ms
+    }
+}
+
+impl Writer {
+    /// Writes the files of the snapshot that `change` adds to a table with this metadata, and
+    /// completes the request. `operation` is that of the snapshot's summary.
+    pub(super) async fn write_files(&self, change: &mut Value, metadata: &Value, operation: &str) {
+        let dice = &self.context.dice;
+        let snapshot = &mut change["updates"][0]["snapshot"];
+        let id = snapshot["snapshot-id"].as_i64().expect("a snapshot has an id");
+        let folder = metadata["location"].as_str().expect("a table has a location");
+        let mut parts = snapshot["parent-snapshot-id"].as_i64().map_or_else(Vec::new, |parent| {
+            self.oracle.lock().model.tables.moments.written.snapshots[&parent].1.clone()
+        });
+        let before = parts.len();
+        match operation {
+            "replace" => parts.clear(),
+            "overwrite" | "delete" if before > 0 => drop(parts.remove(dice.index(before))),
+            _ => {}
+        }
+        let kept = parts.len();
+        if operation != "delete" {
+            let data = format!("{folder}/data/{id}.parquet");
+            let manifest = format!("{folder}/metadata/{id}-m.avro");
+            let content = avro(MANIFEST_SCHEMA, &[[long(ADDED), text(&data)].concat()]);
+            let bytes = content.len();
+            self.put(&data, ROWS.to_vec());
+            self.put(&manifest, content);
+            parts.push(Part { manifest, bytes, data });
+        }
+        let list = format!("{folder}/metadata/snap-{id}.avro");
+        let entry = |part: &Part| [text(&part.manifest), long(part.bytes)].concat();
+        self.put(&list, avro(LIST_SCHEMA, &parts.iter().map(entry).collect::<Vec<_>>()));
+        snapshot["manifest-list"] = json!(list);
+        snapshot["summary"] = json!({
+            "operation": operation,
+            "added-data-files": (parts.len() - kept).to_string(),
+            "deleted-data-files": (before - kept).to_string(),
+            "total-data-files": parts.len().to_string(),
+            "total-files-size": (parts.len() * ROWS.len()).to_string(),
+        });
+        // Another table may get the name meanwhile, and its folder has none of these files.
+        let same = json!({ "type": "assert-table-uuid", "uuid": metadata["table-uuid"] });
+        change["requirements"].as_array_mut().expect("a commit has requirements").push(same);
+        self.oracle.lock().model.tables.moments.written.snapshots.insert(id, (list, parts));
+        sleep(Duration::from_millis(dice.within(&WRITING_MS))).await;
+    }
+
+    fn put(&self, file: &str, content: Vec<u8>) {
+        drop(self.context.documents.create(&location(file), Bytes::from(content)));
+    }
+
+    /// Returns the files below a folder.
+    pub(super) fn list_files(&self, folder: &str) -> Vec<Listed> {
+        let (folder, now_ms) = (location(folder), self.context.wall_ms().cast_signed());
+        let mut oracle = self.oracle.lock();
+        let written = &mut oracle.model.tables.moments.written;
+        let all = self.context.documents.all().into_iter();
+        let listed = all.filter(|(file, _)| file.is_in(&folder)).map(|(file, content)| Listed {
+            place: Place::parse(file.as_str()).expect("the URL is valid"),
+            bytes: content.len() as u64,
+            created_us: written.date_ms(file.as_str(), now_ms) * 1000,
+        });
+        listed.collect()
+    }
+
+    /// Deletes a file. It is a violation if the file is needed.
+    pub(super) fn delete_file(&self, culprit: &str, file: &str) {
+        let needed = self.oracle.lock().model.tables.find_needed(|other| other == file);
+        match needed {
+            Some(needed) => self.context.violate(format!("{culprit} deletes {needed}")),
+            None => self.context.say(&format!("{culprit} deletes {file}")),
+        }
+        drop(self.context.documents.delete(&location(file)));
+    }
+}
+
+pub(super) fn location(url: &str) -> Location {
+    Location::parse(url).expect("the URL is valid")
+}
+
+/// Returns an Avro file with these records in one block.
+fn avro(schema: &str, records: &[Vec<u8>]) -> Vec<u8> {
+    let header = [long(1), text("avro.schema"), text(schema), long(0)].concat();
+    let mut file = [&b"Obj\x01"[..], &header[..], SYNC].concat();
+    if !records.is_empty() {
+        let block = records.concat();
+        file.extend([long(records.len()), long(block.len()), block, SYNC.to_vec()].concat());
+    }
+    file
+}
+
+/// Encodes a number as Avro's `int` or `long`.
+fn long(value: usize) -> Vec<u8> {
+    let (mut rest, mut bytes) = (value << 1, Vec::new());
+    while rest >= 0x80 {
+        bytes.push(rest.to_le_bytes()[0] | 0x80);
+        rest >>= 7;
+    }
+    bytes.push(rest.to_le_bytes()[0]);
+    bytes
+}
+
+fn text(text: &str) -> Vec<u8> {
+    [long(text.len()), text.as_bytes().to_vec()].concat()
+}
