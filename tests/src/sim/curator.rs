@@ -15,7 +15,7 @@ use super::writer::Writer;
 const THINK_MS: RangeInclusive<u64> = 10..=300;
 /// Number of the last changes among which a moment is chosen. Some have left the retention.
 const CHANGES: usize = 16;
-/// Number of tags from which one is dropped instead of another being created.
+/// Number of tags from which the curator drops some and creates none. Restores add tags, too.
 const TAGS_MAX: usize = 3;
 
 /// A moment as clients name it.
@@ -46,7 +46,7 @@ impl Writer {
             let moment = tag.filter(|_| dice.chance(500_000)).unwrap_or(&position);
             let (text, new) = (moment.text(), format!("g{}", self.context.moment()));
             let (statement, event) = match (dice.below(24), tag) {
-                (0..=3, Some(tag)) if tags.len() >= TAGS_MAX => {
+                (0..=3 | 8..=9, Some(tag)) if tags.len() >= TAGS_MAX => {
                     (format!("DROP TAG {} ON CATALOG lake", tag.text()), "moments: tags dropped")
                 }
                 (0..=1, _) => {

@@ -113,6 +113,9 @@ impl Tables {
                 table.current = *current;
             }
         }
+        // The retention is short, so a tag keeps the way back for some days.
+        let before = lsn.0 - 1;
+        self.moments.tags.insert(format!("before_restore_{before}"), before);
         swaps.into_iter().try_for_each(|swap| self.swap(lsn, swap))
     }
 
