@@ -41,7 +41,7 @@ mod lake_alter;
 mod lake_care;
 mod lake_faults;
 mod lake_guide;
-mod lake_workers;
+mod lake_moments;
 mod lifecycle;
 mod logs;
 mod membership;

@@ -5,22 +5,17 @@ use quorate_tests::{Cluster, Frontend};
 
 use crate::lake::run;
 
-/// The scripts call this program for `quorate sql` and `quorate lake`.
-fn program(cluster: &Cluster) -> Vec<(String, String)> {
-    vec![
-        ("QUORATE_PROGRAM".to_owned(), quorate_tests::binary().display().to_string()),
-        ("QUORATE_ENDPOINTS".to_owned(), cluster.frontends[0].rpc()),
-    ]
-}
-
 #[test]
 fn three_engines_share_tables_in_a_folder() {
     let dir = crate::folder();
-    let cluster = Cluster::start(3);
-    lake::create(&cluster, &dir.path().join("lake"));
     let trino = Trino::start(&dir.path().join("trino"));
-    let python = Python::of(&cluster).with(trino.environment()).with(program(&cluster));
-    run(&python, &["test_trino.Statements", "test_trino.Alterations"]);
+    let cluster = Cluster::start_prepared(dir.path(), 3, None, |_, next| trino.merge_for(next));
+    lake::create(&cluster, &dir.path().join("lake"));
+    let python = Python::of(&cluster).with(trino.environment()).with(lake::tools(&cluster));
+    run(
+        &python,
+        &["test_trino.Statements", "test_trino.Alterations", "test_trino_moments.Moments"],
+    );
     cluster.assert_agreement(0);
 }
 
@@ -41,7 +36,8 @@ fn three_engines_share_tables_on_minio_with_keys_from_the_catalog() {
         .mariadb()
         .ok("ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')");
     let trino = Trino::start(&dir.path().join("trino"));
-    let python = Python::of(&cluster).with(trino.environment()).with(program(&cluster));
-    run(&python.with(minio.for_trino()), &["test_trino.Statements", "test_trino.Keys"]);
+    let python = Python::of(&cluster).with(trino.environment()).with(lake::tools(&cluster));
+    let tests = ["test_trino.Statements", "test_trino.Keys", "test_trino_moments.Keys"];
+    run(&python.with(minio.for_trino()), &tests);
     cluster.assert_agreement(0);
 }

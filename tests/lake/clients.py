@@ -15,13 +15,13 @@ LOGIN = os.environ.get("PYICEBERG_CATALOG__LAKE__CREDENTIAL")
 CA_FILE = os.environ.get("REQUESTS_CA_BUNDLE")
 
 
-def pyiceberg(frontend):
+def pyiceberg(frontend, warehouse="lake", **properties):
     """Returns a PyIceberg catalog that talks to the frontend at this position."""
-    return load_catalog("lake", uri=URIS[frontend], warehouse="lake")
+    return load_catalog("lake", uri=URIS[frontend], warehouse=warehouse, **properties)
 
 
-def duck(frontend):
-    """Returns a DuckDB connection with the catalog `lake` of the frontend at this position."""
+def duck(frontend, warehouse="lake"):
+    """Returns a DuckDB connection with a warehouse of the frontend at this position as `lake`."""
     connection = duckdb.connect()
     connection.sql("SET enable_progress_bar = false")
     connection.sql("INSTALL iceberg; LOAD iceberg; INSTALL httpfs; LOAD httpfs")
@@ -41,7 +41,8 @@ def duck(frontend):
                 OAUTH2_SERVER_URI '{URIS[frontend]}/v1/oauth/tokens')"""
         )
         access = "SECRET login"
-    connection.sql(f"ATTACH 'lake' (TYPE iceberg, ENDPOINT '{URIS[frontend]}', {access})")
+    options = f"TYPE iceberg, ENDPOINT '{URIS[frontend]}', {access}"
+    connection.sql(f"ATTACH '{warehouse}' AS lake ({options})")
     return connection
 
 

@@ -10,12 +10,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from botocore.exceptions import ClientError
 from clients import duck, pyiceberg
+from tools import quorate
 from trino import Trino, TrinoError
-
-
-def quorate(*arguments):
-    """Runs the program, which must succeed."""
-    subprocess.run([os.environ["QUORATE_PROGRAM"], *arguments], check=True)
 
 
 class Case(unittest.TestCase):

@@ -32,18 +32,18 @@ def send(statement, **headers):
 
 
 class Trino:
-    """A catalog of Trino for the warehouse `lake`.
+    """A catalog of Trino for a warehouse.
 
     Trino 434 cannot ask a catalog for keys. So it gets those of MinIO's administrator, or `keys`:
     the properties that the catalog has sent with a table.
     """
 
-    def __init__(self, keys=None):
-        self.name = "lake_" + uuid.uuid4().hex
+    def __init__(self, keys=None, warehouse="lake", name=None):
+        self.name = name or "lake_" + uuid.uuid4().hex
         properties = {
             "iceberg.catalog.type": "rest",
             "iceberg.rest-catalog.uri": URIS[0],
-            "iceberg.rest-catalog.warehouse": "lake",
+            "iceberg.rest-catalog.warehouse": warehouse,
             "iceberg.expire_snapshots.min-retention": "0s",
             "iceberg.remove_orphan_files.min-retention": "0s",
         }

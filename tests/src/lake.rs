@@ -47,3 +47,14 @@ pub fn addresses(cluster: &Cluster) -> Vec<String> {
     let address = |frontend: &Frontend| format!("127.0.0.1:{}", frontend.rest_port());
     cluster.frontends.iter().map(address).collect()
 }
+
+/// Returns the variables with which `tests/lake/tools.py` runs the `mariadb` client and the program
+/// against a cluster.
+pub fn tools(cluster: &Cluster) -> Vec<(String, String)> {
+    let ports = cluster.frontends.iter().map(|frontend| frontend.query_port().to_string());
+    vec![
+        ("SQL_PORTS".to_owned(), ports.collect::<Vec<_>>().join(",")),
+        ("QUORATE_PROGRAM".to_owned(), crate::binary().display().to_string()),
+        ("QUORATE_ENDPOINTS".to_owned(), cluster.frontends[0].rpc()),
+    ]
+}

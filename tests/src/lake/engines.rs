@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use super::{BUCKET, Python};
-use crate::{Ended, Server, eventually, eventually_within, free_ports};
+use crate::{Ended, Frontend, Server, eventually, eventually_within, free_ports};
 
 /// Maximum time for the start of Trino on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(600);
@@ -67,6 +67,9 @@ impl Minio {
             ("AWS_DEFAULT_REGION", "us-east-1"),
             ("AWS_ALLOW_HTTP", "true"),
             ("AWS_EC2_METADATA_DISABLED", "true"),
+            // Without these two, PyIceberg would turn to Amazon's servers.
+            ("PYICEBERG_CATALOG__LAKE__S3__ENDPOINT", &self.url),
+            ("PYICEBERG_CATALOG__LAKE__S3__REGION", "us-east-1"),
         ])
     }
 
@@ -90,6 +93,7 @@ impl Minio {
 pub struct Trino {
     _server: Server,
     url: String,
+    engines_file: PathBuf,
 }
 
 impl Trino {
@@ -122,7 +126,16 @@ impl Trino {
             assert!(server.runs(), "Trino has ended: {}", log());
             get(&format!("{url}/v1/info")).filter(|info| info.contains("\"starting\":false"))
         });
-        Self { _server: server, url }
+        let engines_file = folder.join("engines.conf");
+        fs::write(&engines_file, format!("[*]\ntype = trino\nurl = {url}\n"))
+            .expect("a test may write files");
+        Self { _server: server, url, engines_file }
+    }
+
+    /// Lets the worker of a frontend merge files with this server, from its next start on. The
+    /// server needs a catalog with the same name as the cluster's.
+    pub fn merge_for(&self, frontend: &mut Frontend) {
+        frontend.configure("lake_engines_file", self.engines_file.display());
     }
 
     /// Returns the variable with the server's address, for `test_trino.py`.
