@@ -1,4 +1,5 @@
-//! Commits to Iceberg tables and loads of them, beside [`Rustberg`] on PostgreSQL.
+//! Commits to Iceberg tables and loads of them, beside [`Rustberg`] on PostgreSQL. Commits to a
+//! catalog with history, beside one without.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,6 +22,10 @@ use crate::lake::{self, addresses};
 
 const FRONTENDS: usize = 3;
 const NAMESPACE: &str = "bench";
+/// The catalog that keeps its history.
+const REMEMBERING: &str = "remembering";
+/// Number of snapshots with which the tables begin when the price of history is measured.
+const FIRST_SNAPSHOTS: usize = 10;
 
 /// Options of the measurement.
 #[derive(Debug, Clone)]
@@ -77,13 +82,7 @@ struct Turn {
 /// If the cluster does not form.
 pub async fn run(dir: &Path, options: &Options) -> Result<()> {
     eprintln!("starting three frontends, and rustberg on PostgreSQL");
-    let folder = dir.to_owned();
-    let cluster = tokio::task::spawn_blocking(move || {
-        let cluster = Cluster::start_in(&folder.join("quorate"), FRONTENDS, None);
-        lake::create(&cluster, &folder.join("warehouse"));
-        cluster
-    });
-    let cluster = cluster.await?;
+    let cluster = start(dir).await?;
     let rustberg = Rustberg::start(&dir.join("rustberg")).await?;
     let addresses = addresses(&cluster);
     let mut catalogs = [
@@ -104,7 +103,7 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
     for snapshots in &options.snapshots {
         for catalog in &mut catalogs {
             eprintln!("{}: {} tables with {snapshots} snapshots", catalog.name, options.tables);
-            let filled = fill(catalog, options, *snapshots).await;
+            let filled = fill(catalog, options, *snapshots, *snapshots).await;
             catalog.workers = filled.with_context(|| format!("fill {}", catalog.name))?;
         }
         let [ours, theirs] = &catalogs;
@@ -117,6 +116,66 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
     Ok(())
 }
 
+/// Measures commits to two catalogs of one cluster, of which one keeps its history, and prints the
+/// results.
+///
+/// These commits remove no snapshot. History would keep it, and the metadata files of the two
+/// catalogs would no longer have the same size.
+///
+/// # Errors
+/// If a request fails.
+///
+/// # Panics
+/// If the cluster does not form.
+pub async fn history(dir: &Path, options: &Options) -> Result<()> {
+    eprintln!("starting three frontends");
+    let cluster = start(&dir.join("history")).await?;
+    let warehouse = dir.join(REMEMBERING);
+    std::fs::create_dir_all(&warehouse)?;
+    cluster.frontends[0].mariadb().ok(&format!(
+        "CREATE EXTERNAL CATALOG {REMEMBERING} PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}'); \
+         ALTER CATALOG {REMEMBERING} SET ('history.retention' = '7d')",
+        warehouse.display()
+    ));
+    let (addresses, prefix) = (addresses(&cluster), format!("/v1/{REMEMBERING}"));
+    let mut catalogs = [
+        Catalog {
+            name: "history",
+            client: &|number| Client::with_prefix(&prefix, addresses.clone(), number),
+            processes: &|| cluster.processes(),
+            workers: Vec::new(),
+        },
+        Catalog {
+            name: "no history",
+            client: &|number| Client::new(addresses.clone(), number),
+            processes: &|| cluster.processes(),
+            workers: Vec::new(),
+        },
+    ];
+    for catalog in &mut catalogs {
+        eprintln!("{}: {} tables", catalog.name, options.tables);
+        let filled = fill(catalog, options, FIRST_SNAPSHOTS, usize::MAX).await;
+        catalog.workers = filled.with_context(|| format!("fill {}", catalog.name))?;
+    }
+    println!("{}", report::header());
+    let [with, without] = &catalogs;
+    let load = (Operation::Put, options.clients);
+    options.rounds.compare("append", load, &[with], &[without]).await?;
+    Ok(())
+}
+
+/// Starts a cluster with the catalog `lake`.
+async fn start(dir: &Path) -> Result<Cluster> {
+    let folder = dir.to_owned();
+    let cluster = tokio::task::spawn_blocking(move || {
+        let cluster = Cluster::start_in(&folder.join("quorate"), FRONTENDS, None);
+        lake::create(&cluster, &folder.join("warehouse"));
+        cluster
+    });
+    Ok(cluster.await?)
+}
+
 impl System for Catalog<'_> {
     fn name(&self) -> &'static str {
         self.name
@@ -126,8 +185,8 @@ impl System for Catalog<'_> {
         (self.processes)()
     }
 
-    /// A put adds a snapshot to a table and removes the oldest one. A get reads the whole metadata
-    /// of a table. There are always as many clients as workers.
+    /// A put adds a snapshot to a table, and removes the oldest one if there are too many. A get
+    /// reads the whole metadata of a table. There are always as many clients as workers.
     fn run(&self, operation: Operation, _: usize, plan: Plan) -> Running<'_> {
         async move {
             let turn = |worker: &Arc<_>| Turn { worker: Arc::clone(worker), operation };
@@ -141,11 +200,13 @@ impl System for Catalog<'_> {
     }
 }
 
-/// Creates the tables, and gives each client an equal part of them.
+/// Creates the tables, and gives each client an equal part of them. They begin with `snapshots`, and
+/// keep at most `kept`.
 async fn fill(
     catalog: &Catalog<'_>,
     options: &Options,
     snapshots: usize,
+    kept: usize,
 ) -> Result<Vec<Arc<Mutex<Worker>>>> {
     let mut client = (catalog.client)(0);
     create_namespace(&mut client, NAMESPACE).await?;
@@ -159,7 +220,7 @@ async fn fill(
                 create_table(&mut client, NAMESPACE, &name).await?;
                 tables.push(begin(&mut client, &name, snapshots).await?);
             }
-            anyhow::Ok(Worker { client, tables, next: 0, snapshots })
+            anyhow::Ok(Worker { client, tables, next: 0, snapshots: kept })
         })
     });
     let mut workers = Vec::new();

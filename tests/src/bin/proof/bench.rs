@@ -4,14 +4,14 @@
 //! of clients. Rounds alternate between the systems, so that other load on the machine affects all.
 //!
 //! With `--tables`, it measures statements of the catalog instead. With `--lake`, it compares
-//! Iceberg tables with another catalog. With `--secure`, it measures the price of TLS and accounts.
-//! With `--state`, it measures a cluster with a large state.
+//! Iceberg tables with another catalog, and measures the price of history. With `--secure`, it
+//! measures the price of TLS and accounts. With `--state`, it measures a cluster with a large state.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use quorate_cli::load::Plan;
 use quorate_tests::bench::compare::Rounds;
 use quorate_tests::bench::peers::{self, Peer};
@@ -19,6 +19,15 @@ use quorate_tests::bench::{lake, secure, state, tables};
 
 /// The load before each measurement.
 const WARM_UP: Duration = Duration::from_secs(1);
+
+/// A part of the measurement of Iceberg tables.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum LakePart {
+    /// Commits and loads beside rustberg
+    Rustberg,
+    /// Commits with history beside those without
+    History,
+}
 
 #[derive(Args)]
 pub struct Arguments {
@@ -45,9 +54,12 @@ pub struct Arguments {
     #[arg(long)]
     tables: Option<u64>,
     /// Compares commits to 1000 Iceberg tables, and loads of them, with rustberg on PostgreSQL
-    /// instead, each with 64 clients
+    /// instead, each with 64 clients. Then compares commits with and without history
     #[arg(long)]
     lake: bool,
+    /// Measures only this part of --lake
+    #[arg(long, requires = "lake")]
+    only: Option<LakePart>,
     /// Compares statements in a cluster with TLS, accounts and grants to the same statements in a
     /// cluster without them instead. Then measures writes while many clients log in
     #[arg(long)]
@@ -63,8 +75,8 @@ pub struct Arguments {
 
 #[tokio::main]
 pub async fn run(arguments: Arguments) -> Result<()> {
-    let Arguments { clients, peers, seconds, rounds, dir, out, tables, lake, secure, state, gib } =
-        arguments;
+    let Arguments { lake, only, secure, state, gib, .. } = arguments;
+    let Arguments { clients, peers, seconds, rounds, dir, out, tables, .. } = arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
     let dir = tempfile::Builder::new().prefix("quorate-bench").tempdir_in(dir)?;
@@ -77,7 +89,13 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     let rounds = Rounds { count: rounds, plan };
     if lake {
         let options = lake::Options { clients: 64, tables: 1000, snapshots: vec![10, 500], rounds };
-        return lake::run(dir.path(), &options).await;
+        if only != Some(LakePart::History) {
+            lake::run(dir.path(), &options).await?;
+        }
+        if only != Some(LakePart::Rustberg) {
+            lake::history(dir.path(), &options).await?;
+        }
+        return Ok(());
     }
     if secure {
         return secure::run(dir.path(), &clients, rounds).await;
