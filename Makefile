@@ -56,7 +56,7 @@ endif
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over
 	@$(quorate) dev --frontends 3 $(args)
 
-demo: build       ## the main job shown: SQL, failover, hot swap
+demo: build       ## the main job shown: SQL, a restore, failover, hot swap
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)"
 
@@ -119,7 +119,7 @@ bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in
 	@xtask/setup.sh etcd zookeeper
 	$(measure) $(args)
 
-bench-lake: production  ## Iceberg commits and loads beside rustberg on PostgreSQL
+bench-lake: production  ## Iceberg commits and loads beside rustberg on PostgreSQL, and the price of history
 	@xtask/setup.sh rustberg >/dev/null
 	$(measure) --lake $(args)
 
@@ -134,6 +134,11 @@ prove-modules: test-build  ## activations and migrations under write load, accou
 
 prove-lake: test-build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
 	$(proof) lake $(args)
+
+.PHONY: prove-maintenance
+prove-maintenance: test-build  ## 2,000 appends on MinIO during kills: the lake stays small by itself; needs micromamba
+	@xtask/setup.sh lake engines >/dev/null
+	$(proof) maintenance $(args)
 
 .PHONY: prove-kubernetes
 prove-kubernetes: $(if $(PROGRAM),,build)  ## the chart's pods restart, lose volumes and scale under Iceberg writes; needs root

@@ -14,6 +14,7 @@ pub mod kills;
 pub mod lake;
 pub mod load;
 pub mod logins;
+pub mod maintenance;
 pub mod members;
 pub mod network;
 pub mod observers;

@@ -11,7 +11,7 @@ mod sim;
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, lake, upgrade};
+use quorate_tests::prove::{Selection, lake, maintenance, upgrade};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -36,6 +36,13 @@ enum Command {
         #[command(flatten)]
         options: lake::Options,
     },
+    /// Lets PyIceberg append on MinIO during kills, and checks that the lake maintains itself
+    Maintenance {
+        #[command(flatten)]
+        selection: Selection<MaintenancePart>,
+        #[command(flatten)]
+        options: maintenance::Options,
+    },
     /// Upgrades a cluster from an earlier release while clients write
     Upgrade {
         #[command(flatten)]
@@ -52,6 +59,13 @@ enum Command {
 enum LakePart {
     /// Appends during kills and swaps
     Appends,
+}
+
+/// A part of the proof about maintenance.
+#[derive(Clone, Copy, ValueEnum)]
+enum MaintenancePart {
+    /// Appends during kills, with nobody to tidy up
+    Unattended,
 }
 
 /// A part of the proof about upgrades.
@@ -74,6 +88,9 @@ fn main() -> Result<()> {
         Command::Modules(arguments) => modules::run(&arguments),
         Command::Lake { selection, options } => {
             selection.prove(|LakePart::Appends, dir| lake::run(dir, &options))
+        }
+        Command::Maintenance { selection, options } => {
+            selection.prove(|MaintenancePart::Unattended, dir| maintenance::run(dir, &options))
         }
         Command::Upgrade { selection, options } => {
             selection.prove(|UpgradePart::Rolling, dir| upgrade::run(dir, &options))
