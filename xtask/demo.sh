@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Demonstrates Iceberg tables on a cluster of three frontends. A MySQL client creates a table,
-# Python appends rows and DuckDB reads them, each through another frontend. Then the leader is
-# killed, and the catalog module replaced, while Python appends more rows. The new module has a rule
-# that forbids to drop columns. Prints all statements and answers.
+# Python appends rows and DuckDB reads them, each through another frontend. A job damages two
+# tables, and one statement restores them. Then the leader is killed, and the catalog module
+# replaced, while Python appends more rows. The new module has a rule that forbids to drop columns.
+# Prints all statements and answers.
 #
 # Usage: xtask/demo.sh PROGRAM CATALOG_2.WASM CLIENTS
 # CLIENTS is the folder that `xtask/setup.sh lake` prints.
@@ -53,15 +54,16 @@ on() { # frontend, statements: prints the statements and runs them
 }
 # Runs a Python script in the environment of the clients.
 python() { HOME="$clients/home" no_proxy='*' "$clients/bin/python" "$@"; }
-duckdb() { # frontend, query: prints the query and runs it
+duckdb() { # frontend, query, warehouse if it is not `lake`: prints the query and runs it
     printf 'duckdb[fe%s]> %s\n' "$1" "$2"
-    python - "$(port "$1" 4)" "$2" <<'END'
+    python - "$(port "$1" 4)" "$2" "${3:-lake}" <<'END'
 import sys
 import duckdb
 
-endpoint, query = f"http://127.0.0.1:{sys.argv[1]}", sys.argv[2]
+port, query, warehouse = sys.argv[1:]
+options = f"TYPE iceberg, ENDPOINT 'http://127.0.0.1:{port}', AUTHORIZATION_TYPE 'none'"
 duckdb.sql("INSTALL iceberg; LOAD iceberg")
-duckdb.sql(f"ATTACH 'lake' (TYPE iceberg, ENDPOINT '{endpoint}', AUTHORIZATION_TYPE 'none')")
+duckdb.sql(f"""ATTACH '{warehouse}' AS "{warehouse}" ({options})""")
 duckdb.sql(query).show()
 END
 }
@@ -132,7 +134,53 @@ on "$third" "SELECT table_name, engine, table_rows FROM lake.information_schema.
 WHERE table_schema = 'shop'"
 on "$third" "SELECT * FROM lake.shop.\`orders\$snapshots\`"
 
-say "6. Kill the leader, and replace the catalog, while Python appends one row after the other"
+say "6. A job deletes rows and drops a column in two tables"
+on "$first" "CREATE DATABASE lake.books"
+python - "$(port "$second" 4)" <<'END'
+import sys
+import pyarrow as pa
+from pyiceberg.catalog import load_catalog
+
+lake = load_catalog("lake", uri=f"http://127.0.0.1:{sys.argv[1]}", warehouse="lake")
+for name, rows in {
+    "invoices": pa.table({"id": [1, 2, 3], "amount": [120, 80, 45]}),
+    "payments": pa.table({"id": [1, 2, 3], "amount": [120, 80, 20]}),
+}.items():
+    lake.create_table(f"books.{name}", rows.schema).append(rows)
+END
+# Prints both tables side by side, as the warehouse $1 has them.
+books() {
+    duckdb "$third" "FROM \"$1\".books.invoices JOIN \"$1\".books.payments USING (id) ORDER BY id" "$1"
+}
+good=$(books lake)
+printf '%s\n' "$good"
+# Shows the tables of the warehouse $1, which must be as before the job.
+good_books() {
+    local shown
+    shown=$(books "$1")
+    printf '%s\n' "$shown"
+    [ "$(sed 1d <<<"$shown")" = "$(sed 1d <<<"$good")" ] || die "$1 has other rows than before the job"
+}
+on "$first" "CREATE TAG last_night ON CATALOG lake"
+cat >"$work/job.py" <<'END'
+from orders import lake
+
+for name in ("books.invoices", "books.payments"):
+    table = lake.load_table(name)
+    table.delete("id > 1")
+    table.update_schema().delete_column("amount").commit()
+END
+sed 1,2d "$work/job.py"
+python "$work/job.py"
+books lake
+
+say "7. DuckDB reads both as of before the job, and one statement brings them back"
+good_books lake@last_night
+on "$first" "EXPLAIN RESTORE DATABASE lake.books TO 'last_night'"
+on "$first" "RESTORE DATABASE lake.books TO 'last_night'"
+good_books lake
+
+say "8. Kill the leader, and replace the catalog, while Python appends one row after the other"
 cat >"$work/appends.py" <<'END'
 import os
 import sys
@@ -178,14 +226,14 @@ printf 'the slowest append took %s ms, and none failed\n' "$slowest"
 wait "$loop" || die "an append failed"
 loop=
 
-say "7. Every append is there once, and all frontends have the same state"
+say "9. Every append is there once, and all frontends have the same state"
 printf 'Python appended %s rows one by one, after the first three\n' "$(wc -l <"$work/appends")"
 duckdb "$third" "SELECT count(*) AS rows, count(DISTINCT id) AS ids FROM lake.shop.orders"
 until_ok agree "$third" || die "the frontends do not agree"
 on "$third" "SELECT Role, EditLogPort, Alive, Term, AppliedLsn, StateDigest, Module FROM quorate.frontends"
 on "$third" "SHOW MODULE HISTORY"
 
-say "8. The new catalog has a commit rule: a column that others may read must stay"
+say "10. The new catalog has a commit rule: a column that others may read must stay"
 refused=$(on "$third" "ALTER TABLE lake.shop.orders DROP COLUMN total" 2>&1) &&
     die "the column was dropped"
 printf '%s\n' "$refused"
