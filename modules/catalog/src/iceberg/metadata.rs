@@ -44,7 +44,7 @@ mod transform;
 mod types;
 mod view;
 
-pub use change::FORMAT_VERSION_DEFAULT;
+pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;

@@ -16,8 +16,10 @@ mod files;
 mod history;
 mod layout;
 mod races;
+mod restore;
 mod reuse;
 
+pub use restore::Restored;
 use reuse::Base;
 
 /// The format version of new tables whose request names none.

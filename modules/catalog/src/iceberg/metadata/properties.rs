@@ -73,6 +73,24 @@ pub fn is_essential(name: &str) -> bool {
     name.starts_with("rule.") || [GC, COMMENT].contains(&name) || PATHS.contains(&name)
 }
 
+/// Returns whether a property says what may be changed or deleted, or where files go.
+pub fn is_guard(name: &str) -> bool {
+    ["rule.", "maintenance.", "history.", "encryption."].iter().any(|start| name.starts_with(start))
+        || ["maintenance", "location", GC, PREVIOUS_MAX, DELETE_AFTER_COMMIT].contains(&name)
+        || PATHS.contains(&name)
+}
+
+/// Returns the properties of an earlier moment with the present [guards](is_guard). Warns of the
+/// guards that differ.
+pub fn restored(now: &Properties, then: &Properties, warnings: &mut Vec<String>) -> Properties {
+    let guards = now.keys().chain(then.keys()).filter(|name| is_guard(name));
+    let kept: BTreeSet<_> = guards.filter(|name| now.get(*name) != then.get(*name)).collect();
+    warnings.extend(kept.into_iter().map(|name| format!("property {name} stays as it is now")));
+    let (old, new) = (then.iter(), now.iter());
+    let all = old.filter(|(name, _)| !is_guard(name)).chain(new.filter(|(name, _)| is_guard(name)));
+    all.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
 /// Returns the version of the format that properties ask for.
 ///
 /// # Errors

@@ -8,8 +8,9 @@ use super::{
 use crate::iceberg::metadata::additions::{Additions, LAST_ADDED};
 use crate::iceberg::metadata::commit::Update;
 use crate::iceberg::metadata::error::{Error, invalid};
-use crate::iceberg::metadata::properties::check_codec;
+use crate::iceberg::metadata::properties::{check_codec, restored};
 use crate::iceberg::metadata::table::{FORMAT_VERSION_MAX, without_slash};
+use crate::iceberg::metadata::{Need, Restored};
 
 /// The property with the number of versions that a view keeps, and its default.
 const HISTORY: (&str, usize) = ("version.history.num-entries", 10);
@@ -25,6 +26,32 @@ pub(in super::super) struct ViewChange<'a> {
     previous: Option<i32>,
     schemas: Additions,
     versions: Additions,
+}
+
+impl<'a> View<'a> {
+    /// Returns the successor of this document with the query and the properties of `then`.
+    ///
+    /// # Errors
+    /// Fails if a document is invalid.
+    pub fn restored(&self, then: &'a View<'_>, now_ms: i64) -> Result<Restored<Self>> {
+        let (mut change, mut warnings) = (ViewChange::of(self.clone(), now_ms), Vec::new());
+        let version = then.current_version()?;
+        change.add_schema(find(&then.schemas, version.schema_id, "schema")?)?;
+        let json = Object::parse(find(&then.versions, version.id, "view version")?)?;
+        change.add_version(&json.with_numbers(&[("schema-id", LAST_ADDED)]))?;
+        change.set_current(LAST_ADDED)?;
+        let view = &mut change.view;
+        view.properties = restored(&self.properties, &then.properties, &mut warnings);
+        let current = view.current_version_id;
+        if current != self.current_version_id {
+            let last = view.version_log.last().map_or(now_ms, |(time, _)| *time);
+            view.version_log.push((last.max(now_ms), current));
+        }
+        let is_changed = change.is_changed || view.properties != self.properties;
+        change.expire(current)?;
+        let document = is_changed.then_some(change.view);
+        Ok(Restored { document, needs: vec![Need::Alter], warnings })
+    }
 }
 
 impl<'a> ViewChange<'a> {

@@ -1,0 +1,247 @@
+//! The steps of a restore.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::Reply;
+use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
+
+use super::{Change, Event};
+use crate::iceberg::command::{Action, Named, Swap, Target};
+use crate::iceberg::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::model::Warehouse;
+use crate::iceberg::names::dotted;
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::restore::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step};
+use crate::iceberg::restore::plan::{Database, Item, Placed, Plan};
+use crate::iceberg::restore::steps::{self, Undo};
+use crate::iceberg::restore::{CHANGED_MAX, ending, past, too_large};
+use crate::shared::grants::Securable;
+
+/// The number of unfinished restores of one user.
+const RUNNING_MAX: usize = 16;
+
+impl Change<'_> {
+    /// Runs a step of a restore. Only the last one changes tables, views and databases.
+    pub(super) fn restore(&mut self, step: Step) -> Result<Reply, Refusal> {
+        let Step { number, first, rewound, last } = step;
+        let is_first = first.is_some();
+        let mut restore = first.map_or_else(|| steps::running(&self.scope(), number), Ok)?;
+        let warehouse = self.warehouse(restore.warehouse)?;
+        if let Some(end) = last {
+            let stored = (!is_first).then_some(number);
+            let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end)?;
+            if !is_first {
+                ending::end(self.store, self.stamp, number);
+            }
+            return Ok(reply);
+        }
+        if is_first {
+            self.check_room(number)?;
+            ending::hold(self.store, self.context, number, &restore)?;
+        }
+        let is_known = |one: &Rewound| DRAFTS.contains(self.store, &(number, one.id));
+        restore.repeats += u64::from(rewound.iter().any(is_known));
+        RESTORES.put(self.store, &number, &restore);
+        for one in rewound {
+            DRAFTS.put(self.store, &(number, one.id), &(self.stamp.time_us, one));
+        }
+        ending::postpone(self.store, self.stamp, number);
+        Ok(Reply::done())
+    }
+
+    fn scope(&self) -> Scope<'_> {
+        Scope { context: self.context, store: self.store, documents: &[] }
+    }
+
+    /// Checks that the caller can begin a restore in steps.
+    fn check_room(&self, number: u64) -> Result<(), Refusal> {
+        if RESTORES.contains(self.store, &number) {
+            return Err(Refusal::new(Reason::Conflict, "another restore has begun meanwhile"));
+        }
+        let mut own = RESTORES.iter(self.store).filter(|(_, one)| one.user == self.context.caller.id);
+        own.nth(RUNNING_MAX - 1).map_or(Ok(()), |(number, _)| {
+            let message = format!(
+                "You have {RUNNING_MAX} unfinished restores. End one, for example with RESUME \
+                 RESTORE {number}, or wait an hour"
+            );
+            Err(Refusal::new(Reason::TooLarge, message))
+        })
+    }
+
+    /// Makes all changes. `stored` is the number under which earlier steps have left drafts.
+    fn end_restore(
+        &mut self,
+        warehouse: &Warehouse,
+        restore: &Restore,
+        (stored, fresh): (Option<u64>, Vec<Rewound>),
+        end: &End,
+    ) -> Result<Reply, Refusal> {
+        let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
+        let mut plan = Plan::of(self.store, restore)?;
+        if plan.digest() != end.plan {
+            return Err(outdated());
+        }
+        plan.check(&self.access())?;
+        let mut drafts: BTreeMap<_, _> = fresh.into_iter().map(|one| (one.id, one)).collect();
+        let age_max_us = past::draft_age_max_us(warehouse);
+        for item in plan.items.iter().filter(|item| item.rewinds) {
+            let stored = || steps::draft(&self.scope(), stored?, item, age_max_us);
+            let draft = drafts.remove(&item.id()).or_else(stored).ok_or_else(outdated)?;
+            drafts.insert(item.id(), draft);
+        }
+        let warnings = steps::warnings(&plan, drafts.values());
+        let mut swaps: BTreeMap<_, _> =
+            drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
+        plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
+        plan.databases.retain(Database::differs);
+        let changed = plan.items.len() + plan.databases.len();
+        if changed > CHANGED_MAX {
+            return Err(too_large(CHANGED_MAX, "have changed"));
+        }
+        if changed == 0 {
+            return Ok(steps::answer(0, None, warnings));
+        }
+        let before = self.stamp.lsn - 1;
+        let tag = ending::keep_before(self.store, self.context, warehouse, before)?;
+        self.run_plan(&plan, &mut swaps)?;
+        let position = |lsn: u64| format!("{}:{lsn}", end.generation);
+        self.tell_restore(warehouse, restore, &plan, [&position(restore.lsn), &position(before)]);
+        let moment = tag.clone().unwrap_or_else(|| position(before));
+        let statements = undoing(&warehouse.name, &restore.reach, &plan, &moment);
+        let undo = Undo { position: position(before), tag, statements };
+        Ok(steps::answer(changed, Some(undo), warnings))
+    }
+
+    /// Runs the commands of a plan, in an order in which each finds its name and its folder free.
+    fn run_plan(&mut self, plan: &Plan, swaps: &mut BTreeMap<u64, Swap>) -> Result<(), Refusal> {
+        let warehouse = plan.warehouse;
+        for database in &plan.databases {
+            let Some(properties) = database.wanted.clone() else { continue };
+            let levels = database.levels.clone();
+            let action = match &database.now {
+                None => Action::CreateNamespace { warehouse, levels, properties },
+                Some(now) => {
+                    let gone = now.properties.keys().filter(|name| !properties.contains_key(*name));
+                    let (remove, mut set) = (gone.cloned().collect(), properties);
+                    set.retain(|name, value| now.properties.get(name) != Some(value));
+                    Action::SetProperties { namespace: now.id, set, remove }
+                }
+            };
+            self.run_for_database(database, action)?;
+        }
+        for item in plan.items.iter().filter(|item| !item.is_dropped) {
+            match item.then {
+                None => self.run_for(item, Action::Drop { object: named(item), purge: false })?,
+                Some(_) => self.rewind(item, swaps)?,
+            }
+        }
+        // Objects may have swapped their names.
+        for Item { now, .. } in plan.items.iter().filter(|item| item.is_renamed()) {
+            OBJECT_NAMES.delete(self.store, &name_key(now.object.namespace, &now.object.name));
+        }
+        for item in &plan.items {
+            let Some(Placed { object, levels }) = &item.then else { continue };
+            if !item.changes_name() {
+                continue;
+            }
+            let namespace = keys::namespace_id(self.store, warehouse, levels);
+            let namespace = namespace.ok_or_else(|| Refusal::no_namespace(levels))?;
+            let name = object.name.clone();
+            if item.is_dropped {
+                let from = (item.now.levels.clone(), item.now.object.name.clone());
+                let (id, to) = (item.id(), (namespace, name));
+                self.run_for(item, Action::Recover { id, warehouse, from, to })?;
+                self.rewind(item, swaps)?;
+            } else {
+                self.run_for(item, Action::Rename { object: named(item), namespace, name })?;
+            }
+        }
+        for database in plan.databases.iter().rev().filter(|one| one.wanted.is_none()) {
+            let Some(now) = &database.now else { continue };
+            self.run_for_database(database, Action::DropNamespace { namespace: now.id })?;
+        }
+        Ok(())
+    }
+
+    /// Commits the document of an object, if it has one. The digest of the plan has shown that only
+    /// this command has changed the version since.
+    fn rewind(&mut self, item: &Item, swaps: &mut BTreeMap<u64, Swap>) -> Result<(), Refusal> {
+        let (id, object) = (item.id(), OBJECTS.get(self.store, &item.id()));
+        let Some((swap, object)) = swaps.remove(&id).zip(object) else { return Ok(()) };
+        let target = Target::Existing { id, version: object.version };
+        self.run_for(item, Action::Commit(Box::new(Swap { target, ..swap })))
+    }
+
+    fn run_checked(&mut self, action: Action) -> Result<(), Refusal> {
+        self.check_privileges(&action)?;
+        self.run(action, false).map(drop)
+    }
+
+    fn run_for(&mut self, item: &Item, action: Action) -> Result<(), Refusal> {
+        self.run_checked(action).map_err(|why| item.refusal(why.reason, &why.message))
+    }
+
+    fn run_for_database(&mut self, database: &Database, action: Action) -> Result<(), Refusal> {
+        self.run_checked(action).map_err(|Refusal { reason, message }| {
+            let name = dotted(&database.levels, None);
+            Refusal::new(reason, format!("Cannot restore database {name}: {message}"))
+        })
+    }
+
+    /// Tells of the restore as a whole, after the changes of its objects.
+    fn tell_restore(
+        &mut self,
+        warehouse: &Warehouse,
+        restore: &Restore,
+        plan: &Plan,
+        positions: [&str; 2],
+    ) {
+        let (action, on, levels, name) = match &restore.reach {
+            Reach::Table { levels, name } => {
+                let object = plan.items.first().map(|item| {
+                    OBJECTS.get(self.store, &item.id()).unwrap_or_else(|| item.now.object.clone())
+                });
+                let on = object.map(|object| object.securable(warehouse.id));
+                ("restore table", on, levels, Some(name.as_str()))
+            }
+            Reach::Below(levels) if levels.is_empty() => ("restore catalog", None, levels, None),
+            Reach::Below(levels) => {
+                let id = keys::namespace_id(self.store, warehouse.id, levels);
+                let on = id.map(|id| Securable::database(warehouse.id, id));
+                ("restore database", on.or(plan.databases.first().map(|one| one.on)), levels, None)
+            }
+        };
+        let event = Event { action, restored: Some(positions), ..Event::default() };
+        self.tell(on.unwrap_or(Securable::catalog(warehouse.id)), warehouse, levels, name, &event);
+    }
+}
+
+fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {
+    Named { id: object.id, namespace: object.namespace, name: object.name.clone() }
+}
+
+/// Returns the statements that undo a restore. A table is named as it was before the restore.
+fn undoing(catalog: &str, reach: &Reach, plan: &Plan, moment: &str) -> String {
+    let table = |item: &Item| {
+        let Placed { object, levels } = match &item.then {
+            Some(then) if item.is_dropped => then,
+            _ => &item.now,
+        };
+        let (catalog, database) = (Some(catalog.to_owned()), Some(dotted(levels, None)));
+        RestoreTarget::Table(ObjectName { catalog, database, name: object.name.clone() })
+    };
+    let mut targets = match reach {
+        Reach::Table { .. } => plan.items.iter().map(table).collect(),
+        Reach::Below(levels) if levels.is_empty() => vec![RestoreTarget::Catalog(catalog.into())],
+        Reach::Below(levels) => {
+            let (catalog, name) = (Some(catalog.to_owned()), dotted(levels, None));
+            vec![RestoreTarget::Database(DatabaseName { catalog, name })]
+        }
+    };
+    targets.dedup();
+    let statement = |target| {
+        RestoreStatement::Begin { target, moment: moment.to_owned(), explain: false }.to_string()
+    };
+    targets.into_iter().map(statement).collect::<Vec<_>>().join("; ")
+}

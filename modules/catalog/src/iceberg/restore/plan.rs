@@ -1,0 +1,316 @@
+//! Compares a part of a catalog with the same part at a moment. Reads no document.
+//!
+//! Tables and views are matched by their ids. Databases are matched by their names, because one
+//! that is created again has another id.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{Codec, ReadStore};
+
+use super::model::{Reach, Restore};
+use super::past::Past;
+use super::{COMPARED_MAX, too_large};
+use crate::iceberg::digest::digest;
+use crate::iceberg::keys::{
+    self, DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
+    OBJECTS, OWNERS, live_namespace,
+};
+use crate::iceberg::metadata::properties::restored;
+use crate::iceberg::model::{Namespace, Object, Properties};
+use crate::iceberg::names::dotted;
+use crate::iceberg::owners::Holder;
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::grants::{Access, Securable};
+
+/// The differences between the present and a moment.
+pub struct Plan {
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The databases that differ, each before those in it.
+    pub databases: Vec<Database>,
+    /// The tables and views that may differ.
+    pub items: Vec<Item>,
+}
+
+/// A database that differs from the moment.
+pub struct Database {
+    /// Its levels.
+    pub levels: Vec<String>,
+    /// Its record, unless it must be brought back.
+    pub now: Option<Namespace>,
+    /// The properties that it gets, unless it must be dropped.
+    pub wanted: Option<Properties>,
+    /// The privileges that decide who sees it.
+    pub on: Securable,
+    /// The differences from the moment that remain.
+    pub warnings: Vec<String>,
+}
+
+/// A table or view with the levels of its namespace.
+#[derive(Clone)]
+pub struct Placed {
+    /// The record.
+    pub object: Object,
+    /// The levels.
+    pub levels: Vec<String>,
+}
+
+/// A table or view that may differ from the moment.
+pub struct Item {
+    /// The object as it is, or as it was dropped.
+    pub now: Placed,
+    /// True if it is dropped.
+    pub is_dropped: bool,
+    /// The object at the moment, if it existed.
+    pub then: Option<Placed>,
+    /// True if its document must be read to give it the content of the moment.
+    pub rewinds: bool,
+    /// The reason why it cannot be restored.
+    pub obstacle: Option<String>,
+}
+
+impl Placed {
+    /// Returns the name with the levels of the namespace.
+    pub fn name(&self) -> String {
+        dotted(&self.levels, Some(&self.object.name))
+    }
+
+    fn live(store: &dyn ReadStore, id: u64) -> Option<Self> {
+        let object = OBJECTS.get(store, &id)?;
+        Some(Self { levels: live_namespace(store, object.namespace)?.levels, object })
+    }
+
+    fn dropped(store: &dyn ReadStore, id: u64) -> Option<Self> {
+        let owner = OWNERS.get(store, &id).filter(|_| DEFINITIONS.contains(store, &id))?;
+        let Holder::Dropped { levels, name } = owner.holder else { return None };
+        let dropped = DROPPED.get(store, &(owner.warehouse, Levels(levels.clone()), name, id))?;
+        Some(Self { object: dropped.object, levels })
+    }
+
+    fn is_at(&self, other: &Self) -> bool {
+        self.levels == other.levels && self.object.name == other.object.name
+    }
+}
+
+impl Item {
+    /// Returns the id of the object.
+    pub fn id(&self) -> u64 {
+        self.now.object.id
+    }
+
+    /// Returns whether an object that exists gets another name.
+    pub fn is_renamed(&self) -> bool {
+        !self.is_dropped && self.then.as_ref().is_some_and(|then| !then.is_at(&self.now))
+    }
+
+    /// Returns whether the object is dropped, brought back or renamed.
+    pub fn changes_name(&self) -> bool {
+        self.is_dropped || self.then.is_none() || self.is_renamed()
+    }
+
+    /// Returns the refusal of the whole restore because of this object.
+    pub fn refusal(&self, reason: Reason, why: &str) -> Refusal {
+        let named = self.then.as_ref().unwrap_or(&self.now);
+        let (kind, name) = (named.object.kind.name(), named.name());
+        Refusal::new(reason, format!("Cannot restore {kind} {name}: {why}"))
+    }
+}
+
+impl Plan {
+    /// Compares the present with the moment of a restore.
+    ///
+    /// # Errors
+    /// Fails if the moment is no longer kept, or if too much has changed since.
+    pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
+        let warehouse = restore.warehouse;
+        let past = Past::open(store, warehouse, restore.lsn)?;
+        let (Reach::Table { levels, .. } | Reach::Below(levels)) = &restore.reach;
+        let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
+        let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
+        if places.any(|(_, place)| overlaps(&place.levels)) {
+            let message = "Cannot restore yet: the tables of a dropped database are still being \
+                           dropped one by one. Try again in a few seconds";
+            return Err(Refusal::new(Reason::Busy, message));
+        }
+        let sides = Sides { now: store, past: &past, warehouse };
+        let (items, mut names) = match &restore.reach {
+            Reach::Table { levels, name } => (sides.table(levels, name)?, BTreeSet::new()),
+            Reach::Below(levels) => sides.below(levels)?,
+        };
+        // The databases around something that comes back are brought back, but not changed.
+        let mut around = BTreeSet::new();
+        let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
+        let homes = items.iter().filter_map(|item| Some(&item.then.as_ref()?.levels));
+        for levels in homes.chain(kept).collect::<BTreeSet<_>>() {
+            around.extend((1..=levels.len()).map(|end| levels[..end].to_vec()));
+        }
+        around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
+        names.append(&mut around);
+        let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
+        Ok(Self { warehouse, databases, items })
+    }
+
+    /// Returns a digest that changes with each change of the compared objects.
+    pub fn digest(&self) -> [u8; 16] {
+        let database = |one: &Database| (one.levels.clone(), one.now.clone());
+        let item = |one: &Item| (one.id(), one.now.object.version, one.is_dropped);
+        let databases: Vec<_> = self.databases.iter().map(database).collect();
+        digest(&(databases, self.items.iter().map(item).collect::<Vec<_>>()).pack())
+    }
+
+    /// Removes what the caller may not see. Returns whether there was any.
+    pub fn hide(&mut self, access: &Access<'_>) -> bool {
+        let (warehouse, count) = (self.warehouse, self.databases.len() + self.items.len());
+        self.databases.retain(|database| access.sees(database.on));
+        self.items.retain(|item| access.sees(item.now.object.securable(warehouse)));
+        self.databases.len() + self.items.len() < count
+    }
+
+    /// Checks that the caller sees all differences, and that each can be undone.
+    ///
+    /// # Errors
+    /// Fails with the first obstacle.
+    pub fn check(&mut self, access: &Access<'_>) -> Result<(), Refusal> {
+        if self.hide(access) {
+            let message = "Access denied; the restore would change objects on which you have no \
+                           privilege. Restore single tables, or ask an administrator";
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        let mut obstacles = self.items.iter().filter_map(|one| Some((one, one.obstacle.as_ref()?)));
+        obstacles.next().map_or(Ok(()), |(item, why)| Err(item.refusal(Reason::Argument, why)))
+    }
+}
+
+/// A catalog at present and at a moment.
+struct Sides<'a> {
+    now: &'a dyn ReadStore,
+    past: &'a Past<'a>,
+    warehouse: u64,
+}
+
+impl Sides<'_> {
+    fn then_database(&self, levels: &[String]) -> Option<Namespace> {
+        keys::namespace(self.past.store(), self.warehouse, levels)
+    }
+
+    fn database(&self, levels: Vec<String>) -> Option<Database> {
+        let now = keys::namespace(self.now, self.warehouse, &levels);
+        let then = self.then_database(&levels);
+        let on = Securable::database(self.warehouse, now.as_ref().or(then.as_ref())?.id);
+        let mut warnings = Vec::new();
+        let wanted = then.map(|then| match &now {
+            Some(now) => restored(&now.properties, &then.properties, &mut warnings),
+            None => then.properties,
+        });
+        let database = Database { levels, now, wanted, on, warnings };
+        (database.differs() || !database.warnings.is_empty()).then_some(database)
+    }
+
+    /// Compares one object. Returns `None` if it is as it was.
+    fn item(&self, id: u64) -> Option<Item> {
+        let then = Placed::live(self.past.store(), id);
+        let (now, is_dropped, mut obstacle) = match Placed::live(self.now, id) {
+            Some(now) => (now, false, None),
+            None => {
+                let then = then.as_ref()?;
+                let lost = "it was dropped, and another table has taken over its folder or its files";
+                match Placed::dropped(self.now, id) {
+                    Some(dropped) => (dropped, true, None),
+                    None => (then.clone(), true, Some(lost.to_owned())),
+                }
+            }
+        };
+        obstacle = self.past.obstacle(&now.object).or(obstacle);
+        let rewinds = then.as_ref().is_some_and(|then| self.past.differs(&then.object, &now.object));
+        let item = Item { now, is_dropped, then, rewinds, obstacle };
+        (item.changes_name() || item.rewinds || item.obstacle.is_some()).then_some(item)
+    }
+
+    /// Compares the object that had a name at the moment, or else the one that has it now.
+    fn table(&self, levels: &[String], name: &str) -> Result<Vec<Item>, Refusal> {
+        let find = |store: &dyn ReadStore, levels: &[String], name: &str| {
+            Some(keys::entry(store, keys::namespace_id(store, self.warehouse, levels)?, name)?.id)
+        };
+        let holder = find(self.now, levels, name);
+        let Some(id) = find(self.past.store(), levels, name).or(holder) else {
+            let name = dotted(levels, Some(name));
+            let message = format!("Table '{name}' exists neither now nor at that moment");
+            return Err(Refusal::new(Reason::NoTable, message));
+        };
+        let mut items: Vec<_> = self.item(id).into_iter().collect();
+        // Another object gives the name up. It keeps its content.
+        let other = holder.filter(|holder| *holder != id).and_then(|holder| self.item(holder));
+        items.extend(other.map(|other| Item { rewinds: false, ..other }));
+        let ids: Vec<_> = items.iter().map(Item::id).collect();
+        for item in &mut items {
+            let holder = item.then.as_ref().and_then(|at| find(self.now, &at.levels, &at.object.name));
+            if holder.is_some_and(|holder| !ids.contains(&holder)) {
+                let why = "another table or view has that name now. Rename that one, or restore \
+                           the database";
+                item.obstacle.get_or_insert_with(|| why.to_owned());
+            }
+        }
+        Ok(items)
+    }
+
+    /// Compares all that is in a database or the catalog. Also returns the levels of the databases
+    /// that may differ.
+    fn below(&self, top: &[String]) -> Result<(Vec<Item>, BTreeSet<Vec<String>>), Refusal> {
+        let ids = match self.past.changed(COMPARED_MAX) {
+            Some(ids) => ids,
+            None if top.is_empty() => return Err(too_large(COMPARED_MAX, "have had commits")),
+            None => self.content(top)?,
+        };
+        let (mut items, mut names) = (BTreeMap::new(), BTreeSet::new());
+        for id in ids {
+            let Some(mut item) = self.item(id) else {
+                let records = [self.now, self.past.store()].map(|store| NAMESPACES.get(store, &id));
+                let levels = records.into_iter().flatten().map(|namespace| namespace.levels);
+                names.extend(levels.filter(|levels| levels.starts_with(top)));
+                continue;
+            };
+            let is_inside = !item.is_dropped && item.now.levels.starts_with(top);
+            let was_inside = item.then.as_ref().map(|then| then.levels.starts_with(top));
+            let moved = match was_inside {
+                Some(false) | None if !is_inside => continue,
+                Some(true) if !is_inside && !item.is_dropped => Some("out of"),
+                Some(false) => Some("into"),
+                _ => None,
+            };
+            if let Some(way) = moved {
+                item.obstacle = Some(format!(
+                    "it has moved {way} {} and is {} now. Restore that table first, or the catalog",
+                    dotted(top, None),
+                    item.now.name()
+                ));
+            }
+            items.insert(id, item);
+        }
+        Ok((items.into_values().collect(), names))
+    }
+
+    /// Returns the ids of a database and of all that is or was in it.
+    fn content(&self, top: &[String]) -> Result<BTreeSet<u64>, Refusal> {
+        let mut ids = BTreeSet::new();
+        for store in [self.now, self.past.store()] {
+            let mut parents = Vec::from_iter(keys::namespace_id(store, self.warehouse, top));
+            while let Some(parent) = parents.pop() {
+                let nested = NAMESPACE_NAMES.scan_prefix(store, &(self.warehouse, parent));
+                parents.extend(nested.take(COMPARED_MAX).map(|(_, id)| id));
+                let objects = OBJECT_NAMES.scan_prefix(store, &parent).take(COMPARED_MAX);
+                ids.extend(objects.map(|(_, entry)| entry.id).chain([parent]));
+                if ids.len() > COMPARED_MAX {
+                    return Err(too_large(COMPARED_MAX, "have had commits"));
+                }
+            }
+        }
+        Ok(ids)
+    }
+}
+
+impl Database {
+    /// Returns whether the restore changes the database.
+    pub fn differs(&self) -> bool {
+        self.now.as_ref().map(|now| &now.properties) != self.wanted.as_ref()
+    }
+}
