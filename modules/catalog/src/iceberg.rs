@@ -39,6 +39,7 @@ pub mod prepare;
 mod random;
 pub mod refusal;
 pub mod removal;
+pub mod restore;
 pub mod rules;
 pub mod sql;
 #[cfg(test)]

@@ -76,7 +76,7 @@ pub fn run_job(
     key: &[u8],
     payload: &[u8],
 ) -> Result<(), Failure> {
-    if removal::run_job(store, key) {
+    if removal::run_job(store, key) || iceberg::restore::ending::run_job(context, store, payload) {
         return Ok(());
     }
     match payload {

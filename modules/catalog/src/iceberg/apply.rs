@@ -29,6 +29,7 @@ mod moments;
 mod names;
 mod objects;
 mod privileges;
+mod restore;
 mod tenure;
 
 /// Runs a command at its position in the log.
@@ -67,6 +68,9 @@ pub fn run(
     let store = &mut Recorder::new(store, Stamp::of(context));
     let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
+    if let Action::Restore(step) = action {
+        return change.restore(*step);
+    }
     let effects = match &action {
         Action::Commit(swap) => swap.summary.effects.as_ref(),
         _ => None,
@@ -164,6 +168,7 @@ impl Change<'_> {
             Action::Erase { warehouse, levels, name, tables } => {
                 self.erase(warehouse, (&levels, &name), &tables)?;
             }
+            Action::Restore(step) => _ = self.restore(*step)?,
             Action::Refuse(refusal) => return Ok(answer::refused(&refusal).into()),
         }
         Ok(HttpAnswer::new(204).into())

@@ -43,6 +43,8 @@ pub struct Event<'a> {
     pub summary: Option<&'a Summary>,
     /// The name that the object had before it was renamed.
     pub old_name: Option<&'a str>,
+    /// The position that a restore goes back to, and the one before the restore.
+    pub restored: Option<[&'a str; 2]>,
 }
 
 impl Event<'_> {
@@ -53,6 +55,10 @@ impl Event<'_> {
         out.field("user").string(user);
         if let Some(name) = self.old_name {
             out.field("old-name").string(name);
+        }
+        if let Some([moment, before]) = self.restored {
+            out.field("moment").string(moment);
+            out.field("before").string(before);
         }
         if let Some(object) = self.object {
             out.field("uuid").string(&object.uuid);

@@ -11,6 +11,7 @@ use super::model::{
 };
 use super::names::dotted;
 use super::outcome::Outcome;
+use super::restore::model::{RESTORES, Restore, Stored};
 use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown_tag};
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
@@ -65,6 +66,10 @@ impl<'a> Check<'a> {
             }
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
             tag::JOURNALS..=tag::ERASED => self.row_of_moments(tag, stored, value),
+            tag::RESTORES => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
+            }
+            tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             _ => unknown_tag(tag),
         }
     }
@@ -149,6 +154,12 @@ impl<'a> Check<'a> {
         let commit: Option<Commit> = self.audit.read(&HISTORY.stored_key(&(history, number)))?;
         let matches = commit.is_some_and(|commit| commit.snapshot.id == id);
         ensure(matches, || format!("the index has snapshot {id}, which is in no history"))
+    }
+
+    fn draft(&self, (number, id): (u64, u64), draft: &Stored) -> Verdict {
+        let restore: Option<Restore> = self.audit.read(&RESTORES.stored_key(&number))?;
+        let matches = restore.is_some() && draft.rewound.id == id;
+        ensure(matches, || format!("the draft for object {id} does not belong to restore {number}"))
     }
 
     /// Returns the levels of a warehouse, which has none, or of a namespace in it. `None` if there

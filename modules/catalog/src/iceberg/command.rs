@@ -12,6 +12,7 @@ use quorate_guest::codec;
 use super::metadata::Summary;
 use super::model::{Kind, Pointer, Properties};
 use super::refusal::Refusal;
+use super::restore::model::Step;
 use crate::shared::model::{Ref, Stamp};
 
 /// A change, and the client that waits for its answer.
@@ -181,6 +182,8 @@ pub enum Action {
         /// The ids of the tables.
         tables: Vec<u64>,
     },
+    /// Runs a step of a restore.
+    Restore(Box<Step>),
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
 }
@@ -205,6 +208,7 @@ codec!(enum Action {
     18 = CreateTag { warehouse, name, at },
     19 = DropTag { warehouse, name },
     20 = Erase { warehouse, levels, name, tables },
+    24 = Restore(step),
 });
 
 /// A table or view with the name that it had when the request was evaluated.

@@ -27,6 +27,7 @@ mod documents;
 mod given;
 mod metadata;
 mod register;
+mod restore;
 
 pub use commit::SHOWN_BYTES_MAX;
 pub use documents::obsolete_documents;

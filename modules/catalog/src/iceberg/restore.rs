@@ -11,10 +11,12 @@
 
 use super::refusal::{Reason, Refusal};
 
+pub mod answer;
+mod batch;
+mod changed;
 pub mod ending;
 mod explain;
 pub mod model;
-pub mod past;
 pub mod plan;
 pub mod steps;
 

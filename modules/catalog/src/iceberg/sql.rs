@@ -43,7 +43,7 @@ mod definition;
 mod layout;
 pub mod list;
 pub mod moments;
-mod names;
+pub(super) mod names;
 mod paths;
 mod properties;
 pub mod recycled;

@@ -113,8 +113,8 @@ fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
 }
 
 /// Passes on a statement about a restore.
-fn restore(_scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
-    Err(refusal::unsupported(&statement.to_string()))
+fn restore(scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
+    crate::iceberg::restore::steps::evaluate(scope, statement).map(wrap)
 }
 
 /// Passes on a statement about maintenance.

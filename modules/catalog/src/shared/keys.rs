@@ -63,6 +63,10 @@ pub mod tag {
     pub const HELD: u8 = 37;
     pub const ERASED: u8 = 38;
     pub const DOCUMENT_PARTS: u8 = 39;
+
+    // The tables in `iceberg/restore/model.rs`.
+    pub const RESTORES: u8 = 42;
+    pub const RESTORE_DRAFTS: u8 = 43;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

@@ -113,6 +113,19 @@ impl Change<'_> {
         name: String,
         at: Option<Stamp>,
     ) -> Result<(), Refusal> {
+        if at.is_some_and(|at| !moments::is_kept(self.store, warehouse, at.lsn)) {
+            return Err(Refusal::new(Reason::Conflict, "the moment is no longer kept"));
+        }
+        self.put_tag(warehouse, name, at.unwrap_or(self.stamp))
+    }
+
+    /// Creates a tag for a moment that has all its undo rows.
+    pub(super) fn put_tag(
+        &mut self,
+        warehouse: u64,
+        name: String,
+        at: Stamp,
+    ) -> Result<(), Refusal> {
         check_tag(&name)?;
         let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
         if TAGS.contains(self.store, &key) {
@@ -126,10 +139,7 @@ impl Change<'_> {
             let message = format!("A catalog can have {TAGS_MAX} tags. Drop one first");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
-        if at.is_some_and(|at| !moments::is_kept(self.store, warehouse.id, at.lsn)) {
-            return Err(Refusal::new(Reason::Conflict, "the moment is no longer kept"));
-        }
-        let (at, user) = (at.unwrap_or(self.stamp), self.context.caller.name.clone());
+        let user = self.context.caller.name.clone();
         TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
         TAG_ORDER.put(self.store, &(warehouse.id, at.lsn, name.clone()), &at.time_us);
         journal.tags += 1;

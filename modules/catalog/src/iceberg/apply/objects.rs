@@ -30,8 +30,12 @@ impl Change<'_> {
             let message = format!("Cannot rename {old_name} to {full}. {taken} already exists");
             Refusal::new(Reason::Exists, message)
         })?;
-        OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
         let entry = Entry { id: object.id, kind: object.kind };
+        // In a restore, another object may have the old name already.
+        let old_key = name_key(object.namespace, &object.name);
+        if OBJECT_NAMES.get(self.store, &old_key) == Some(entry) {
+            OBJECT_NAMES.delete(self.store, &old_key);
+        }
         OBJECT_NAMES.put(self.store, &name_key(namespace, &name), &entry);
         let version = object.version + 1;
         let object = Object { namespace, name, version, changed: self.stamp, ..object };

@@ -2,24 +2,31 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::Reply;
-use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
+use quorate_guest::{Codec, Reply};
 
 use super::{Change, Event};
 use crate::iceberg::command::{Action, Named, Swap, Target};
 use crate::iceberg::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
 use crate::iceberg::model::Warehouse;
+use crate::iceberg::moments::{self, JOURNALS};
 use crate::iceberg::names::dotted;
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::restore::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step};
+use crate::iceberg::restore::ending::{Ending, IDLE_US, UNDO_US};
+use crate::iceberg::restore::model::{
+    DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
+};
 use crate::iceberg::restore::plan::{Database, Item, Placed, Plan};
-use crate::iceberg::restore::steps::{self, Undo};
-use crate::iceberg::restore::{CHANGED_MAX, ending, past, too_large};
+use crate::iceberg::restore::{CHANGED_MAX, answer, steps, too_large};
+use crate::shared::changes;
 use crate::shared::grants::Securable;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;
+/// The number of last changes among which those of the running log entry are sought.
+const NEIGHBOURS_MAX: u32 = 64;
 
 impl Change<'_> {
     /// Runs a step of a restore. Only the last one changes tables, views and databases.
@@ -28,25 +35,30 @@ impl Change<'_> {
         let is_first = first.is_some();
         let mut restore = first.map_or_else(|| steps::running(&self.scope(), number), Ok)?;
         let warehouse = self.warehouse(restore.warehouse)?;
+        let ending = Ending::Restore { number };
         if let Some(end) = last {
             let stored = (!is_first).then_some(number);
             let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end)?;
             if !is_first {
-                ending::end(self.store, self.stamp, number);
+                self.store.delete_job(&ending.key());
+                if let Some(warehouse) = ending.clear(self.store) {
+                    self.drop_tag(warehouse, ending.tag())?;
+                }
             }
             return Ok(reply);
         }
         if is_first {
             self.check_room(number)?;
-            ending::hold(self.store, self.context, number, &restore)?;
+            self.create_tag(warehouse.id, ending.tag(), Some(restore.at))?;
         }
         let is_known = |one: &Rewound| DRAFTS.contains(self.store, &(number, one.id));
         restore.repeats += u64::from(rewound.iter().any(is_known));
         RESTORES.put(self.store, &number, &restore);
-        for one in rewound {
-            DRAFTS.put(self.store, &(number, one.id), &(self.stamp.time_us, one));
+        let time_us = self.stamp.time_us;
+        for rewound in rewound {
+            DRAFTS.put(self.store, &(number, rewound.id), &Stored { time_us, rewound });
         }
-        ending::postpone(self.store, self.stamp, number);
+        ending.plan(self.store, time_us + IDLE_US);
         Ok(Reply::done())
     }
 
@@ -59,7 +71,8 @@ impl Change<'_> {
         if RESTORES.contains(self.store, &number) {
             return Err(Refusal::new(Reason::Conflict, "another restore has begun meanwhile"));
         }
-        let mut own = RESTORES.iter(self.store).filter(|(_, one)| one.user == self.context.caller.id);
+        let mut own =
+            RESTORES.iter(self.store).filter(|(_, one)| one.user == self.context.caller.id);
         own.nth(RUNNING_MAX - 1).map_or(Ok(()), |(number, _)| {
             let message = format!(
                 "You have {RUNNING_MAX} unfinished restores. End one, for example with RESUME \
@@ -84,13 +97,12 @@ impl Change<'_> {
         }
         plan.check(&self.access())?;
         let mut drafts: BTreeMap<_, _> = fresh.into_iter().map(|one| (one.id, one)).collect();
-        let age_max_us = past::draft_age_max_us(warehouse);
         for item in plan.items.iter().filter(|item| item.rewinds) {
-            let stored = || steps::draft(&self.scope(), stored?, item, age_max_us);
+            let stored = || steps::draft(&self.scope(), warehouse, stored?, item);
             let draft = drafts.remove(&item.id()).or_else(stored).ok_or_else(outdated)?;
             drafts.insert(item.id(), draft);
         }
-        let warnings = steps::warnings(&plan, drafts.values());
+        let warnings = plan.warnings(&drafts);
         let mut swaps: BTreeMap<_, _> =
             drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
@@ -100,17 +112,42 @@ impl Change<'_> {
             return Err(too_large(CHANGED_MAX, "have changed"));
         }
         if changed == 0 {
-            return Ok(steps::answer(0, None, warnings));
+            return Ok(answer::unchanged(warnings));
         }
-        let before = self.stamp.lsn - 1;
-        let tag = ending::keep_before(self.store, self.context, warehouse, before)?;
+        let tag = self.keep_before(warehouse.id, self.stamp.lsn == end.lsn)?;
         self.run_plan(&plan, &mut swaps)?;
-        let position = |lsn: u64| format!("{}:{lsn}", end.generation);
-        self.tell_restore(warehouse, restore, &plan, [&position(restore.lsn), &position(before)]);
-        let moment = tag.clone().unwrap_or_else(|| position(before));
-        let statements = undoing(&warehouse.name, &restore.reach, &plan, &moment);
-        let undo = Undo { position: position(before), tag, statements };
-        Ok(steps::answer(changed, Some(undo), warnings))
+        let [moment, before] =
+            [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
+        self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
+        Ok(answer::restored((&warehouse.name, &restore.reach, &plan), before, tag, warnings))
+    }
+
+    /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.
+    fn keep_before(&mut self, warehouse: u64, is_draft: bool) -> Result<Option<String>, Refusal> {
+        let Stamp { lsn: now, time_us } = self.stamp;
+        let (lsn, ending) = (now - 1, Ending::Undo { warehouse, lsn: now - 1 });
+        let is_kept = moments::is_kept(self.store, warehouse, lsn);
+        // Without a retention, earlier commands of this entry may have left no undo rows.
+        if !is_kept && !is_draft && self.follows_change_of(warehouse) {
+            return Err(Refusal::new(Reason::Conflict, "the catalog has changed meanwhile"));
+        }
+        let journal = JOURNALS.get(self.store, &warehouse);
+        if journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn <= lsn) {
+            return Ok(None);
+        }
+        if !ending.has_tag(self.store, warehouse, lsn) {
+            self.put_tag(warehouse, ending.tag(), Stamp { lsn, time_us })?;
+            ending.plan(self.store, time_us + UNDO_US);
+        }
+        Ok(Some(ending.tag()))
+    }
+
+    /// Returns whether an earlier command of this log entry may have changed a warehouse.
+    fn follows_change_of(&self, warehouse: u64) -> bool {
+        let last = self.store.scan(&[tag::CHANGES], &[tag::CHANGES + 1], true, NEIGHBOURS_MAX);
+        let changes = last.pairs.iter().filter_map(|(_, row)| changes::Change::unpack(row).ok());
+        let own: Vec<_> = changes.take_while(|change| change.at.lsn == self.stamp.lsn).collect();
+        own.len() == last.pairs.len() || own.iter().any(|change| change.on.catalog == warehouse)
     }
 
     /// Runs the commands of a plan, in an order in which each finds its name and its folder free.
@@ -169,7 +206,10 @@ impl Change<'_> {
     fn rewind(&mut self, item: &Item, swaps: &mut BTreeMap<u64, Swap>) -> Result<(), Refusal> {
         let (id, object) = (item.id(), OBJECTS.get(self.store, &item.id()));
         let Some((swap, object)) = swaps.remove(&id).zip(object) else { return Ok(()) };
-        let target = Target::Existing { id, version: object.version };
+        let target = match swap.target {
+            Target::Replaced { .. } => Target::Replaced { id, version: object.version },
+            _ => Target::Existing { id, version: object.version },
+        };
         self.run_for(item, Action::Commit(Box::new(Swap { target, ..swap })))
     }
 
@@ -219,29 +259,4 @@ impl Change<'_> {
 
 fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {
     Named { id: object.id, namespace: object.namespace, name: object.name.clone() }
-}
-
-/// Returns the statements that undo a restore. A table is named as it was before the restore.
-fn undoing(catalog: &str, reach: &Reach, plan: &Plan, moment: &str) -> String {
-    let table = |item: &Item| {
-        let Placed { object, levels } = match &item.then {
-            Some(then) if item.is_dropped => then,
-            _ => &item.now,
-        };
-        let (catalog, database) = (Some(catalog.to_owned()), Some(dotted(levels, None)));
-        RestoreTarget::Table(ObjectName { catalog, database, name: object.name.clone() })
-    };
-    let mut targets = match reach {
-        Reach::Table { .. } => plan.items.iter().map(table).collect(),
-        Reach::Below(levels) if levels.is_empty() => vec![RestoreTarget::Catalog(catalog.into())],
-        Reach::Below(levels) => {
-            let (catalog, name) = (Some(catalog.to_owned()), dotted(levels, None));
-            vec![RestoreTarget::Database(DatabaseName { catalog, name })]
-        }
-    };
-    targets.dedup();
-    let statement = |target| {
-        RestoreStatement::Begin { target, moment: moment.to_owned(), explain: false }.to_string()
-    };
-    targets.into_iter().map(statement).collect::<Vec<_>>().join("; ")
 }

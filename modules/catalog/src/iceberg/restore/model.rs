@@ -4,11 +4,12 @@ use quorate_guest::{Table, codec, versioned};
 
 use crate::iceberg::command::Swap;
 use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
 
 /// The restores that take several steps, by number.
 pub const RESTORES: Table<u64, Restore> = Table::new(tag::RESTORES);
-/// The documents that they have written, by number and object id, with the time of the step.
-pub const DRAFTS: Table<(u64, u64), (u64, Rewound)> = Table::new(tag::RESTORE_DRAFTS);
+/// The documents that they have written, by number and object id.
+pub const DRAFTS: Table<(u64, u64), Stored> = Table::new(tag::RESTORE_DRAFTS);
 
 /// The part of a catalog that is restored. Names are those of the moment or of the present.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,13 +34,13 @@ pub struct Restore {
     /// The part of it that is restored.
     pub reach: Reach,
     /// The moment.
-    pub lsn: u64,
+    pub at: Stamp,
     /// The number of the user. Nobody else can resume the restore.
     pub user: u64,
     /// The number of steps that have prepared objects again.
     pub repeats: u64,
 }
-versioned!(struct Restore { 1 = { warehouse, reach, lsn, user, repeats } });
+versioned!(struct Restore { 1 = { warehouse, reach, at, user, repeats } });
 
 /// The document with which a table or view gets the content of the moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +55,16 @@ pub struct Rewound {
     pub warnings: Vec<String>,
 }
 versioned!(struct Rewound { 1 = { id, version, swap, warnings } });
+
+/// A document that waits for the last step.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stored {
+    /// The time of the step that has written it, in microseconds since 1970.
+    pub time_us: u64,
+    /// The document.
+    pub rewound: Rewound,
+}
+versioned!(struct Stored { 1 = { time_us, rewound } });
 
 /// One step of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,5 +87,7 @@ pub struct End {
     pub plan: [u8; 16],
     /// The generation of the cluster, for the position in the answer.
     pub generation: u64,
+    /// The LSN of the evaluation. Only a draft runs the command at this one.
+    pub lsn: u64,
 }
-codec!(struct End { plan, generation });
+codec!(struct End { plan, generation, lsn });

@@ -7,20 +7,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{Codec, ReadStore};
 
-use super::model::{Reach, Restore};
-use super::past::Past;
-use super::{COMPARED_MAX, too_large};
+use super::model::{Reach, Restore, Rewound};
+use super::{COMPARED_MAX, changed, too_large};
 use crate::iceberg::digest::digest;
-use crate::iceberg::keys::{
-    self, DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
-    OBJECTS, OWNERS, live_namespace,
-};
+use crate::iceberg::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
 use crate::iceberg::metadata::properties::restored;
 use crate::iceberg::model::{Namespace, Object, Properties};
+use crate::iceberg::moments::{self, ERASED, Past};
 use crate::iceberg::names::dotted;
-use crate::iceberg::owners::Holder;
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::removal;
 use crate::shared::grants::{Access, Securable};
+
+/// The number of erased tables among which those are sought that a warning names.
+const ERASED_MAX: usize = 256;
+/// The reason why a dropped table or view cannot come back.
+const LOST: &str = "it was dropped, and a registered table has its folder now. Restore the other \
+                    tables one by one";
 
 /// The differences between the present and a moment.
 pub struct Plan {
@@ -30,6 +33,8 @@ pub struct Plan {
     pub databases: Vec<Database>,
     /// The tables and views that may differ.
     pub items: Vec<Item>,
+    /// The tables that stay as they are, because they were erased from the moment.
+    erased: Vec<Placed>,
 }
 
 /// A database that differs from the moment.
@@ -75,16 +80,16 @@ impl Placed {
         dotted(&self.levels, Some(&self.object.name))
     }
 
-    fn live(store: &dyn ReadStore, id: u64) -> Option<Self> {
+    fn live(store: &dyn ReadStore, warehouse: u64, id: u64) -> Option<Self> {
         let object = OBJECTS.get(store, &id)?;
-        Some(Self { levels: live_namespace(store, object.namespace)?.levels, object })
+        let namespace = NAMESPACES.get(store, &object.namespace)?;
+        let is_live = namespace.warehouse == warehouse && keys::is_attached(store, &namespace);
+        is_live.then_some(Self { object, levels: namespace.levels })
     }
 
     fn dropped(store: &dyn ReadStore, id: u64) -> Option<Self> {
-        let owner = OWNERS.get(store, &id).filter(|_| DEFINITIONS.contains(store, &id))?;
-        let Holder::Dropped { levels, name } = owner.holder else { return None };
-        let dropped = DROPPED.get(store, &(owner.warehouse, Levels(levels.clone()), name, id))?;
-        Some(Self { object: dropped.object, levels })
+        let ((_, Levels(levels), ..), dropped) = removal::dropped(store, id)?;
+        DEFINITIONS.contains(store, &id).then_some(Self { object: dropped.object, levels })
     }
 
     fn is_at(&self, other: &Self) -> bool {
@@ -108,10 +113,14 @@ impl Item {
         self.is_dropped || self.then.is_none() || self.is_renamed()
     }
 
+    /// Returns the name that the object had at the moment, or else the present one.
+    pub fn name(&self) -> String {
+        self.then.as_ref().unwrap_or(&self.now).name()
+    }
+
     /// Returns the refusal of the whole restore because of this object.
     pub fn refusal(&self, reason: Reason, why: &str) -> Refusal {
-        let named = self.then.as_ref().unwrap_or(&self.now);
-        let (kind, name) = (named.object.kind.name(), named.name());
+        let (kind, name) = (self.now.object.kind.name(), self.name());
         Refusal::new(reason, format!("Cannot restore {kind} {name}: {why}"))
     }
 }
@@ -123,7 +132,11 @@ impl Plan {
     /// Fails if the moment is no longer kept, or if too much has changed since.
     pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
         let warehouse = restore.warehouse;
-        let past = Past::open(store, warehouse, restore.lsn)?;
+        if !moments::is_kept(store, warehouse, restore.at.lsn) {
+            let message = "Cannot restore: the moment is no longer kept. Nothing was restored";
+            return Err(Refusal::new(Reason::NoWarehouse, message));
+        }
+        let past = Past::new(store, warehouse, restore.at.lsn);
         let (Reach::Table { levels, .. } | Reach::Below(levels)) = &restore.reach;
         let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
         let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
@@ -147,26 +160,59 @@ impl Plan {
         around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
         names.append(&mut around);
         let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
-        Ok(Self { warehouse, databases, items })
+        let is_below = matches!(restore.reach, Reach::Below(_));
+        let erased = ERASED.scan_prefix(store, &warehouse).take(ERASED_MAX);
+        let erased = erased.filter(|(_, lsn)| is_below && restore.at.lsn < *lsn);
+        let erased = erased.filter_map(|((_, id), _)| Placed::live(store, warehouse, id));
+        let erased = erased.filter(|table| table.levels.starts_with(levels)).collect();
+        Ok(Self { warehouse, databases, items, erased })
+    }
+
+    /// Returns whether anything changes besides the content of tables and views.
+    pub fn changes_names(&self) -> bool {
+        self.databases.iter().any(Database::differs) || self.items.iter().any(Item::changes_name)
+    }
+
+    /// Returns the differences from the moment that remain, each with the name of its object.
+    pub fn warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
+        let erased = ["it stays as it is now, because it was erased from the history".to_owned()];
+        let erased = self.erased.iter().map(|table| (table.name(), &erased[..]));
+        let databases =
+            self.databases.iter().map(|it| (dotted(&it.levels, None), &it.warnings[..]));
+        let items = self.items.iter();
+        let items = items.filter_map(|it| Some((it.name(), &drafts.get(&it.id())?.warnings[..])));
+        let all = erased.chain(databases).chain(items);
+        all.flat_map(|(name, texts)| texts.iter().map(move |text| format!("{name}: {text}")))
+            .collect()
     }
 
     /// Returns a digest that changes with each change of the compared objects.
     pub fn digest(&self) -> [u8; 16] {
-        let database = |one: &Database| (one.levels.clone(), one.now.clone());
-        let item = |one: &Item| (one.id(), one.now.object.version, one.is_dropped);
-        let databases: Vec<_> = self.databases.iter().map(database).collect();
-        digest(&(databases, self.items.iter().map(item).collect::<Vec<_>>()).pack())
+        let mut bytes = Vec::new();
+        for Database { levels, now, .. } in &self.databases {
+            bytes.extend([levels.pack(), now.pack()].concat());
+        }
+        for item in &self.items {
+            bytes.extend(
+                [item.id(), item.now.object.version, item.is_dropped.into()].to_vec().pack(),
+            );
+        }
+        digest(&bytes)
     }
 
-    /// Removes what the caller may not see. Returns whether there was any.
-    pub fn hide(&mut self, access: &Access<'_>) -> bool {
-        let (warehouse, count) = (self.warehouse, self.databases.len() + self.items.len());
+    /// Removes what the caller may not see. Returns whether any of it would change.
+    fn hide(&mut self, access: &Access<'_>) -> bool {
+        let warehouse = self.warehouse;
+        self.erased.retain(|table| access.sees(table.object.securable(warehouse)));
+        self.databases.retain(|database| database.differs() || access.sees(database.on));
+        let count = self.databases.len() + self.items.len();
         self.databases.retain(|database| access.sees(database.on));
         self.items.retain(|item| access.sees(item.now.object.securable(warehouse)));
         self.databases.len() + self.items.len() < count
     }
 
-    /// Checks that the caller sees all differences, and that each can be undone.
+    /// Checks that the caller sees all differences, and that each can be undone. Afterwards the plan
+    /// has only what the caller sees.
     ///
     /// # Errors
     /// Fails with the first obstacle.
@@ -190,7 +236,7 @@ struct Sides<'a> {
 
 impl Sides<'_> {
     fn then_database(&self, levels: &[String]) -> Option<Namespace> {
-        keys::namespace(self.past.store(), self.warehouse, levels)
+        keys::namespace(self.past, self.warehouse, levels)
     }
 
     fn database(&self, levels: Vec<String>) -> Option<Database> {
@@ -206,24 +252,22 @@ impl Sides<'_> {
         (database.differs() || !database.warnings.is_empty()).then_some(database)
     }
 
-    /// Compares one object. Returns `None` if it is as it was.
+    /// Compares one object. Returns `None` if it is as it was, or if it was erased.
     fn item(&self, id: u64) -> Option<Item> {
-        let then = Placed::live(self.past.store(), id);
-        let (now, is_dropped, mut obstacle) = match Placed::live(self.now, id) {
+        if self.past.is_erased(id) {
+            return None;
+        }
+        let then = Placed::live(self.past, self.warehouse, id);
+        let (now, is_dropped, obstacle) = match Placed::live(self.now, self.warehouse, id) {
             Some(now) => (now, false, None),
-            None => {
-                let then = then.as_ref()?;
-                let lost = "it was dropped, and another table has taken over its folder or its files";
-                match Placed::dropped(self.now, id) {
-                    Some(dropped) => (dropped, true, None),
-                    None => (then.clone(), true, Some(lost.to_owned())),
-                }
-            }
+            None => match (then.as_ref()?, Placed::dropped(self.now, id)) {
+                (_, Some(dropped)) => (dropped, true, None),
+                (then, None) => (then.clone(), true, Some(LOST.to_owned())),
+            },
         };
-        obstacle = self.past.obstacle(&now.object).or(obstacle);
-        let rewinds = then.as_ref().is_some_and(|then| self.past.differs(&then.object, &now.object));
+        let rewinds = then.as_ref().is_some_and(|then| then.object.metadata != now.object.metadata);
         let item = Item { now, is_dropped, then, rewinds, obstacle };
-        (item.changes_name() || item.rewinds || item.obstacle.is_some()).then_some(item)
+        (item.changes_name() || item.rewinds).then_some(item)
     }
 
     /// Compares the object that had a name at the moment, or else the one that has it now.
@@ -232,18 +276,24 @@ impl Sides<'_> {
             Some(keys::entry(store, keys::namespace_id(store, self.warehouse, levels)?, name)?.id)
         };
         let holder = find(self.now, levels, name);
-        let Some(id) = find(self.past.store(), levels, name).or(holder) else {
+        let Some(id) = find(self.past, levels, name).or(holder) else {
             let name = dotted(levels, Some(name));
             let message = format!("Table '{name}' exists neither now nor at that moment");
             return Err(Refusal::new(Reason::NoTable, message));
         };
+        if self.past.is_erased(id) {
+            let name = dotted(levels, Some(name));
+            let message = format!("Cannot restore table {name}: it was erased from the history");
+            return Err(Refusal::new(Reason::Argument, message));
+        }
         let mut items: Vec<_> = self.item(id).into_iter().collect();
         // Another object gives the name up. It keeps its content.
         let other = holder.filter(|holder| *holder != id).and_then(|holder| self.item(holder));
         items.extend(other.map(|other| Item { rewinds: false, ..other }));
         let ids: Vec<_> = items.iter().map(Item::id).collect();
         for item in &mut items {
-            let holder = item.then.as_ref().and_then(|at| find(self.now, &at.levels, &at.object.name));
+            let holder =
+                item.then.as_ref().and_then(|at| find(self.now, &at.levels, &at.object.name));
             if holder.is_some_and(|holder| !ids.contains(&holder)) {
                 let why = "another table or view has that name now. Rename that one, or restore \
                            the database";
@@ -256,16 +306,16 @@ impl Sides<'_> {
     /// Compares all that is in a database or the catalog. Also returns the levels of the databases
     /// that may differ.
     fn below(&self, top: &[String]) -> Result<(Vec<Item>, BTreeSet<Vec<String>>), Refusal> {
-        let ids = match self.past.changed(COMPARED_MAX) {
-            Some(ids) => ids,
-            None if top.is_empty() => return Err(too_large(COMPARED_MAX, "have had commits")),
-            None => self.content(top)?,
-        };
+        let ids = changed::ids(self.past, top);
+        let ids = ids.ok_or_else(|| too_large(COMPARED_MAX, "may have changed"))?;
         let (mut items, mut names) = (BTreeMap::new(), BTreeSet::new());
         for id in ids {
             let Some(mut item) = self.item(id) else {
-                let records = [self.now, self.past.store()].map(|store| NAMESPACES.get(store, &id));
-                let levels = records.into_iter().flatten().map(|namespace| namespace.levels);
+                let records =
+                    [self.now, self.past as &dyn ReadStore].map(|store| NAMESPACES.get(store, &id));
+                let records = records.into_iter().flatten();
+                let levels =
+                    records.filter(|it| it.warehouse == self.warehouse).map(|it| it.levels);
                 names.extend(levels.filter(|levels| levels.starts_with(top)));
                 continue;
             };
@@ -287,24 +337,6 @@ impl Sides<'_> {
             items.insert(id, item);
         }
         Ok((items.into_values().collect(), names))
-    }
-
-    /// Returns the ids of a database and of all that is or was in it.
-    fn content(&self, top: &[String]) -> Result<BTreeSet<u64>, Refusal> {
-        let mut ids = BTreeSet::new();
-        for store in [self.now, self.past.store()] {
-            let mut parents = Vec::from_iter(keys::namespace_id(store, self.warehouse, top));
-            while let Some(parent) = parents.pop() {
-                let nested = NAMESPACE_NAMES.scan_prefix(store, &(self.warehouse, parent));
-                parents.extend(nested.take(COMPARED_MAX).map(|(_, id)| id));
-                let objects = OBJECT_NAMES.scan_prefix(store, &parent).take(COMPARED_MAX);
-                ids.extend(objects.map(|(_, entry)| entry.id).chain([parent]));
-                if ids.len() > COMPARED_MAX {
-                    return Err(too_large(COMPARED_MAX, "have had commits"));
-                }
-            }
-        }
-        Ok(ids)
     }
 }
 

@@ -1,43 +1,33 @@
 //! Evaluates the steps of a restore.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::requests::{continue_with, generation};
-use quorate_guest::{Codec, Evaluation, Failure, Reply, Value};
+use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{RestoreStatement, RestoreTarget};
 
-use super::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step};
-use super::past::{self, Past};
+use super::batch::{self, Batch, Ready};
+use super::ending::IDLE_US;
+use super::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored};
 use super::plan::{Item, Plan};
-use super::{CHANGED_MAX, explain, too_large};
+use super::{CHANGED_MAX, answer, explain, too_large};
 use crate::iceberg::command::{Action, Client, Command};
-use crate::iceberg::keys::{RECENT, WAREHOUSES};
+use crate::iceberg::keys::WAREHOUSES;
+use crate::iceberg::metadata::Need;
 use crate::iceberg::model::Warehouse;
+use crate::iceberg::moments::{self, Past};
 use crate::iceberg::prepare;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::sql::{Lake, names};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
-use crate::shared::refusal;
 use crate::shared::sql::Scope;
-use crate::shared::sql::answer::Columns;
+use crate::shared::{duration, refusal};
 
-/// The number of documents that one step reads and writes. The host allows 256 of each.
-const STEP_DOCUMENTS: usize = 128;
-/// The number of snapshots in them, from which a step takes no more. Each has about 1 KB.
-const STEP_SNAPSHOTS: u64 = 16_000;
-/// The size of the swaps in a command, in bytes, above which the next step takes the others.
-const STEP_BYTES: usize = 600_000;
 /// The number of steps that prepare objects again which have changed meanwhile.
 const REPEATS_MAX: u64 = 10;
-/// The number of warnings in an answer.
-const WARNINGS_MAX: usize = 50;
-
-/// The documents of a step, or the need to read others first.
-pub(super) enum Batch {
-    /// The host must read these documents.
-    Read(Vec<String>),
-    /// The drafts, and their documents by location.
-    Written(Vec<Rewound>, Vec<(String, Vec<u8>)>),
-}
+/// The property of a catalog with the age up to which no clean-up deletes a file.
+const LONGEST_WRITE: &str = "maintenance.longest-write";
 
 /// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
 ///
@@ -54,7 +44,7 @@ pub fn evaluate(
             // Of two restores with the same number, the second gets a conflict and the next one.
             let number = scope.context.lsn;
             Ok(match explain {
-                true => explain::evaluate(&prepare, &warehouse, number, restore)?,
+                true => explain::evaluate(&prepare, &warehouse, restore)?,
                 false => step(&prepare, &warehouse, number, &restore, true)?,
             })
         }
@@ -85,15 +75,15 @@ fn begin(
         let message = format!("{CATALOG} keeps no history. Only Iceberg catalogs can be restored");
         return Err(Refusal::new(Reason::Unsupported, message).into());
     }
-    let warehouse = past::present(Lake::open(scope, catalog)?)?;
+    let warehouse = Lake::open(scope, catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), catalog)?;
-    let lsn = past::resolve(scope, &warehouse, moment)?;
+    let at = moments::resolve(scope.context, scope.store, &warehouse, moment)?.at;
     let mut levels = Vec::new();
     if let Some(database) = database {
         scope.check_writable(&database)?;
-        let past = Past::open(scope.store, warehouse.id, lsn)?;
-        let find = |store| names::namespace(store, warehouse.id, &database);
-        let found = find(past.store()).or_else(|| find(scope.store));
+        let past = Past::new(scope.store, warehouse.id, at.lsn);
+        let found = names::namespace(&past, warehouse.id, &database);
+        let found = found.or_else(|| names::namespace(scope.store, warehouse.id, &database));
         let unknown = || refusal::unknown_database(&format!("{catalog}.{database}"));
         levels = found.ok_or_else(unknown)?.levels;
     }
@@ -102,7 +92,7 @@ fn begin(
         _ => Reach::Below(levels),
     };
     let user = scope.context.caller.id;
-    let restore = Restore { warehouse: warehouse.id, reach, lsn, user, repeats: 0 };
+    let restore = Restore { warehouse: warehouse.id, reach, at, user, repeats: 0 };
     Ok((warehouse, restore))
 }
 
@@ -125,11 +115,19 @@ fn unknown(number: u64) -> Refusal {
 
 /// Returns the draft for an object, unless the object has changed since, or the document is so old
 /// that a clean-up may take it for garbage.
-pub fn draft(scope: &prepare::Scope<'_>, number: u64, item: &Item, age_max_us: u64) -> Option<Rewound> {
-    let (time_us, rewound) = DRAFTS.get(scope.store, &(number, item.id()))?;
-    let is_young = scope.context.time_us.saturating_sub(time_us) < age_max_us;
-    let is_usable = rewound.version == item.now.object.version && (is_young || rewound.swap.is_none());
-    is_usable.then_some(rewound)
+pub fn draft(
+    scope: &prepare::Scope<'_>,
+    warehouse: &Warehouse,
+    number: u64,
+    item: &Item,
+) -> Option<Rewound> {
+    let Stored { time_us, rewound } = DRAFTS.get(scope.store, &(number, item.id()))?;
+    let longest = warehouse.properties.get(LONGEST_WRITE);
+    let longest = longest.and_then(|text| duration::parse(LONGEST_WRITE, text).ok());
+    let age_max_us = longest.unwrap_or(IDLE_US).min(IDLE_US) / 2;
+    let is_young = scope.context.time_us.saturating_sub(time_us) <= age_max_us;
+    let is_current = rewound.version == item.now.object.version;
+    (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
 }
 
 /// Prepares the next documents. If they are the last ones, the command also ends the restore.
@@ -142,10 +140,9 @@ fn step(
 ) -> Result<Evaluation<Command>, Refusal> {
     let mut plan = Plan::of(scope.store, restore)?;
     plan.check(&scope.access())?;
-    let age_max_us = past::draft_age_max_us(warehouse);
     let (mut pending, mut changed) = (Vec::new(), plan.databases.len());
     for item in &plan.items {
-        let draft = (item.rewinds && !is_first).then(|| draft(scope, number, item, age_max_us));
+        let draft = (item.rewinds && !is_first).then(|| draft(scope, warehouse, number, item));
         let draft = draft.flatten();
         pending.extend((item.rewinds && draft.is_none()).then_some(item));
         changed += usize::from(item.changes_name() || draft.is_some_and(|one| one.swap.is_some()));
@@ -153,14 +150,22 @@ fn step(
     if changed > CHANGED_MAX {
         return Err(too_large(CHANGED_MAX, "have changed"));
     }
-    pending.sort_by_cached_key(|item| !is_first && DRAFTS.contains(scope.store, &(number, item.id())));
-    let (rewound, documents) = match batch(scope, warehouse, restore, &pending)? {
+    // Busy tables come last, so that they have the least time to change again.
+    pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
+    let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
         Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
-        Batch::Written(rewound, documents) => (rewound, documents),
+        Batch::Made(made) => made,
     };
-    let is_last = rewound.len() == pending.len();
+    let (mut drafts, mut documents) = (BTreeMap::new(), Vec::new());
+    for (item, ready) in pending.iter().zip(made) {
+        let allowed = ready.and_then(|ready| check_needs(scope, warehouse, item, ready));
+        let ready = allowed.map_err(|why| item.refusal(why.reason, &why.message))?;
+        documents.extend(ready.document);
+        drafts.insert(item.id(), ready.rewound);
+    }
+    let is_last = drafts.len() == pending.len();
     if is_first && is_last && documents.is_empty() && !plan.changes_names() {
-        return Ok(Evaluation::Reply(answer(0, None, warnings(&plan, &rewound))));
+        return Ok(Evaluation::Reply(answer::unchanged(plan.warnings(&drafts))));
     }
     if !is_last {
         if restore.repeats >= REPEATS_MAX {
@@ -173,82 +178,26 @@ fn step(
         }
         continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
     }
-    let last = is_last.then(|| End { plan: plan.digest(), generation: generation(scope.store) });
-    let step = Step { number, first: is_first.then(|| restore.clone()), rewound, last };
-    let mut evaluation = scope.log(Client::Sql, Action::Restore(Box::new(step)), documents)?;
+    let (lsn, generation) = (scope.context.lsn, generation(scope.store));
+    let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
+    let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
+    let action = Action::Restore(Box::new(Step { number, first, rewound, last }));
+    let mut evaluation = scope.log(Client::Sql, action, documents)?;
     if let Evaluation::Write(writing) = &mut evaluation {
-        writing.owned.push(warehouse.location.clone());
+        writing.owned = vec![warehouse.location.clone()];
     }
     Ok(evaluation)
 }
 
-/// Prepares as many of the first objects as one step can take.
-pub(super) fn batch(
+/// Checks the privileges for a document before it is written. The last step checks them again.
+fn check_needs(
     scope: &prepare::Scope<'_>,
     warehouse: &Warehouse,
-    restore: &Restore,
-    pending: &[&Item],
-) -> Result<Batch, Refusal> {
-    let mut snapshots = 0;
-    let has_room = |item: &&&Item| {
-        let more = RECENT.get(scope.store, &item.id()).unwrap_or_default().snapshots;
-        snapshots += more;
-        snapshots <= STEP_SNAPSHOTS || snapshots == more
-    };
-    let items: Vec<_> = pending.iter().take(STEP_DOCUMENTS).take_while(has_room).collect();
-    let wanted = items.iter().map(|item| &item.now.object.metadata.location);
-    let is_unread = |url: &&String| scope.documents.iter().all(|read| read.location != **url);
-    let unread: Vec<_> = wanted.filter(is_unread).cloned().collect();
-    if !unread.is_empty() {
-        return Ok(Batch::Read(unread));
-    }
-    let past = Past::open(scope.store, warehouse.id, restore.lsn)?;
-    let (mut rewound, mut documents, mut bytes) = (Vec::new(), Vec::new(), 0);
-    let mut random = scope.random();
-    for item in items {
-        let (one, document) = scope.rewind(warehouse, &past, item, &mut random)?;
-        bytes += one.pack().len();
-        if bytes > STEP_BYTES && !rewound.is_empty() {
-            break;
-        }
-        documents.extend(document);
-        rewound.push(one);
-    }
-    Ok(Batch::Written(rewound, documents))
-}
-
-/// Returns the differences from the moment that remain, each with the name of its object.
-pub fn warnings<'r>(plan: &Plan, rewound: impl IntoIterator<Item = &'r Rewound>) -> Vec<String> {
-    let databases = plan.databases.iter().flat_map(|database| {
-        database.warnings.iter().map(|text| format!("{}: {text}", database.levels.join(".")))
-    });
-    let objects = rewound.into_iter().flat_map(|one| one.warnings.iter().cloned());
-    databases.chain(objects).take(WARNINGS_MAX).collect()
-}
-
-/// The way back from a restore.
-pub struct Undo {
-    /// The position just before the restore.
-    pub position: String,
-    /// The tag that keeps it, unless the retention does.
-    pub tag: Option<String>,
-    /// The statements that go back to it.
-    pub statements: String,
-}
-
-/// Returns the answer to a restore.
-pub fn answer(changed: usize, undo: Option<Undo>, warnings: Vec<String>) -> Reply {
-    let columns = Columns::new(["Changed", "Before", "Tag", "Undo"]).integers(&["Changed"]);
-    let texts = match undo {
-        Some(Undo { position, tag, statements }) => [Some(position), tag, Some(statements)],
-        None => [None, None, None],
-    };
-    let mut row = vec![Value::Int(i64::try_from(changed).unwrap_or(i64::MAX))];
-    row.extend(texts.map(|text| text.map_or(Value::Null, Value::from)));
-    with_warnings(Reply::rows(columns.0, vec![row]), warnings)
-}
-
-pub(super) fn with_warnings(reply: Reply, warnings: Vec<String>) -> Reply {
-    let (.., code) = Reason::Unsupported.forms();
-    warnings.into_iter().fold(reply, |reply, text| reply.with_warning(code.number, text))
+    item: &Item,
+    ready: Ready,
+) -> Result<Ready, Refusal> {
+    let effects = ready.rewound.swap.iter().flat_map(|swap| &swap.summary.effects);
+    let (needs, object) = (effects.flat_map(|effects| &effects.needs), &item.now.object);
+    Need::check(needs, &scope.access(), object.securable(warehouse.id), &object.name)?;
+    Ok(ready)
 }

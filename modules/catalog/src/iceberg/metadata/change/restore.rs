@@ -7,10 +7,12 @@ use std::collections::BTreeSet;
 
 use super::{Change, Json, Numbered, Requirement, Result, Table, ensure};
 use crate::iceberg::metadata::additions::LAST_ADDED;
+use crate::iceberg::metadata::holds::is_reserved;
 use crate::iceberg::metadata::properties::restored;
 use crate::iceberg::metadata::schema::{Index, Schema};
 use crate::iceberg::metadata::snapshot::MAIN;
 use crate::iceberg::metadata::{Field, Need, Type, sources};
+use crate::shared::model::Kind;
 
 /// A document with the content of a moment.
 #[derive(Debug)]
@@ -21,6 +23,23 @@ pub struct Restored<T> {
     pub needs: Vec<Need>,
     /// The differences from the moment that remain.
     pub warnings: Vec<String>,
+    /// The names of the parts that change.
+    pub parts: Vec<&'static str>,
+}
+
+impl<T> Restored<T> {
+    /// Replaces the document by what `write` makes of it and of the needs.
+    ///
+    /// # Errors
+    /// Fails if `write` does.
+    pub fn try_map<U, E>(
+        self,
+        write: impl FnOnce(T, &[Need]) -> std::result::Result<U, E>,
+    ) -> std::result::Result<Restored<U>, E> {
+        let Self { document, needs, warnings, parts } = self;
+        let document = document.map(|document| write(document, &needs)).transpose()?;
+        Ok(Restored { document, needs, warnings, parts })
+    }
 }
 
 impl<'a> Table<'a> {
@@ -28,7 +47,12 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if the table has lost something of that content, or if engines could not read it.
-    pub fn restored(&self, then: &Table<'_>, location: &str, now_ms: i64) -> Result<Restored<Self>> {
+    pub fn restored(
+        &self,
+        then: &Table<'_>,
+        location: &str,
+        now_ms: i64,
+    ) -> Result<Restored<Self>> {
         // The schema of the moment has old numbers of columns on purpose.
         let known = [Requirement::LastColumn(self.last_column_id)];
         let mut change = Change::of(self.clone(), &known, now_ms, i64::MIN);
@@ -42,14 +66,60 @@ impl<'a> Table<'a> {
         }
         change.table.properties = restored(&self.properties, &then.properties, &mut warnings);
         change.is_changed |= change.table.properties != self.properties;
-        let document = change.finish(self.last_updated_ms, location)?;
+        let mut document = change.finish(self.last_updated_ms, location)?;
         let needs = document.as_ref().map(|new| self.needs_for(new)).unwrap_or_default();
-        Ok(Restored { document, needs, warnings })
+        let parts = document.as_ref().map(|new| self.parts_for(new)).unwrap_or_default();
+        document.iter_mut().for_each(Table::move_guard);
+        Ok(Restored { document, needs, warnings, parts })
+    }
+
+    /// Works as [`restored`](Self::restored) for a table whose history was replaced since. `source`
+    /// is the last document of the earlier history.
+    ///
+    /// # Errors
+    /// As [`restored`](Self::restored).
+    pub fn replaced(
+        &self,
+        mut source: Self,
+        then: &Table<'_>,
+        now_ms: i64,
+    ) -> Result<Restored<Self>> {
+        source.location.clone_from(&self.location);
+        source.properties.clone_from(&self.properties);
+        source.format_version = source.format_version.max(self.format_version);
+        source.last_updated_ms = source.last_updated_ms.max(self.last_updated_ms).max(now_ms);
+        source.last_sequence_number = source.last_sequence_number.max(self.last_sequence_number);
+        source.last_column_id = source.last_column_id.max(self.last_column_id);
+        source.last_partition_id = source.last_partition_id.max(self.last_partition_id);
+        source.next_row_id = source.next_row_id.max(self.next_row_id);
+        let Restored { document, warnings, .. } = source.restored(then, "", now_ms)?;
+        let mut new = document.unwrap_or(source);
+        // A commit may delete the documents in this log, and moments still need that of `source`.
+        new.metadata_log.clear();
+        let needs = Need::of_replacement(Kind::Table).to_vec();
+        Ok(Restored { document: Some(new), needs, warnings, parts: vec!["history of snapshots"] })
+    }
+
+    /// Names the parts in which a restored document differs.
+    fn parts_for(&self, new: &Self) -> Vec<&'static str> {
+        let others = |of: &Self| of.own_refs().into_iter().filter(|(name, _)| name != MAIN);
+        let is_set = self.refs.get(MAIN).zip(new.refs.get(MAIN));
+        let is_set = is_set.is_some_and(|(old, new)| !new.has_settings_of(old));
+        let parts = [
+            ("rows", self.current_snapshot_id != new.current_snapshot_id),
+            ("branches or tags", is_set || others(self).ne(others(new))),
+            ("columns", self.current_schema_id != new.current_schema_id),
+            ("partitioning", self.default_spec_id != new.default_spec_id),
+            ("order", self.default_sort_order_id != new.default_sort_order_id),
+            ("properties", self.properties != new.properties),
+        ];
+        parts.into_iter().filter_map(|(name, differs)| differs.then_some(name)).collect()
     }
 
     /// Returns the needs of the updates that lead to a restored document.
     fn needs_for(&self, new: &Self) -> Vec<Need> {
-        let layout = |of: &Self| (of.current_schema_id, of.default_spec_id, of.default_sort_order_id);
+        let layout =
+            |of: &Self| (of.current_schema_id, of.default_spec_id, of.default_sort_order_id);
         let mut needs = BTreeSet::new();
         if layout(self) != layout(new) || self.properties != new.properties {
             needs.insert(Need::Alter);
@@ -88,14 +158,17 @@ impl Change<'_> {
         table.default_sort_order_id = then.default_sort_order_id;
         let wanted = then.schema()?;
         let is_kept = |item: &Numbered<'_>| {
-            item.id == then.current_schema_id && Schema::parse(&item.json).is_ok_and(|own| own == wanted)
+            item.id == then.current_schema_id
+                && Schema::parse(&item.json).is_ok_and(|own| own == wanted)
         };
-        if !(table.current_schema_id == then.current_schema_id && table.schemas.iter().any(is_kept)) {
+        if !(table.current_schema_id == then.current_schema_id && table.schemas.iter().any(is_kept))
+        {
             let schema = with_sources(wanted.clone(), table, warnings)?;
-            self.table.current_schema_id = match schema == wanted && table.schemas.iter().any(is_kept) {
-                true => then.current_schema_id,
-                false => self.number_of(schema)?,
-            };
+            self.table.current_schema_id =
+                match schema == wanted && table.schemas.iter().any(is_kept) {
+                    true => then.current_schema_id,
+                    false => self.number_of(schema)?,
+                };
         }
         let table = &self.table;
         let new = (table.current_schema_id, table.default_spec_id, table.default_sort_order_id);
@@ -107,7 +180,9 @@ impl Change<'_> {
     /// Returns the id of a schema. Adds it unless the table has an equal one.
     fn number_of(&mut self, mut schema: Schema) -> Result<i32> {
         let fingerprint = |old: &str| Ok(Schema::parse(old)?.fingerprint());
-        if let Some(id) = self.schemas.add(&self.table.schemas, 0, schema.fingerprint(), fingerprint)? {
+        if let Some(id) =
+            self.schemas.add(&self.table.schemas, 0, schema.fingerprint(), fingerprint)?
+        {
             schema.id = id;
             self.table.schemas.push(Numbered { id, json: Json::Owned(schema.to_json()) });
         }
@@ -122,8 +197,11 @@ impl Change<'_> {
             ensure(ids.contains(&id), || format!("it no longer has the snapshot {id}"))?;
         }
         let is_moved = table.current_snapshot_id != then.current_snapshot_id;
-        self.is_changed |= is_moved || table.refs != then.refs;
-        table.refs.clone_from(&then.refs);
+        let own = then.refs.iter().filter(|(name, _)| !is_reserved(name));
+        let held = table.refs.iter().filter(|(name, _)| is_reserved(name));
+        let refs = own.chain(held).map(|(name, found)| (name.clone(), found.clone())).collect();
+        self.is_changed |= is_moved || table.refs != refs;
+        table.refs = refs;
         table.current_snapshot_id = then.current_snapshot_id;
         if let Some(id) = then.current_snapshot_id.filter(|_| is_moved) {
             // The clock of the last writer may be ahead.
@@ -137,7 +215,11 @@ impl Change<'_> {
 
 /// Adds the columns that later partition specs use. Later snapshots need those specs, and engines
 /// cannot read a table that has a spec without its columns.
-fn with_sources(mut schema: Schema, table: &Table<'_>, warnings: &mut Vec<String>) -> Result<Schema> {
+fn with_sources(
+    mut schema: Schema,
+    table: &Table<'_>,
+    warnings: &mut Vec<String>,
+) -> Result<Schema> {
     let mut used = BTreeSet::new();
     for spec in &table.partition_specs {
         used.extend(sources(&spec.json)?.concat());

@@ -47,10 +47,14 @@ impl<'a> View<'a> {
             let last = view.version_log.last().map_or(now_ms, |(time, _)| *time);
             view.version_log.push((last.max(now_ms), current));
         }
-        let is_changed = change.is_changed || view.properties != self.properties;
+        let parts = [
+            ("query", current != self.current_version_id),
+            ("properties", view.properties != self.properties),
+        ];
+        let parts: Vec<_> = parts.into_iter().filter_map(|(name, is)| is.then_some(name)).collect();
         change.expire(current)?;
-        let document = is_changed.then_some(change.view);
-        Ok(Restored { document, needs: vec![Need::Alter], warnings })
+        let document = (!parts.is_empty()).then_some(change.view);
+        Ok(Restored { document, needs: vec![Need::Alter], warnings, parts })
     }
 }
 

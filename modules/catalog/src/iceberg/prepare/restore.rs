@@ -1,0 +1,84 @@
+//! The documents with which tables and views get the content of a moment.
+
+use std::borrow::Cow;
+
+use super::metadata::{Before, Metadata, effects};
+use super::{Found, Scope, no_file};
+use crate::iceberg::command::{Swap, Target};
+use crate::iceberg::metadata::{Earlier, Need, Restored, Table, View};
+use crate::iceberg::model::{Kind, Object, Warehouse};
+use crate::iceberg::moments::{Past, table_at};
+use crate::iceberg::random::Random;
+use crate::iceberg::refusal::Refusal;
+
+/// The warning for a table that gets the history which it had before a registration.
+const REPLACED: &str = "it was registered again since. Its earlier files are gone if an engine has \
+                        removed orphan files meanwhile";
+
+/// The exchange of a pointer, and the new document.
+type Written = (Swap, Vec<u8>);
+
+impl<'a> Scope<'a> {
+    /// Returns the document that gives `now` the content of `then`, its record at a moment.
+    /// `source` is the record whose document has that content. The host has read both documents.
+    ///
+    /// # Errors
+    /// Fails if a document is gone or damaged, or lacks something of that time.
+    pub fn rewind(
+        &self,
+        (warehouse, past): (&Warehouse, &Past<'_>),
+        [now, then, source]: [&Object; 3],
+        random: &mut Random,
+    ) -> Result<Restored<Written>, Refusal> {
+        let (id, version, now_ms) = (now.id, now.version, self.now_ms());
+        let (target, json) = (Target::Existing { id, version }, self.content(now)?);
+        let other = (source.metadata != now.metadata).then(|| self.content(source)).transpose()?;
+        let other = other.as_deref().unwrap_or(&json);
+        if now.kind == Kind::View {
+            let (old, then) = (View::parse(&json)?, View::parse(other)?);
+            return old.restored(&then, now_ms)?.try_map(|new, needs| {
+                let (new, old) = (Metadata::View(new), Metadata::View(old.clone()));
+                let before = Before::Document(&old);
+                let mut written = new.swap(warehouse, target, version + 1, before, random)?;
+                effects(&mut written.0).needs = needs.to_vec();
+                Ok(written)
+            });
+        }
+        let old = Table::parse(&json)?;
+        if source.history.0 != now.history.0 {
+            let source = Table::parse(other)?;
+            let then = table_at(past, then, source.clone())?;
+            let mut restored = old.replaced(source, &then, now_ms)?;
+            restored.warnings.push(REPLACED.to_owned());
+            return restored.try_map(|new, needs| {
+                let (schema, target) = (new.schema()?, Target::Replaced { id, version });
+                let (new, before) = (Metadata::Table(new), Before::Replaced(&old.properties));
+                let (mut swap, document) =
+                    new.swap(warehouse, target, version + 1, before, random)?;
+                swap.summary.compare_names(&old.schema()?, &schema, true)?;
+                effects(&mut swap).needs = needs.to_vec();
+                Ok((swap, document))
+            });
+        }
+        let then = table_at(past, then, old.clone())?;
+        old.restored(&then, &now.metadata.location, now_ms)?.try_map(|new, needs: &[Need]| {
+            // The document loses nothing, so no later tag can make it wrong.
+            let earlier = Some(Box::new(Earlier::of(&old, &new)));
+            let is_repartitioned = old.default_spec_id != new.default_spec_id;
+            let (new, old) = (Metadata::Table(new), Metadata::Table(old.clone()));
+            let mut written =
+                new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
+            let effects = effects(&mut written.0);
+            (effects.needs, effects.earlier) = (needs.to_vec(), earlier);
+            effects.is_repartitioned = is_repartitioned;
+            Ok(written)
+        })
+    }
+
+    fn content(&self, object: &Object) -> Result<Cow<'a, [u8]>, Refusal> {
+        match self.metadata(&object.metadata)? {
+            Found::Content(json) => Ok(json),
+            Found::Missing => Err(no_file(&object.metadata.location)),
+        }
+    }
+}
