@@ -16,6 +16,7 @@ mod properties;
 mod races;
 mod recovery;
 mod relations;
+mod restore;
 mod rules;
 mod staging;
 mod tables;
