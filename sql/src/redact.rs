@@ -51,6 +51,16 @@ const CATALOG_PROPERTIES: &[&str] = &[
     "aws.s3.region",
     "aws.s3.endpoint",
     "aws.s3.enable_path_style_access",
+    "maintenance",
+    "maintenance.interval",
+    "maintenance.clean-interval",
+    "maintenance.min-file-age",
+    "maintenance.min-small-files",
+    "maintenance.longest-write",
+    "maintenance.longest-pause",
+    "history.expire.max-snapshot-age-ms",
+    "history.expire.min-snapshots-to-keep",
+    "history.expire.max-ref-age-ms",
 ];
 /// The first parts of the properties with which engines configure their access to a store.
 const STORES: &[&str] =

@@ -14,6 +14,7 @@ use super::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
 };
+use super::maintenance::relations::cleaned;
 use super::model::{Object, Warehouse};
 use super::moments::{HELD, Held};
 use super::names::dotted;
@@ -49,6 +50,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("Role", ColumnType::Text),
             ("Location", ColumnType::Text),
             ("ChosenMs", ColumnType::Int),
+            ("Cleaned", ColumnType::Int),
         ],
         folders,
     ),
@@ -113,12 +115,11 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = OWNERS.page(store, cursor, PAGE_OWNERS);
     let mut rows = Vec::new();
     for (id, owner) in page.entries {
-        let Some(Warehouse { name: catalog, .. }) = WAREHOUSES.get(store, &owner.warehouse) else {
-            continue;
-        };
+        let Some(warehouse) = WAREHOUSES.get(store, &owner.warehouse) else { continue };
+        let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, &owner)), warehouse.name);
         let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
         let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
-        for Folder { url, role, chosen_us, .. } in &owner.folders {
+        for folder @ Folder { url, role, chosen_us, .. } in &owner.folders {
             let role = match role {
                 Role::Location => "LOCATION",
                 Role::Data => "DATA",
@@ -128,7 +129,7 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
             let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
             let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
             let cells = cells.into_iter().map(|text| text.to_owned().into());
-            rows.push(cells.chain([chosen]).collect());
+            rows.push(cells.chain([chosen, Value::Int(is_cleaned(folder).into())]).collect());
         }
     }
     RelationPage { rows, next: page.next }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
-use super::metadata::{Column, Extent, SnapshotSummary, columns};
+use super::metadata::{Column, Extent, Size, SnapshotSummary, columns};
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;
@@ -173,8 +173,19 @@ pub struct Recent {
     pub partitioned_us: u64,
     /// The number of snapshots in the document. The history may have fewer.
     pub snapshots: u64,
+    /// The facts about the document of a table. Earlier releases did not record them.
+    pub size: Option<Size>,
 }
-versioned!(struct Recent { 1 = { requests, partitioned_us, snapshots } });
+versioned!(struct Recent {
+    2 = { requests, partitioned_us, snapshots, size },
+    was 1 = (Vec<u64>, u64, u64)
+});
+
+impl From<(Vec<u64>, u64, u64)> for Recent {
+    fn from((requests, partitioned_us, snapshots): (Vec<u64>, u64, u64)) -> Self {
+        Self { requests, partitioned_us, snapshots, size: None }
+    }
+}
 
 /// A snapshot with the commit that added it.
 #[derive(Debug, Clone, PartialEq, Eq)]

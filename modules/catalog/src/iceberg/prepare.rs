@@ -24,6 +24,7 @@ use crate::shared::sql;
 mod commit;
 mod create;
 mod documents;
+mod expiry;
 mod given;
 mod metadata;
 mod register;

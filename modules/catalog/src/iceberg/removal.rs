@@ -9,6 +9,7 @@ use quorate_guest::{Codec, Failure, Job, Key, ReadStore, WriteStore, codec};
 
 use super::history;
 use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, RECENT, STAGED};
+use super::maintenance::{due, jobs};
 use super::model::{Dropped, Object};
 use super::moments::{HELD, Recorder, prune};
 use super::owners::{self, Holder};
@@ -79,6 +80,8 @@ pub enum Removal {
         /// The id of the history.
         history: u64,
     },
+    /// Does a job of maintenance.
+    Maintenance(jobs::Job),
 }
 codec!(enum Removal {
     0 = Dropped { warehouse, levels, name, id },
@@ -88,6 +91,7 @@ codec!(enum Removal {
     4 = Staged { id },
     5 = Moments { warehouse },
     6 = UnheldHistory { id, history },
+    13 = Maintenance(job),
 });
 
 impl Removal {
@@ -111,6 +115,7 @@ impl Removal {
                 (tag::SNAPSHOTS, *history, *end, first).encode_key(&mut key);
             }
             Removal::Staged { id } => (tag::STAGED, *id).encode_key(&mut key),
+            Removal::Maintenance(job) => job.key(&mut key),
             Removal::Content => key.push(tag::DROPPED_PLACES),
         }
         key
@@ -150,6 +155,7 @@ pub fn forget(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), drop
     end_recovery(store, warehouse, dropped);
     DROPPED.delete(store, key);
     owners::save(store, id, None);
+    due::forgotten(store, warehouse, id);
     cancel(store, id);
 }
 
@@ -182,6 +188,7 @@ pub fn end(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dr
     let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
     begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
     end_recovery(store, warehouse, dropped);
+    due::littered(store, now.time_us, warehouse);
 }
 
 /// Continues the removals that have waited because a moment needed this record.
@@ -221,7 +228,11 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result
                 end(store, now, key, &dropped);
             }
         }
-        Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
+        Removal::Moments { warehouse } => {
+            prune::run_job(store, now, warehouse);
+            due::littered(store, now.time_us, warehouse);
+        }
+        Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
         Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
         Removal::History { history } | Removal::UnheldHistory { history, .. } => {
             if history::remove_first(store, history, STEP_ROWS) {

@@ -9,6 +9,7 @@ mod grants;
 mod guards;
 mod hostile;
 mod idempotency;
+mod maintenance;
 mod migration;
 mod moments;
 mod namespaces;

@@ -9,7 +9,7 @@ use quorate_sql::{CatalogStatement, Show, catalog_statement};
 use super::grants;
 use crate::iceberg::moments::relation as history;
 use crate::iceberg::sql::recycled;
-use crate::iceberg::{self, inventory};
+use crate::iceberg::{self, inventory, maintenance};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
 use crate::shared::sql::list::SHOW;
@@ -19,8 +19,12 @@ use crate::starrocks;
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
-    let own = [changes::describe(), history::describe(), grants::relation::describe()];
-    system.chain(own).chain(inventory::describe()).collect()
+    let own = [changes::describe(), grants::relation::describe(), history::describe()];
+    system
+        .chain(own)
+        .chain(inventory::describe())
+        .chain(maintenance::relations::describe())
+        .collect()
 }
 
 /// Describes a relation that [`fixed`] does not list. Returns `None` if there is none.
@@ -58,7 +62,8 @@ pub fn scan(
             Ok(grants::relation::scan(access, constraints, cursor))
         }
         (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
-        (DATABASE, name) => inventory::scan(access, name, cursor),
+        (DATABASE, name) => maintenance::relations::scan(access, name, cursor)
+            .map_or_else(|| inventory::scan(access, name, cursor), Ok),
         _ => starrocks::scan(access, name, constraints, cursor),
     }
 }

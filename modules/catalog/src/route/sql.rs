@@ -10,6 +10,7 @@ use quorate_sql::{
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
 use super::{apply, grants};
+use crate::iceberg::maintenance;
 use crate::iceberg::sql::{catalogs, recycled};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
@@ -118,8 +119,16 @@ fn restore(scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
 }
 
 /// Passes on a statement about maintenance.
-fn task(_scope: &Scope<'_>, statement: TaskStatement) -> Evaluated {
-    Err(refusal::unsupported(&statement.to_string()))
+fn task(scope: &Scope<'_>, statement: TaskStatement) -> Evaluated {
+    let TaskStatement::Execute { table, .. } = &statement else {
+        return maintenance::statements::evaluate(scope, statement).map(wrap);
+    };
+    let catalog = choose(scope, table.catalog.as_deref())?;
+    if external_name(&catalog).is_none() {
+        let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
+        return Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message));
+    }
+    catalog.write(CatalogStatement::Task(statement))
 }
 
 /// Answers a `SHOW`, or finds the name of its catalog and passes it on.

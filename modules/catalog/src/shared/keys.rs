@@ -64,9 +64,14 @@ pub mod tag {
     pub const ERASED: u8 = 38;
     pub const DOCUMENT_PARTS: u8 = 39;
 
-    // The tables in `iceberg/restore/model.rs`.
-    pub const RESTORES: u8 = 42;
-    pub const RESTORE_DRAFTS: u8 = 43;
+    // The tables in `iceberg/maintenance/model.rs`.
+    pub const MAINTENANCE: u8 = 46;
+    pub const SWITCHES: u8 = 47;
+    pub const PLANS: u8 = 48;
+    pub const TASKS: u8 = 49;
+    pub const TASK_QUEUE: u8 = 50;
+    pub const ENDED_TASKS: u8 = 51;
+    pub const TALLIES: u8 = 52;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

@@ -5,6 +5,7 @@ use super::{Change, Event, Place};
 use crate::iceberg::command::{Swap, Target};
 use crate::iceberg::delegation::Keys;
 use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
+use crate::iceberg::maintenance::{due, settings};
 use crate::iceberg::metadata::properties::is_essential;
 use crate::iceberg::metadata::{Effects, PropertyChange, Summary};
 use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
@@ -65,6 +66,7 @@ impl Change<'_> {
         }
         self.extend_history(&mut object, &summary);
         OBJECTS.put(self.store, &object.id, &object);
+        due::committed(self.store, &place, (&object, &after.properties), &summary);
 
         let action = match (object.kind, summary.operation.as_str()) {
             (Kind::Table, "create") if before.is_none() => "create table",
@@ -118,6 +120,7 @@ impl Change<'_> {
             rules::check_properties(
                 changes.filter_map(|one| Some((&one.name, one.value.as_ref()?))),
             )?;
+            settings::check_commit(&self.access(), warehouse, object, summary)?;
             let before = before.map(|before| &before.properties);
             switches.check_object(&self.access(), before, &after.properties)?;
         }
@@ -131,11 +134,16 @@ impl Change<'_> {
         if is_replaced {
             RECENT.delete(self.store, &id);
         }
-        if effects.request.is_none() && effects.snapshots == 0 && !is_replaced {
+        if effects.request.is_none()
+            && effects.snapshots == 0
+            && effects.size.is_none()
+            && !is_replaced
+        {
             return;
         }
         let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
         recent.snapshots = effects.snapshots;
+        recent.size.clone_from(&effects.size);
         recent.requests.extend(effects.request);
         recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
         if effects.is_repartitioned || is_replaced {

@@ -5,6 +5,7 @@ use quorate_guest::store::prefix_end;
 
 use super::{Change, Event};
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
+use crate::iceberg::maintenance::due;
 use crate::iceberg::metadata::properties::may_delete_files;
 use crate::iceberg::model::{Dropped, Warehouse};
 use crate::iceberg::moments::{
@@ -46,6 +47,7 @@ impl Change<'_> {
     fn sweep(&mut self, warehouse: u64, mut journal: Journal, from: u64) {
         journal.swept = journal.swept.clone().min((if journal.is_on() { from } else { 0 }, vec![]));
         prune::plan(self.store, (warehouse, &mut journal), 0);
+        due::released(self.store, self.stamp.time_us, warehouse);
     }
 
     /// Lets the retention follow the properties of a warehouse, of which `names` were set or

@@ -6,6 +6,7 @@ use super::{Change, Event, Place};
 use crate::iceberg::keys::{
     self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
 };
+use crate::iceberg::maintenance::{due, settings};
 use crate::iceberg::model::{Namespace, Properties, Warehouse};
 use crate::iceberg::names::{check_levels, dotted};
 use crate::iceberg::owners::databases::{self, LOCATION};
@@ -34,6 +35,7 @@ impl Change<'_> {
         }
         folders::check_warehouse(self.store, &location)?;
         check(&properties)?;
+        settings::check_catalog(&properties, &properties)?;
         let warehouse =
             Warehouse { id: self.new_id(), name, location, properties, created: self.stamp };
         let names: Vec<_> = warehouse.properties.keys().cloned().collect();
@@ -43,6 +45,7 @@ impl Change<'_> {
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         let key = (fold(&warehouse.name), warehouse.name.clone());
         WAREHOUSE_NAMES.put(self.store, &key, &warehouse.id);
+        self.configure((warehouse.id, warehouse.id), &warehouse.properties, &[]);
         let event = Event { action: "create catalog", ..Event::default() };
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
         Ok(())
@@ -57,10 +60,12 @@ impl Change<'_> {
         let mut warehouse = self.warehouse(wanted.id)?;
         warehouse.properties.retain(|name, _| !remove.contains(name));
         let names: Vec<_> = set.keys().chain(remove).cloned().collect();
-        warehouse.properties.extend(set);
+        warehouse.properties.extend(set.clone());
+        settings::check_catalog(&set, &warehouse.properties)?;
         check(&warehouse.properties)?;
         self.set_retention(&warehouse, &names)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
+        self.configure((warehouse.id, warehouse.id), &set, remove);
         let event = Event { action: "alter catalog", ..Event::default() };
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
         Ok(())
@@ -75,6 +80,7 @@ impl Change<'_> {
         }
         self.end_history(&warehouse, force)?;
         WAREHOUSES.delete(self.store, &warehouse.id);
+        due::forgotten(self.store, warehouse.id, warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
         let event = Event { action: "drop catalog", ..Event::default() };
         let on = Securable::catalog(warehouse.id);
@@ -107,9 +113,11 @@ impl Change<'_> {
         let mut namespace =
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
         self.check_exceptions(&warehouse, &namespace, None)?;
+        settings::check_database(&self.access(), &warehouse, &namespace.properties)?;
         self.place_database(&warehouse, &namespace)?;
         NAMESPACES.put(self.store, &id, &namespace);
         NAMESPACE_NAMES.put(self.store, &key, &id);
+        self.configure((warehouse.id, id), &namespace.properties, &[]);
         let event = Event { action: "create namespace", ..Event::default() };
         self.tell(
             Securable::database(warehouse.id, id),
@@ -120,6 +128,11 @@ impl Change<'_> {
         );
         databases::show_location(self.store, &warehouse, &mut namespace);
         Ok(namespace)
+    }
+
+    /// Tells maintenance of the new properties of a warehouse, or of a namespace in it.
+    fn configure(&mut self, ids: (u64, u64), set: &Properties, removed: &[String]) {
+        due::configured(self.store, self.stamp.time_us, ids, (set, removed));
     }
 
     /// Checks the exceptions from commit rules that the new properties of a namespace make.
@@ -155,14 +168,16 @@ impl Change<'_> {
             return Ok(answer);
         }
         rules::check_properties(&set)?;
+        settings::check_database(&self.access(), &warehouse, &set)?;
         let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
-        namespace.properties.extend(set);
+        namespace.properties.extend(set.clone());
         check_size(&namespace.properties)?;
         self.check_exceptions(&warehouse, &namespace, Some(&before))?;
         if is_moved {
             self.place_database(&warehouse, &namespace)?;
         }
         NAMESPACES.put(self.store, &namespace.id, &namespace);
+        self.configure((warehouse.id, namespace.id), &set, remove);
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);
         self.tell(on, &warehouse, &namespace.levels, None, &event);

@@ -3,6 +3,7 @@
 use super::{Change, Event, Place};
 use crate::iceberg::command::Named;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::maintenance::due;
 use crate::iceberg::metadata::properties::may_delete_files;
 use crate::iceberg::model::{Dropped, Entry, Kind, Object};
 use crate::iceberg::names::{check_name, dotted};
@@ -48,6 +49,7 @@ impl Change<'_> {
         self.judge(&place, &object, Some(&definition), &definition, None)?;
         let Place { warehouse, namespace: to } = place;
         OBJECTS.put(self.store, &object.id, &object);
+        due::arrived(self.store, self.stamp.time_us, object.id);
         let old_name = format!("{}.{old_name}", warehouse.name);
         let event = Event {
             action: "rename",
@@ -101,6 +103,7 @@ impl Change<'_> {
         let (version, from) = (object.version + 1, object.securable(warehouse.id));
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
         OBJECTS.put(self.store, &id, &object);
+        due::arrived(self.store, self.stamp.time_us, id);
         let on = object.securable(warehouse.id);
         grants::relocate(self.store, from, on);
         let event = Event { action: "recover", object: Some(&object), ..Event::default() };

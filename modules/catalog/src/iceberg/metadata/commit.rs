@@ -110,6 +110,12 @@ impl<'a> Commit<'a> {
         all.filter(|(name, _)| PATHS.contains(&name.as_str())).map(|(_, value)| value).collect()
     }
 
+    /// Returns the last value that the commit gives to a property.
+    pub fn value_of(&self, name: &str) -> Option<String> {
+        let sets = self.updates.iter().filter(|update| update.action == "set-properties");
+        sets.rev().find_map(|update| update.properties().ok()?.remove(name))
+    }
+
     fn read(object: &Object<'a>, digest: [u8; 16]) -> Result<Self> {
         let requirements = object.get::<Vec<&RawValue>>("requirements")?.unwrap_or_default();
         let requirements = requirements.into_iter().map(|item| Requirement::parse(item.get()));

@@ -3,6 +3,7 @@
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec};
 
+use super::expiry::Size;
 use super::heads::Earlier;
 use super::needs::Need;
 
@@ -27,12 +28,14 @@ pub struct Effects {
     pub warnings: Vec<String>,
     /// The values that a commit to a table replaces, if its catalog keeps moments.
     pub earlier: Option<Box<Earlier>>,
+    /// The facts about the new document of a table, for maintenance.
+    pub size: Option<Size>,
 }
 
-/// Version 2 adds the earlier values.
+/// Version 2 adds the earlier values, 3 the size instead, and 4 both.
 impl Codec for Effects {
     fn encode(&self, out: &mut Writer) {
-        out.byte(if self.earlier.is_some() { 2 } else { 1 });
+        out.byte(1 + u8::from(self.earlier.is_some()) + 2 * u8::from(self.size.is_some()));
         self.needs.encode(out);
         self.paths.encode(out);
         self.origin.encode(out);
@@ -42,12 +45,12 @@ impl Codec for Effects {
         self.snapshots.encode(out);
         self.warnings.encode(out);
         self.earlier.iter().for_each(|earlier| earlier.encode(out));
+        self.size.iter().for_each(|size| size.encode(out));
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let has_earlier = match input.byte()? {
-            1 => false,
-            2 => true,
+        let (has_earlier, has_size) = match input.byte()? {
+            version @ 1..=4 => (version % 2 == 0, version > 2),
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         Ok(Self {
@@ -60,6 +63,7 @@ impl Codec for Effects {
             snapshots: Codec::decode(input)?,
             warnings: Codec::decode(input)?,
             earlier: has_earlier.then(|| Codec::decode(input)).transpose()?,
+            size: has_size.then(|| Codec::decode(input)).transpose()?,
         })
     }
 }

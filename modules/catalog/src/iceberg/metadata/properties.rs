@@ -70,7 +70,9 @@ pub fn is_compressed(properties: &Properties) -> bool {
 
 /// Returns whether the state needs a property, however many others a table has.
 pub fn is_essential(name: &str) -> bool {
-    name.starts_with("rule.") || [GC, COMMENT].contains(&name) || PATHS.contains(&name)
+    ["rule.", "maintenance", "history.expire."].iter().any(|start| name.starts_with(start))
+        || [GC, COMMENT].contains(&name)
+        || PATHS.contains(&name)
 }
 
 /// Returns whether a property says what may be changed or deleted, or where files go.

@@ -153,9 +153,9 @@ pub struct SnapshotRef {
     /// True for a branch, which commits move, and false for a tag.
     pub is_branch: bool,
     /// The number of snapshots that expiry leaves in the branch.
-    min_snapshots_to_keep: Option<i32>,
+    pub(super) min_snapshots_to_keep: Option<i32>,
     /// The age in milliseconds up to which expiry leaves snapshots in the branch.
-    max_snapshot_age_ms: Option<i64>,
+    pub(super) max_snapshot_age_ms: Option<i64>,
     /// The age in milliseconds up to which expiry leaves the reference.
     pub(super) max_ref_age_ms: Option<i64>,
     /// All other fields of the reference.

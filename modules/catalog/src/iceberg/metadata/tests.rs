@@ -6,6 +6,7 @@ use super::{Commit, Error, NewTable, Result, Table};
 
 mod create;
 mod documents;
+mod expiry;
 mod hostile;
 mod layout;
 mod random;

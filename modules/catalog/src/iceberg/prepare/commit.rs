@@ -11,9 +11,10 @@ use super::{Found, Place, Prepared, Scope, obsolete_documents};
 use crate::iceberg::command::{Action, Command, Swap, Target};
 use crate::iceberg::delegation::Keys;
 use crate::iceberg::keys::RECENT;
+use crate::iceberg::maintenance::settings::{self, SWITCH};
 use crate::iceberg::metadata::properties::deletes_old_documents;
-use crate::iceberg::metadata::{Commit, Identifier, Need, Origin, Table, columns};
-use crate::iceberg::model::{Kind, Object, Warehouse};
+use crate::iceberg::metadata::{Commit, Identifier, Need, Origin, PropertyChange, Table, columns};
+use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
 use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
@@ -212,6 +213,7 @@ impl Scope<'_> {
             let paths = effects(&mut swap).paths.iter_mut();
             paths.for_each(|path| path.is_new |= path.url == url);
         }
+        self.switch_again((warehouse.id, id), commit, new.properties(), &mut swap);
         effects(&mut swap).needs = needs;
         effects(&mut swap).earlier = earlier;
         effects(&mut swap).is_repartitioned = is_repartitioned;
@@ -219,8 +221,29 @@ impl Scope<'_> {
         Ok(Step::Swap(Box::new(swap), document))
     }
 
+    /// Lists the switch of maintenance as changed if a commit sets a stored value that has no effect
+    /// yet. A writer that repeats all properties along with a snapshot does not mean that.
+    fn switch_again(
+        &self,
+        key: (u64, u64),
+        commit: &Commit<'_>,
+        all: &Properties,
+        swap: &mut Swap,
+    ) {
+        let changes = &mut swap.summary.properties;
+        if all.contains_key(SWITCH)
+            && !commit.adds_snapshots()
+            && settings::switch(self.store, key, all).is_none()
+            && let Some(value) =
+                commit.value_of(SWITCH).filter(|one| one.eq_ignore_ascii_case("on"))
+            && let Err(at) = changes.binary_search_by(|change| change.name.as_str().cmp(SWITCH))
+        {
+            changes.insert(at, PropertyChange { name: SWITCH.to_owned(), value: Some(value) });
+        }
+    }
+
     /// Returns the documents of a table that a commit makes obsolete.
-    fn obsolete(
+    pub(super) fn obsolete(
         &self,
         warehouse: &Warehouse,
         object: &Object,
@@ -345,7 +368,7 @@ impl Scope<'_> {
 }
 
 /// Returns the refusal for a stored document that cannot be read.
-fn damaged(object: &Object, why: &Refusal) -> Refusal {
+pub(super) fn damaged(object: &Object, why: &Refusal) -> Refusal {
     let message =
         format!("The metadata file is damaged: {}: {}", object.metadata.location, why.message);
     Refusal::new(Reason::Damaged, message)

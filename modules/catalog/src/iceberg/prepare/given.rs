@@ -2,9 +2,10 @@
 
 use quorate_sql::is_catalog_property;
 
+use crate::iceberg::maintenance::settings::{SWITCH, is_setting};
 use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, check_alone};
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{folders, rules};
 
 /// The beginning of warehouse properties that new tables get unless the request has other values.
@@ -20,6 +21,10 @@ pub const TABLE_OVERRIDE: &str = "table-override.";
 pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusal> {
     let name = key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE));
     let Some(name) = name else { return Ok(()) };
+    if name.starts_with(SWITCH) && is_setting(name) {
+        let message = format!("{key} is not needed: set {name}, which all tables inherit");
+        return Err(Refusal::new(Reason::Argument, message));
+    }
     if PATHS.contains(&name) {
         let url = folders::resolve(value)?;
         if name == METADATA_PATH && !folders::is_in(&url, warehouse) {

@@ -171,11 +171,19 @@ impl<'a> Metadata<'a> {
             Self::View(view) => view.to_json(),
         };
         check_size(&document)?;
+        self.measure(&mut swap, document.len());
         if is_compressed(self.properties()) {
             document = compressed(&document);
         }
         swap.metadata.digest = digest(&document);
         Ok((swap, document))
+    }
+
+    /// Notes the facts for maintenance in the swap to a document of this size.
+    pub fn measure(&self, swap: &mut Swap, bytes: usize) {
+        if let Self::Table(table) = self {
+            effects(swap).size = Some(table.measure(bytes));
+        }
     }
 
     /// Returns the exchange of the pointer to a document that exists. `folder` is the location in

@@ -99,7 +99,9 @@ impl Scope<'_> {
         let is_plain = matches!(json, Cow::Borrowed(_));
         let (documents, mut swap) = if is_complete && is_plain && is_in(&location, &folder) {
             let pointer = Pointer { location, digest: digest(document) };
-            (Vec::new(), metadata.swap_to(warehouse, target, pointer, folder, before)?)
+            let mut swap = metadata.swap_to(warehouse, target, pointer, folder, before)?;
+            metadata.measure(&mut swap, document.len());
+            (Vec::new(), swap)
         } else {
             let (swap, copy) = metadata.swap(warehouse, target, number + 1, before, &mut random)?;
             (vec![(swap.metadata.location.clone(), copy)], swap)

@@ -14,6 +14,7 @@ use crate::iceberg::keys::{
     DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
     namespace_key,
 };
+use crate::iceberg::maintenance::due;
 use crate::iceberg::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
 use crate::iceberg::owners::{self, Holder, migration};
@@ -63,6 +64,7 @@ pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &Dropped
     owners::save(store, id, None);
     NAMESPACE_NAMES.delete(store, &namespace_key(&namespace));
     let Namespace { warehouse, levels, .. } = namespace;
+    due::forgotten(store, warehouse, id);
     // Those on tables stay as long as the tables can be recovered.
     let on = Securable::database(warehouse, id);
     grants::removal::begin(store, &on.without_content());
@@ -82,6 +84,7 @@ pub fn retire(
     purge: bool,
 ) {
     OBJECTS.delete(store, &object.id);
+    due::dropped(store, place.warehouse, &object, purge);
     migration::adopt(store, place.warehouse, Holder::Live, &object);
     let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };
     owners::set_holder(store, object.id, holder);

@@ -3,13 +3,14 @@
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
     AlterAction, AlterDatabase, AlterTable, CatalogStatement, CreateDatabase, DatabaseAction,
-    DropDatabase, IcebergTable, ObjectName, ObjectPrivilege, Property,
+    DropDatabase, IcebergTable, ObjectName, ObjectPrivilege, Property, TaskStatement,
 };
 
 use super::catalogs::log;
 use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
 use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
+use crate::iceberg::maintenance::statements::execute;
 use crate::iceberg::metadata::{Commit, Table, plain};
 use crate::iceberg::model::{Kind, Properties};
 use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
@@ -39,6 +40,9 @@ impl Lake<'_> {
             }
             CatalogStatement::DropView(drop) => {
                 self.drop_object(Kind::View, &drop.name, drop.if_exists, false)
+            }
+            CatalogStatement::Task(TaskStatement::Execute { table, procedure }) => {
+                execute(self, &table, procedure)
             }
             CatalogStatement::RecoverTable(name) => self.recover(&name),
             CatalogStatement::Moment(statement) => self.moment(statement),

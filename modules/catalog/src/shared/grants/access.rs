@@ -42,6 +42,11 @@ impl<'a> Access<'a> {
         self.is_full
     }
 
+    /// Returns the time of the context, in microseconds since 1970.
+    pub fn time_us(&self) -> u64 {
+        self.context.time_us
+    }
+
     /// Returns the numbers of the user and of its active roles.
     pub fn grantees(&self) -> impl Iterator<Item = u64> {
         let caller = &self.context.caller;

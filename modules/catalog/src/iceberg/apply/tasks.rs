@@ -1,0 +1,70 @@
+//! The commands of maintenance.
+
+use quorate_guest::Reply;
+use quorate_sql::ObjectPrivilege;
+
+use super::Change;
+use crate::iceberg::maintenance::model::{Round, Step, Task};
+use crate::iceberg::maintenance::statements::check_worker;
+use crate::iceberg::maintenance::{leases, queue};
+use crate::iceberg::model::{Namespace, Object};
+use crate::iceberg::refusal::{Reason, Refusal};
+
+impl Change<'_> {
+    /// Checks the privileges for a step, and applies it.
+    pub(super) fn maintain(&mut self, step: Step) -> Result<Reply, Refusal> {
+        let now_us = self.stamp.time_us;
+        if !matches!(step, Step::Order { .. } | Step::Expire(..)) {
+            check_worker(&self.access())?;
+        }
+        match step {
+            Step::Pause(is_paused) => leases::pause(self.store, is_paused),
+            Step::Claim(claim) => return Ok(leases::claim(self.store, now_us, &claim)),
+            Step::Renew(lease) => leases::renew(self.store, now_us, lease)?,
+            Step::Finish(lease, report) => {
+                if let Some(task) = leases::held(self.store, lease)? {
+                    leases::settle(self.store, now_us, (lease.task, task), &report);
+                }
+            }
+            Step::Expire(lease, round) => {
+                // A refusal makes the host delete the document of a repeated statement.
+                let ended = || Refusal::new(Reason::Conflict, "the task has ended meanwhile");
+                let task = leases::held(self.store, lease)?.ok_or_else(ended)?;
+                match (&task.order, &task.table) {
+                    (Some(_), Some(table)) => drop(self.altered(table.id)?),
+                    _ => check_worker(&self.access())?,
+                }
+                leases::going_on(self.store, &task)?;
+                self.expire((lease.task, task), &round)?;
+            }
+            Step::Order { number, table, work, order, round } => {
+                let (namespace, object) = self.altered(table)?;
+                let (warehouse, table) = (namespace.warehouse, queue::subject(&namespace, &object));
+                let (table, order) = (Some(table), Some(order));
+                let mut task = Task { warehouse, table, work, order, ..Task::default() };
+                leases::order(self.store, (now_us, &self.context.caller.name), number, &mut task)?;
+                if let Some(round) = round {
+                    self.expire((number, task), &round)?;
+                }
+            }
+        }
+        Ok(Reply::done())
+    }
+
+    /// Returns a table on which the caller has `ALTER`.
+    fn altered(&self, id: u64) -> Result<(Namespace, Object), Refusal> {
+        let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
+        let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
+        let on = object.securable(namespace.warehouse);
+        self.access().check(ObjectPrivilege::Alter, on, &object.name)?;
+        Ok((namespace, object))
+    }
+
+    fn expire(&mut self, task: (u64, Task), round: &Round) -> Result<(), Refusal> {
+        if let Some(swap) = &round.swap {
+            self.commit((**swap).clone())?;
+        }
+        leases::expired(self.store, self.stamp.time_us, task, round);
+        Ok(())
+    }
+}

@@ -1,0 +1,287 @@
+//! The properties of maintenance. Of a table, its databases and its catalog, the nearest counts.
+
+use std::borrow::Cow;
+
+use quorate_guest::{ReadStore, WriteStore};
+use quorate_sql::ObjectPrivilege;
+
+use super::SECOND_US;
+use super::model::{SWITCHES, Switch};
+use crate::iceberg::keys::{DEFINITIONS, NAMESPACES};
+use crate::iceberg::metadata::properties::check_value;
+use crate::iceberg::metadata::{FOREVER, Origin, Policy, Summary};
+use crate::iceberg::model::{Kind, Namespace, Object, Properties, Warehouse};
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::duration;
+use crate::shared::grants::{ALL, Access, Securable};
+
+/// The property that switches maintenance on or off.
+pub const SWITCH: &str = "maintenance";
+/// The property with the time that the slowest writer takes.
+pub const LONGEST_WRITE: &str = "maintenance.longest-write";
+const INTERVAL: &str = "maintenance.interval";
+const CLEAN_INTERVAL: &str = "maintenance.clean-interval";
+const FILE_AGE: &str = "maintenance.min-file-age";
+const SMALL_FILES: &str = "maintenance.min-small-files";
+const LONGEST_PAUSE: &str = "maintenance.longest-pause";
+const SNAPSHOT_AGE: &str = "history.expire.max-snapshot-age-ms";
+const SNAPSHOTS_KEPT: &str = "history.expire.min-snapshots-to-keep";
+const REF_AGE: &str = "history.expire.max-ref-age-ms";
+const FILE_BYTES: &str = "write.target-file-size-bytes";
+/// The properties that only a catalog has, because a clean is for all of it.
+const OF_CATALOG: [&str; 3] = [CLEAN_INTERVAL, FILE_AGE, LONGEST_WRITE];
+
+const HOUR_US: u64 = 3600 * SECOND_US;
+const DAY_US: u64 = 24 * HOUR_US;
+/// The number of switches that are read to learn that a catalog has none that is on.
+const SWITCHES_MAX: usize = 256;
+
+/// The settings of a table, a database or a catalog.
+pub struct Settings<'a> {
+    /// The catalog.
+    pub warehouse: &'a Warehouse,
+    /// The ids and properties of the table and its databases, the nearest first.
+    inner: Vec<(u64, Cow<'a, Properties>)>,
+}
+
+impl<'a> Settings<'a> {
+    /// Returns the settings of a catalog.
+    pub fn of_catalog(warehouse: &'a Warehouse) -> Self {
+        Self { warehouse, inner: Vec::new() }
+    }
+
+    /// Reads the settings of a database.
+    pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, namespace: &'a Namespace) -> Self {
+        let parent = |one: &Namespace| {
+            (one.parent != one.warehouse).then(|| NAMESPACES.get(store, &one.parent)).flatten()
+        };
+        let outer = std::iter::successors(parent(namespace), parent);
+        let mut inner = vec![(namespace.id, Cow::Borrowed(&namespace.properties))];
+        inner.extend(outer.map(|one| (one.id, Cow::Owned(one.properties))));
+        Self { warehouse, inner }
+    }
+
+    /// Returns the settings of a table with these properties in this database.
+    pub fn with<'s>(&'s self, id: u64, properties: Cow<'s, Properties>) -> Settings<'s> {
+        let outer = self.inner.iter().map(|(id, properties)| (*id, Cow::Borrowed(&**properties)));
+        let inner = [(id, properties)].into_iter().chain(outer).collect();
+        Settings { warehouse: self.warehouse, inner }
+    }
+
+    /// Reads the settings of a table in this database.
+    pub fn table(&self, store: &dyn ReadStore, id: u64) -> Settings<'_> {
+        self.with(id, Cow::Owned(DEFINITIONS.get(store, &id).unwrap_or_default().properties))
+    }
+
+    /// Returns the properties of the table, database or catalog itself.
+    pub fn own(&self) -> &Properties {
+        self.inner.first().map_or(&self.warehouse.properties, |(_, properties)| properties)
+    }
+
+    /// Returns whether maintenance is on.
+    pub fn is_on(&self, store: &dyn ReadStore) -> bool {
+        let Warehouse { id, properties, .. } = self.warehouse;
+        self.inner_switch(store).or_else(|| switch(store, (*id, *id), properties)).unwrap_or(false)
+    }
+
+    /// Returns the nearest switch below the catalog.
+    pub fn inner_switch(&self, store: &dyn ReadStore) -> Option<bool> {
+        self.inner.iter().find_map(|(id, own)| switch(store, (self.warehouse.id, *id), own))
+    }
+
+    /// Returns the nearest valid value. Earlier releases have stored any.
+    fn find<T>(&self, name: &str, read: impl Fn(&str) -> Option<T>) -> Option<T> {
+        let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
+        let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
+        all.filter_map(|properties| properties.get(name)).find_map(|value| read(value))
+    }
+
+    fn number(&self, name: &str, least: i64) -> Option<i64> {
+        self.find(name, |value| value.parse().ok().filter(|number| *number >= least))
+    }
+
+    /// Returns the least time between two expiries or merges of a table.
+    pub fn interval_us(&self) -> u64 {
+        self.find(INTERVAL, time_us).unwrap_or(HOUR_US)
+    }
+
+    /// Returns the least time between two cleans.
+    pub fn clean_interval_us(&self) -> u64 {
+        self.find(CLEAN_INTERVAL, time_us).unwrap_or(DAY_US)
+    }
+
+    /// Returns the time that the slowest writer takes.
+    pub fn longest_write_us(&self) -> u64 {
+        self.find(LONGEST_WRITE, time_us).unwrap_or(DAY_US)
+    }
+
+    /// Returns the age below which no file is deleted.
+    pub fn file_age_us(&self) -> u64 {
+        self.find(FILE_AGE, time_us).unwrap_or(3 * DAY_US).max(self.longest_write_us())
+    }
+
+    /// Returns the number of small files and delete files from which a table needs merging.
+    pub fn small_files(&self) -> u64 {
+        self.number(SMALL_FILES, 1).map_or(50, i64::unsigned_abs)
+    }
+
+    /// Returns the size from which a file is not small: three quarters of the target, as in Spark.
+    pub fn small_bytes(&self) -> u64 {
+        (self.number(FILE_BYTES, 1).map_or(512 << 20, i64::unsigned_abs) / 4 * 3).max(1)
+    }
+
+    /// Returns the limits of expiry. The defaults are those of Iceberg.
+    pub fn policy(&self) -> Policy {
+        let ms = |us: u64| (us / 1000).cast_signed();
+        let keep = self.number(SNAPSHOTS_KEPT, 1).unwrap_or(1);
+        Policy {
+            age_ms: self.number(SNAPSHOT_AGE, 0).unwrap_or(ms(5 * DAY_US)),
+            keep: u32::try_from(keep).unwrap_or(u32::MAX),
+            ref_age_ms: self.number(REF_AGE, 0).unwrap_or(FOREVER),
+            pause_ms: ms(self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)),
+        }
+    }
+}
+
+/// Reads a duration above zero.
+pub fn time_us(text: &str) -> Option<u64> {
+    duration::parse("", text).ok().filter(|us| *us > 0)
+}
+
+fn flag(value: &str) -> Option<bool> {
+    let is = |word: &str| value.eq_ignore_ascii_case(word);
+    (is("on") || is("off")).then(|| is("on"))
+}
+
+/// Returns the switch that one place has.
+pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -> Option<bool> {
+    let is_on = flag(properties.get(SWITCH)?)?;
+    let is_set = || SWITCHES.get(store, &key).is_some_and(|row| row.own == Some(true));
+    (!is_on || is_set()).then_some(is_on)
+}
+
+/// Records the value that a place was given; `None` if the property was removed.
+pub fn set_switch(store: &mut dyn WriteStore, key: (u64, u64), value: Option<&str>) {
+    if value.and_then(flag) == Some(true) {
+        SWITCHES.put(store, &key, &Switch { own: Some(true), around: None });
+    } else if SWITCHES.contains(store, &key) {
+        SWITCHES.delete(store, &key);
+    }
+}
+
+/// Returns whether maintenance may be on anywhere in a catalog.
+pub fn is_used(store: &dyn ReadStore, warehouse: u64) -> bool {
+    let mut rows = SWITCHES.scan_prefix(store, &warehouse).enumerate();
+    rows.any(|(count, (_, row))| count == SWITCHES_MAX || row.own.or(row.around) == Some(true))
+}
+
+/// Returns whether a property belongs to maintenance.
+pub fn is_setting(name: &str) -> bool {
+    [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE, SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE]
+        .iter()
+        .chain(&OF_CATALOG)
+        .any(|known| *known == name)
+}
+
+fn check_one(name: &str, value: &str) -> Result<(), Refusal> {
+    let wanted = match name {
+        SWITCH if flag(value).is_none() => "on or off",
+        SMALL_FILES if !value.parse::<i64>().is_ok_and(|number| number > 0) => {
+            "a whole number above 0"
+        }
+        INTERVAL | CLEAN_INTERVAL | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE
+            if time_us(value).is_none() =>
+        {
+            "a whole number above 0 with ms, s, m, h, d or w, such as 12h"
+        }
+        SNAPSHOT_AGE | SNAPSHOTS_KEPT | REF_AGE => return Ok(check_value(name, value)?),
+        _ => return Ok(()),
+    };
+    Err(Refusal::new(Reason::Argument, format!("Invalid value for {name}: {value}. Use {wanted}")))
+}
+
+/// Checks the properties that a catalog gets. `all` are those that it has then.
+///
+/// # Errors
+/// Fails for an invalid value, and if the files of a running writer could be deleted.
+pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> {
+    set.iter().try_for_each(|(name, value)| check_one(name, value))?;
+    let (age, write) = (all.get(FILE_AGE), all.get(LONGEST_WRITE).map_or("1d", String::as_str));
+    match age.filter(|_| set.contains_key(FILE_AGE) || set.contains_key(LONGEST_WRITE)) {
+        Some(age) if time_us(age).is_some_and(|us| us < time_us(write).unwrap_or(DAY_US)) => {
+            let message = format!(
+                "{FILE_AGE} = {age} is below {LONGEST_WRITE} = {write}, so files of running \
+                 writers could be deleted. Raise the first, or lower the second if no writer takes \
+                 that long"
+            );
+            Err(Refusal::new(Reason::Argument, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks the properties that a database gets.
+///
+/// # Errors
+/// Fails for an invalid value, and if the caller may not switch maintenance on.
+pub fn check_database(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    set: &Properties,
+) -> Result<(), Refusal> {
+    // Its switch also reaches the databases in it, even those of later times.
+    let tables = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
+    set.iter().try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))
+}
+
+/// Checks the properties that a commit sets. A registered document may have any.
+///
+/// # Errors
+/// As [`check_database`].
+pub fn check_commit(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    object: &Object,
+    summary: &Summary,
+) -> Result<(), Refusal> {
+    if is_registered(summary) {
+        return Ok(());
+    }
+    let mut set =
+        summary.properties.iter().filter_map(|one| Some((&*one.name, one.value.as_deref()?)));
+    set.try_for_each(|one| check_inner(access, warehouse, object.securable(warehouse.id), one))
+}
+
+/// Returns whether a document comes from elsewhere. It switches nothing on.
+pub fn is_registered(summary: &Summary) -> bool {
+    summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
+}
+
+/// Checks a property below the catalog. To switch maintenance on for `tables`, a user must be able
+/// to do so for the whole catalog, or to drop them with their files.
+fn check_inner(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    tables: Securable,
+    (name, value): (&str, &str),
+) -> Result<(), Refusal> {
+    if OF_CATALOG.contains(&name) {
+        let message = format!("{name} is a property of catalogs. Set it with ALTER CATALOG");
+        return Err(Refusal::new(Reason::Argument, message));
+    }
+    check_one(name, value)?;
+    if name != SWITCH
+        || flag(value) != Some(true)
+        || access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse.id))
+        || access.may(ObjectPrivilege::Drop, tables)
+    {
+        return Ok(());
+    }
+    let message = format!(
+        "Access denied; maintenance deletes files, so to switch it on you need ALTER on CATALOG {} \
+         or DROP on {}",
+        warehouse.name,
+        if tables.object == ALL { "all its tables" } else { "the table" },
+    );
+    Err(Refusal::new(Reason::Denied, message))
+}

@@ -1,0 +1,114 @@
+//! The commits with which the catalog itself expires snapshots.
+
+use std::borrow::Cow;
+
+use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
+
+use super::commit::damaged;
+use super::metadata::{Before, Metadata, effects};
+use super::{Found, Place, Scope};
+use crate::iceberg::command::Target;
+use crate::iceberg::maintenance::model::{Order, Round};
+use crate::iceberg::maintenance::settings::Settings;
+use crate::iceberg::metadata::properties::may_delete_files;
+use crate::iceberg::metadata::{Commit, Expiry, Need, Needed, Table};
+use crate::iceberg::model::Object;
+use crate::iceberg::moments;
+use crate::iceberg::refusal::Refusal;
+
+/// The number of snapshots that one commit removes. Their ids take 200 KB of its command.
+const ROUND_SNAPSHOTS: usize = 20_000;
+/// The number of branches and tags that one commit removes.
+const ROUND_REFS: usize = 5000;
+
+/// A round of an expiry, and the documents to write for it.
+type Planned = (Round, Vec<(String, Vec<u8>)>);
+
+impl Scope<'_> {
+    /// Prepares one round of an expiry. Checks no privilege. Returns `None` until the host has read
+    /// the document of the table.
+    ///
+    /// # Errors
+    /// Fails if the document is gone or damaged.
+    pub fn expire(
+        &self,
+        Place { warehouse, namespace }: &Place,
+        object: &Object,
+        order: &Order,
+    ) -> Result<Option<Planned>, Refusal> {
+        let Found::Content(document) = self.metadata(&object.metadata)? else { return Ok(None) };
+        let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
+        if !may_delete_files(&old.properties) {
+            return Ok(Some(Planned::default()));
+        }
+        let around = Settings::of(self.store, warehouse, namespace);
+        let settings = around.with(object.id, Cow::Borrowed(&old.properties));
+        let (mut policy, now_ms) = (settings.policy(), self.now_ms());
+        let kept_ms = policy.age_ms.max((settings.file_age_us() / 1000).cast_signed());
+        policy.keep = order.keep.unwrap_or(policy.keep);
+        if let Some(before_us) = order.before_us {
+            policy.age_ms = now_ms - (before_us / 1000).cast_signed();
+        }
+        let table = (warehouse.id, object);
+        let needed = moments::needed(self.store, table, &old, self.context.time_us);
+        let mut expiry = old.expiry(&policy, now_ms)?;
+        let mut round = plan(&old, &mut expiry, &needed, self.context.time_us);
+
+        // As after the expiry of an engine, `keep` takes back what moments need.
+        let request = expiry.request();
+        let commit = Commit::parse(request.as_bytes())?;
+        let Some(mut new) = commit.change(&old, &object.metadata.location, now_ms)? else {
+            return Ok(Some((round, Vec::new())));
+        };
+        for (name, _) in old.holds().filter(|(_, id)| !needed.snapshots.contains_key(id)) {
+            new.refs.remove(name);
+        }
+        let earlier = moments::keep(self.store, table, &old, &mut new)?;
+        let is_same = new.snapshots.len() == old.snapshots.len()
+            && new.holds().eq(old.holds())
+            && new.own_refs() == old.own_refs();
+        if is_same {
+            return Ok(Some((Round { is_partial: false, ..round }, Vec::new())));
+        }
+        new.forget_documents(now_ms.saturating_sub(kept_ms));
+        let obsolete = self.obsolete(warehouse, object, &old, &new);
+        obsolete.iter().take(DELETIONS_MAX).for_each(|url| delete_after_command(self.store, url));
+
+        let (id, version) = (object.id, object.version);
+        let (old, new) = (Metadata::Table(old.clone()), Metadata::Table(new));
+        let (target, before) = (Target::Existing { id, version }, Before::Document(&old));
+        let (mut swap, document) =
+            new.swap(warehouse, target, version + 1, before, &mut self.random())?;
+        effects(&mut swap).needs = vec![Need::Alter];
+        effects(&mut swap).earlier = earlier;
+        let documents = vec![(swap.metadata.location.clone(), document)];
+        round.swap = Some(Box::new(swap));
+        Ok(Some((round, documents)))
+    }
+}
+
+/// Cuts an expiry to one round, and finds out when the next one has something to do.
+fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) -> Round {
+    let holds = || table.holds().map(|(_, id)| id);
+    let waiting = expiry.snapshots.iter().copied().chain(holds());
+    let held: Vec<_> = waiting.filter_map(|id| needed.snapshots.get(&id).copied()).collect();
+    let is_free = |id: &i64| !needed.snapshots.contains_key(id);
+    let by_policy = expiry.next_ms.and_then(|ms| u64::try_from(ms).ok()?.checked_mul(1000));
+    // A snapshot in a branch can only expire once its hold is gone.
+    let by_holds = holds().any(|id| is_free(&id)).then_some(now_us);
+    let next_us = held.iter().flatten().copied().chain(by_policy).chain(by_holds).min();
+
+    let mut free = expiry.snapshots.iter().enumerate().filter(|(_, id)| is_free(id));
+    let end = free.nth(ROUND_SNAPSHOTS).map(|(at, _)| at);
+    let is_partial = end.is_some() || expiry.refs.len() > ROUND_REFS;
+    expiry.snapshots.truncate(end.unwrap_or(usize::MAX));
+    if expiry.refs.len() > ROUND_REFS {
+        expiry.refs.truncate(ROUND_REFS);
+        expiry.snapshots.clear();
+    }
+    if expiry.snapshots.is_empty() {
+        let ended = table.holds().filter(|(_, id)| is_free(id)).take(ROUND_REFS);
+        expiry.refs.extend(ended.map(|(name, _)| name.to_owned()));
+    }
+    Round { swap: None, is_partial, next_us, held: held.len() as u64 }
+}

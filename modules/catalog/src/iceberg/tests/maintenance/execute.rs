@@ -1,0 +1,85 @@
+//! Tests of `ALTER TABLE .. EXECUTE`.
+
+use serde_json::json;
+
+use super::super::client::{Client, JACK, ORDERS, set};
+use super::{DAY, Maintained, SECOND, assert_idle, maintained};
+
+/// Sends the statement for a procedure, and returns its follow-up.
+fn execute(client: &mut Client, procedure: &str) -> String {
+    client.sql(&format!("ALTER TABLE lake.shop.orders EXECUTE {procedure}"));
+    client.harness.follow_up().unwrap()
+}
+
+#[test]
+fn expire_snapshots_needs_no_worker_and_no_switch() {
+    let mut client = Client::with_table();
+    (0..4).for_each(|_| client.commit(json!({})));
+    client.pass(SECOND);
+    let wait = execute(&mut client, "expire_snapshots()");
+    assert_eq!(client.sql(&wait)[1], "0");
+    let wait = execute(&mut client, "expire_snapshots(older_than => now(), retain_last => 2)");
+    assert_eq!(client.sql(&wait)[1], "2");
+    assert_eq!((client.harness.follow_up(), client.snapshots()), (None, vec![3, 4]));
+    let wait = execute(&mut client, "expire_snapshots('2999-01-01 00:00:00.5')");
+    assert_eq!(client.sql(&wait)[1], "1");
+    assert_idle(&mut client);
+}
+
+#[test]
+fn remove_orphan_files_waits_for_the_running_clean_and_gives_the_result() {
+    let mut client = maintained();
+    client.create("other");
+    client.sql("CLAIM TASK PROPERTIES ('lease' = '1h')");
+    let wait = execute(&mut client, "remove_orphan_files(now() - INTERVAL 2 DAY)");
+    client.pass(100 * SECOND);
+    assert_eq!(client.claim("clean"), None);
+    client.sql(&wait);
+    assert_eq!(client.harness.follow_up().unwrap(), wait);
+    client.finish("TASK 1 LEASE 1", "done", "");
+    let row = client.sql("CLAIM TASK");
+    assert_eq!(row[6..], ["orders", r#"{"min_age_ms":172900000}"#]);
+    assert_eq!(client.shown("warehouse_folders", &[7]), ["0", "1", "0"]);
+    client.finish(&format!("TASK {} LEASE 1", row[0]), "done", ", 'files' = '2', 'bytes' = '7'");
+    assert_eq!(client.sql(&wait)[1..4], ["0", "2", "7"]);
+    assert_idle(&mut client);
+}
+
+#[test]
+fn rewrite_data_files_gives_the_error_of_the_engine_or_says_that_there_is_none() {
+    let mut client = Client::with_table();
+    let wait = execute(&mut client, "rewrite_data_files(min_file_size_bytes => 5)");
+    let row = client.sql("CLAIM TASK");
+    assert_eq!(row[7], r#"{"min_file_size_bytes":5}"#);
+    client.finish(&format!("TASK {} LEASE 1", row[0]), "yielded", "");
+    client.pass(SECOND);
+    let lease = client.claim("merge").unwrap();
+    client.finish(&lease, "failed", ", 'message' = 'Trino is away'");
+    assert!(client.error(&wait).ends_with("has failed: Trino is away"));
+    let wait = execute(&mut client, "rewrite_data_files()");
+    client.pass(60 * SECOND);
+    assert!(
+        client.error(&wait).contains("No worker with an engine has taken it within 60 seconds")
+    );
+    assert_idle(&mut client);
+}
+
+#[test]
+fn wrong_calls_change_nothing() {
+    let mut client = Client::with_table();
+    let refused = |client: &mut Client, procedure: &str, wanted: &str| {
+        let message = client.error(&format!("ALTER TABLE lake.shop.orders EXECUTE {procedure}"));
+        assert!(message.contains(wanted), "{procedure}: {message}");
+    };
+    refused(&mut client, "expire_snapshots('yesterday')", "is no time");
+    refused(&mut client, "remove_orphan_files(now())", "files of running writers");
+    refused(&mut client, "remove_orphan_files(location => 's3://bucket/x')", "Leave out location");
+    client.done("POST", ORDERS, &set(json!({ "gc.enabled": "false" })));
+    refused(&mut client, "expire_snapshots()", "gc.enabled");
+    refused(&mut client, "remove_orphan_files()", "gc.enabled");
+    client.run_as_root(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
+    client.log_in(JACK);
+    refused(&mut client, "rewrite_data_files()", "ALTER privilege");
+    client.pass(DAY);
+    assert_eq!(client.shown("table_health", &[2]), ["orders"]);
+}

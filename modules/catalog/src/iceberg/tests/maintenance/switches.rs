@@ -1,0 +1,134 @@
+//! Tests of the places in which maintenance is on.
+
+use serde_json::json;
+
+use super::super::client::{Client, JACK, ORDERS, set};
+use super::{DAY, Maintained, ON, assert_idle, files, maintained};
+use crate::iceberg::keys::RECENT;
+use crate::iceberg::maintenance::model::SWITCHES;
+
+/// Returns the names of the owners whose folders the running clean may enter.
+fn cleaned(client: &Client) -> Vec<String> {
+    let rows = client.shown("warehouse_folders", &[1, 7]);
+    rows.iter().filter_map(|row| Some(row.strip_suffix(" 1")?[5..].to_owned())).collect()
+}
+
+#[test]
+fn switching_on_reaches_all_existing_tables_in_steps() {
+    let mut client = Client::with_table();
+    client.commit(files(50));
+    assert_idle(&mut client);
+    let staged = json!({ "updates": [{ "action": "add-snapshot", "snapshot": { "snapshot-id": 1,
+        "sequence-number": 1, "timestamp-ms": 1, "manifest-list": "s3://l" } }] });
+    for database in ["a", "b"] {
+        client.sql(&format!("CREATE DATABASE lake.{database}"));
+        for table in 0..70 {
+            client.sql(&format!("CREATE TABLE lake.{database}.t{table} (id INT)"));
+            client.done(
+                "POST",
+                &format!("/v1/lake/namespaces/{database}/tables/t{table}"),
+                &staged,
+            );
+        }
+    }
+    client.harness.text(ON).unwrap();
+    assert_eq!(client.harness.run_jobs().unwrap(), 3);
+    assert_eq!(client.shown("maintenance_counts", &[1, 2]), ["expire 140", "clean 1", "merge 1"]);
+    let lease = client.claim("merge").unwrap();
+    client.sql("ALTER CATALOG lake SET ('maintenance' = 'off')");
+    client.error(&format!("RENEW {lease}"));
+    assert_eq!(client.shown("maintenance", &[0]), [""; 0]);
+    assert_idle(&mut client);
+}
+
+#[test]
+fn a_switch_that_an_earlier_release_has_stored_counts_once_it_is_set_again() {
+    let mut client = maintained();
+    let statements = [
+        ON,
+        "ALTER DATABASE lake.shop SET ('maintenance' = 'on')",
+        "ALTER TABLE lake.shop.orders SET ('maintenance' = 'on')",
+    ];
+    statements.iter().for_each(|statement| drop(client.sql(statement)));
+    for statement in statements {
+        SWITCHES.clear(&mut client.harness.store);
+        client.commit(files(50));
+        assert_eq!(
+            (client.shown("table_health", &[8]), client.work()),
+            (vec!["OFF".into()], vec![])
+        );
+        client.sql(statement);
+        assert_eq!(client.shown("table_health", &[8]), ["ON"]);
+    }
+    RECENT.clear(&mut client.harness.store);
+    assert_eq!(client.shown("table_health", &[3, 4, 6, 7]), ["NULL 50 NULL NULL"]);
+}
+
+#[test]
+fn a_clean_enters_only_the_folders_whose_nearest_switch_is_on() {
+    let mut client = maintained();
+    client.sql("CREATE DATABASE lake.raw PROPERTIES ('maintenance' = 'off')");
+    for (table, value) in [("raw.a", "on"), ("raw.b", ""), ("shop.c", "off")] {
+        let key = if value.is_empty() { "other" } else { "maintenance" };
+        client.sql(&format!("CREATE TABLE lake.{table} (id INT) PROPERTIES ('{key}' = '{value}')"));
+    }
+    assert_eq!(cleaned(&client), [""; 0]);
+    let lease = client.claim("clean").unwrap();
+    assert_eq!(cleaned(&client), ["shop", "shop.orders", "raw.a"]);
+    client.finish(&lease, "done", "");
+    for table in ["raw.a", "raw.b", "shop.c", "shop.orders"] {
+        client.sql(&format!("DROP TABLE lake.{table} FORCE"));
+    }
+    client.sql("DROP DATABASE lake.raw");
+    client.pass(DAY - 1);
+    assert_eq!(client.claim("clean"), None);
+    client.pass(1);
+    assert!(client.claim("clean").is_some());
+    assert_eq!(cleaned(&client), ["shop", "shop.orders", "raw.a"]);
+    client.check();
+}
+
+#[test]
+fn only_a_user_who_could_delete_the_files_switches_maintenance_on() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[
+        "GRANT ALTER ON TABLE lake.shop.orders TO USER jack",
+        "GRANT ALTER, CREATE TABLE ON DATABASE lake.shop TO USER jack",
+    ]);
+    client.log_in(JACK);
+    let table = "ALTER TABLE lake.shop.orders SET ('maintenance' = 'on')";
+    for statement in [
+        table,
+        "ALTER DATABASE lake.shop SET ('maintenance' = 'on')",
+        "CREATE TABLE lake.shop.t (id INT) PROPERTIES ('maintenance' = 'on')",
+    ] {
+        assert!(client.error(statement).contains("maintenance deletes files"), "{statement}");
+    }
+    client.run_as_root(&["GRANT DROP ON TABLE lake.shop.orders TO USER jack"]);
+    client.log_in(JACK);
+    client.sql(table);
+    client.run_as_root(&[]);
+    // Its switch does not reach a folder that a property merely names.
+    client.done("POST", ORDERS, &set(json!({ "write.data.path": "s3://bucket/others" })));
+    client.claim("clean");
+    assert_eq!(client.shown("warehouse_folders", &[4, 7]), ["LOCATION 0", "LOCATION 1", "DATA 0"]);
+}
+
+#[test]
+fn wrong_properties_are_refused() {
+    let mut client = Client::with_table();
+    for (place, property, wanted) in [
+        ("CATALOG lake", "'maintenance' = 'yes'", "Use on or off"),
+        ("CATALOG lake", "'maintenance.intervall' = '1h'", "is no property"),
+        ("CATALOG lake", "'maintenance.min-file-age' = '1h'", "files of running writers"),
+        ("CATALOG lake", "'maintenance.longest-write' = '0'", "above 0"),
+        ("CATALOG lake", "'table-default.maintenance' = 'on'", "all tables inherit"),
+        ("DATABASE lake.shop", "'history.expire.min-snapshots-to-keep' = '0'", "min-snapshots"),
+        ("DATABASE lake.shop", "'maintenance.clean-interval' = '1h'", "ALTER CATALOG"),
+        ("TABLE lake.shop.orders", "'maintenance.interval' = '1.5h'", "such as 12h"),
+        ("TABLE lake.shop.orders", "'maintenance.min-small-files' = '0'", "above 0"),
+    ] {
+        let message = client.error(&format!("ALTER {place} SET ({property})"));
+        assert!(message.contains(wanted), "{property}: {message}");
+    }
+}
