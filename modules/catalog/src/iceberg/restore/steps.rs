@@ -13,6 +13,7 @@ use super::plan::{Item, Plan};
 use super::{CHANGED_MAX, answer, explain, too_large};
 use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::keys::WAREHOUSES;
+use crate::iceberg::maintenance::settings::LONGEST_WRITE;
 use crate::iceberg::metadata::Need;
 use crate::iceberg::model::Warehouse;
 use crate::iceberg::moments::{self, Past};
@@ -26,8 +27,6 @@ use crate::shared::{duration, refusal};
 
 /// The number of steps that prepare objects again which have changed meanwhile.
 const REPEATS_MAX: u64 = 10;
-/// The property of a catalog with the age up to which no clean-up deletes a file.
-const LONGEST_WRITE: &str = "maintenance.longest-write";
 
 /// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
 ///
