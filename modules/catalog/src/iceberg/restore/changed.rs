@@ -1,7 +1,7 @@
 //! Finds the tables, views and databases that may have changed since a moment.
 //!
-//! There are three ways, and the first one that stays within its limit counts: the changes since the
-//! moment, the objects that have undo rows, and the content of the restored part.
+//! There are three ways, and the first one that stays within its limit counts: the changes since
+//! the moment, the objects that have undo rows, and the content of the restored part.
 
 use std::collections::BTreeSet;
 

@@ -211,8 +211,8 @@ impl Plan {
         self.databases.len() + self.items.len() < count
     }
 
-    /// Checks that the caller sees all differences, and that each can be undone. Afterwards the plan
-    /// has only what the caller sees.
+    /// Checks that the caller sees all differences, and that each can be undone. Afterwards the
+    /// plan has only what the caller sees.
     ///
     /// # Errors
     /// Fails with the first obstacle.

@@ -233,7 +233,7 @@ fn the_largest_restore_fits_into_a_command() {
     assert_eq!(texts(&reply)[0][0], CHANGED_MAX.to_string());
     // The rest is left for the instructions of the module.
     println!("FUEL {}", store.1.get());
-    assert!(store.1.get() as u64 <= crate::FUEL / 3, "{}", store.1.get());
+    assert!(store.1.get() as u64 <= Catalog::describe().limits.fuel / 3, "{}", store.1.get());
 
     client.create("young");
     assert!(client.sql_refused(CATALOG).contains("restore databases or tables one by one"));
