@@ -217,6 +217,8 @@ impl WriteStore for Metered {
 #[test]
 fn the_largest_restore_fits_into_a_command() {
     let mut client = many(CHANGED_MAX);
+    client.sql("ALTER CATALOG lake SET ('maintenance' = 'on', 'history.retention' = '1d')");
+    client.harness.run_jobs().unwrap();
     (0..CHANGED_MAX).for_each(|number| _ = client.sql(&format!("DROP TABLE lake.shop.t{number}")));
     let mut statement = CATALOG.to_owned();
     let command = loop {
@@ -232,7 +234,6 @@ fn the_largest_restore_fits_into_a_command() {
     let reply = Catalog::apply(&context, &mut store, command).unwrap();
     assert_eq!(texts(&reply)[0][0], CHANGED_MAX.to_string());
     // The rest is left for the instructions of the module.
-    println!("FUEL {}", store.1.get());
     assert!(store.1.get() as u64 <= Catalog::describe().limits.fuel / 3, "{}", store.1.get());
 
     client.create("young");
