@@ -19,12 +19,11 @@ use crate::starrocks;
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
-    let own = [changes::describe(), grants::relation::describe(), history::describe()];
-    system
-        .chain(own)
-        .chain(inventory::describe())
-        .chain(maintenance::relations::describe())
-        .collect()
+    let own = [changes::describe(), history::describe(), grants::relation::describe()];
+    let lake = maintenance::relations::describe().chain(inventory::describe());
+    let mut all: Vec<_> = system.chain(own).chain(lake).collect();
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all
 }
 
 /// Describes a relation that [`fixed`] does not list. Returns `None` if there is none.

@@ -1,11 +1,42 @@
 //! Tests of the places in which maintenance is on.
 
+use quorate_guest::{
+    Context, Description, Document, Evaluation, Failure, Machine, ReadStore, Reply, Request,
+    Session, WriteStore,
+};
 use serde_json::json;
 
 use super::super::client::{Client, JACK, ORDERS, set};
 use super::{DAY, Maintained, ON, assert_idle, files, maintained};
+use crate::Catalog;
 use crate::iceberg::keys::RECENT;
 use crate::iceberg::maintenance::model::SWITCHES;
+
+/// A module whose command leaves the properties as an earlier release has stored them.
+struct Earlier;
+
+impl Machine for Earlier {
+    type Command = u8;
+
+    fn describe() -> Description {
+        Catalog::describe()
+    }
+
+    fn evaluate(
+        _: &Session,
+        _: &Context,
+        _: &dyn ReadStore,
+        _: Request<'_>,
+        _: &[Document],
+    ) -> Result<Evaluation<u8>, Failure> {
+        Ok(Evaluation::Reply(Reply::done()))
+    }
+
+    fn apply(_: &Context, store: &mut dyn WriteStore, _: u8) -> Result<Reply, Failure> {
+        SWITCHES.clear(store);
+        Ok(Reply::done())
+    }
+}
 
 /// Returns the names of the owners whose folders the running clean may enter.
 fn cleaned(client: &Client) -> Vec<String> {
@@ -51,7 +82,9 @@ fn a_switch_that_an_earlier_release_has_stored_counts_once_it_is_set_again() {
     ];
     statements.iter().for_each(|statement| drop(client.sql(statement)));
     for statement in statements {
-        SWITCHES.clear(&mut client.harness.store);
+        let mut earlier = client.harness.activate::<Earlier>().unwrap();
+        earlier.apply(&0).unwrap();
+        client.harness = earlier.activate().unwrap();
         client.commit(files(50));
         assert_eq!(
             (client.shown("table_health", &[8]), client.work()),
