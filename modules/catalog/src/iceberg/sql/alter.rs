@@ -7,6 +7,7 @@ use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
 use super::types::{self, Fields};
 use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
+use crate::iceberg::maintenance::settings::SWITCH;
 use crate::iceberg::metadata::properties::{
     COMMENT, FORMAT_VERSION, check_columns, format_version,
 };
@@ -78,7 +79,11 @@ pub fn request(
     if !removed.is_empty() {
         update("remove-properties", "removals", json_text(&removed));
     }
-    new.retain(|name, value| old.get(name) != Some(value));
+    // A stored switch of maintenance may only count once it is set again.
+    let switches = actions.iter().any(|action| {
+        matches!(action, AlterAction::SetProperties(set) if set.iter().any(|one| one.key == SWITCH))
+    });
+    new.retain(|name, value| old.get(name) != Some(value) || switches && name == SWITCH);
     if !new.is_empty() {
         update("set-properties", "updates", json_text(&new));
     }
