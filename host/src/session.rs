@@ -69,6 +69,7 @@ use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
+pub use backups::{BackupStatus, SAVE};
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};

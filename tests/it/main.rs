@@ -42,6 +42,7 @@ mod lake_care;
 mod lake_faults;
 mod lake_guide;
 mod lake_moments;
+mod lake_workers;
 mod lifecycle;
 mod logs;
 mod membership;

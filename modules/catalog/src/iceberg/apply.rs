@@ -29,6 +29,7 @@ mod moments;
 mod names;
 mod objects;
 mod privileges;
+mod restore;
 mod tasks;
 mod tenure;
 
@@ -68,6 +69,9 @@ pub fn run(
     let store = &mut Recorder::new(store, Stamp::of(context));
     let mut change = Change { store, stamp: Stamp::of(context), context };
     change.check_privileges(&action)?;
+    if let Action::Restore(step) = action {
+        return change.restore(*step);
+    }
     if let Action::Maintain(step) = action {
         return change.maintain(*step);
     }
@@ -168,6 +172,7 @@ impl Change<'_> {
             Action::Erase { warehouse, levels, name, tables } => {
                 self.erase(warehouse, (&levels, &name), &tables)?;
             }
+            Action::Restore(step) => _ = self.restore(*step)?,
             Action::Maintain(step) => drop(self.maintain(*step)?),
             Action::Refuse(refusal) => return Ok(answer::refused(&refusal).into()),
         }

@@ -67,6 +67,10 @@ impl<'a> Check<'a> {
             }
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
             tag::JOURNALS..=tag::ERASED => self.row_of_moments(tag, stored, value),
+            tag::RESTORES => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
+            }
+            tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::TALLIES => self.row_of_tasks(tag, stored, value),
             _ => unknown_tag(tag),
         }

@@ -183,6 +183,8 @@ pub enum Action {
         /// The ids of the tables.
         tables: Vec<u64>,
     },
+    /// Runs a step of a restore.
+    Restore(Box<Step>),
     /// Changes the tasks of maintenance. It may include the commit of an expiry.
     Maintain(Box<maintenance::model::Step>),
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
@@ -209,6 +211,7 @@ codec!(enum Action {
     18 = CreateTag { warehouse, name, at },
     19 = DropTag { warehouse, name },
     20 = Erase { warehouse, levels, name, tables },
+    24 = Restore(step),
     28 = Maintain(step),
 });
 

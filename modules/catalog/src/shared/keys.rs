@@ -64,6 +64,10 @@ pub mod tag {
     pub const ERASED: u8 = 38;
     pub const DOCUMENT_PARTS: u8 = 39;
 
+    // The tables in `iceberg/restore/model.rs`.
+    pub const RESTORES: u8 = 42;
+    pub const RESTORE_DRAFTS: u8 = 43;
+
     // The tables in `iceberg/maintenance/model.rs`.
     pub const MAINTENANCE: u8 = 46;
     pub const SWITCHES: u8 = 47;

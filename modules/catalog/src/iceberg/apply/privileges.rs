@@ -13,6 +13,7 @@
 //! | move it to another namespace | as to drop it and to create it there |
 //! | commit to a table | see [`Need`] |
 //! | commit to a view | `ALTER` on it |
+//! | restore | as for each of its changes |
 //! | maintenance | see [`tasks`](super::tasks) |
 //! | choose a folder | see [`folders`](super::folders) |
 //! | make an exception from a commit rule | `ALTER` where the rule was set |
@@ -90,7 +91,8 @@ impl Change<'_> {
                 let message = "Access denied; you need the role root or db_admin to erase a table";
                 Err(Refusal::new(Reason::Denied, message))
             }
-            Action::Maintain(_) | Action::Refuse(_) => Ok(()),
+            // These check each of their changes.
+            Action::Restore(_) | Action::Maintain(_) | Action::Refuse(_) => Ok(()),
         }
     }
 

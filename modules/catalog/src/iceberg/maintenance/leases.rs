@@ -48,7 +48,7 @@ pub fn pause(store: &mut dyn WriteStore, is_paused: bool) {
     }
 }
 
-/// What a task works on.
+/// The catalog and table on which a task works.
 pub struct Target {
     /// The catalog.
     pub warehouse: Warehouse,
@@ -327,8 +327,8 @@ fn complete(
     }
 }
 
-/// Takes in a round of an expiry, whose commit was applied. `task` is from before that commit, which
-/// must not make the same expiry due again.
+/// Takes in a round of an expiry, whose commit was applied. `task` is from before that commit,
+/// which must not make the same expiry due again.
 pub fn expired(
     store: &mut dyn WriteStore,
     now_us: u64,

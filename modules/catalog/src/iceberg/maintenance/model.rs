@@ -95,7 +95,7 @@ pub struct Load {
 }
 codec!(struct Load { files, bytes, deletes });
 
-/// What one scheduled task leaves for the next of its kind.
+/// The facts that one scheduled task leaves for the next of its kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Plan {
     /// The number of the open task.

@@ -38,7 +38,7 @@ pub struct Policy {
     pub pause_ms: i64,
 }
 
-/// What expires at some time.
+/// The parts of a table that expire at some time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Expiry {
     /// The names of the branches and tags.

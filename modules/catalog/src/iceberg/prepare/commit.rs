@@ -221,8 +221,8 @@ impl Scope<'_> {
         Ok(Step::Swap(Box::new(swap), document))
     }
 
-    /// Lists the switch of maintenance as changed if a commit sets a stored value that has no effect
-    /// yet. A writer that repeats all properties along with a snapshot does not mean that.
+    /// Lists the switch of maintenance as changed if a commit sets a stored value that has no
+    /// effect yet. A writer that repeats all properties with a snapshot does not mean that.
     fn switch_again(
         &self,
         key: (u64, u64),
