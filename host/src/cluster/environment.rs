@@ -8,9 +8,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use tokio::time::{Instant, timeout_at};
 
 use crate::config::DynamicConfig;
@@ -18,8 +19,11 @@ use crate::faults;
 use crate::raft::ExecutionMode;
 use crate::security::Names;
 use crate::storage::Notes;
-use crate::types::wall_clock_us;
+use crate::types::{Address, wall_clock_us};
 
+/// Time for which a start waits for the first look-ups of names. The system asks its second name
+/// server after five seconds.
+const LEARN_TIMEOUT: Duration = Duration::from_secs(8);
 /// File with the id of the machine's current boot. All programs on the machine, also in containers,
 /// read the same id.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
@@ -63,7 +67,12 @@ pub struct Environment {
 impl Environment {
     /// Returns the environment of this machine.
     pub fn here(config: DynamicConfig) -> Self {
-        let (offset_us, names) = (faults::clock_offset_us(), Names::default());
+        Self::with_names(config, Names::default())
+    }
+
+    /// Works as [`here`](Self::here), and shares the addresses of hosts with the users of `names`.
+    pub fn with_names(config: DynamicConfig, names: Names) -> Self {
+        let offset_us = faults::clock_offset_us();
         Self {
             machine_id: faults::machine_id().unwrap_or_else(|| text(BOOT_ID)),
             host_name: text(HOST_NAME),
@@ -102,6 +111,19 @@ impl Environment {
             return BTreeSet::from([ip.to_canonical()]);
         }
         timeout_at(deadline, (self.resolver)(host.to_owned())).await.unwrap_or_default()
+    }
+
+    /// Waits for the look-ups of the hosts in `addresses`. Call this before a question that is
+    /// asked only once, so that its time limit does not end during a slow look-up.
+    pub async fn learn_names(&self, addresses: &[String]) {
+        let deadline = Instant::now() + LEARN_TIMEOUT;
+        let parsed = addresses.iter().filter_map(|address| address.parse::<Address>().ok());
+        let hosts: BTreeSet<String> = parsed.map(|address| address.host).collect();
+        let mut look_ups = Vec::new();
+        for host in &hosts {
+            look_ups.push(self.look_up(host, deadline));
+        }
+        join_all(look_ups).await;
     }
 }
 

@@ -73,6 +73,7 @@ impl<'a> Arrival<'a> {
                 bootstrap::confirm(dial, &helpers, frontend, &identity, environment).await?;
                 return Ok((identity, contacts));
             }
+            environment.learn_names(&members.others(frontend)).await;
             if !survey::is_dropped(dial, &contacts, &identity).await {
                 return Ok((identity, contacts));
             }

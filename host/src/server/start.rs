@@ -109,9 +109,10 @@ impl Frontend {
     pub async fn start(options: StartOptions, stop: CancellationToken) -> Result<Self, StartError> {
         let config = &options.config;
         let registered = registered(config);
-        let environment = Environment::here(DynamicConfig::new(config.clone()));
         refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
+        let live = DynamicConfig::new(config.clone());
+        let environment = Environment::with_names(live, tls.names().clone());
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
         let clients = ClientRuntime::start()?;
         let limits = ConnectionLimits::of_process(clients.handle());

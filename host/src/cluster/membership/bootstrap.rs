@@ -138,6 +138,7 @@ pub async fn usable(
     if helpers.is_empty() {
         return Ok(usable);
     }
+    environment.learn_names(&[helpers.to_vec(), vec![frontend.address()]].concat()).await;
     let deadline = Instant::now() + RESOLVE_TIMEOUT;
     let own = environment.look_up(&frontend.host, deadline).await;
     for helper in helpers {

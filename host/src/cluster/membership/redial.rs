@@ -38,6 +38,10 @@ impl Dial for Redial {
         let line = Line { dial: Arc::clone(&self.0), node, address: address.to_owned(), current };
         Ok(Arc::new(Shared(Arc::new(line))))
     }
+
+    fn name_problem(&self, address: &str) -> Option<String> {
+        self.0.name_problem(address)
+    }
 }
 
 impl Transport for Shared {
@@ -66,5 +70,28 @@ impl Line {
         {
             *current = (new, Instant::now());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Slow;
+
+    impl Dial for Slow {
+        fn dial(&self, _: NodeId, _: &str) -> Result<Arc<dyn Transport>, String> {
+            Err("not needed".to_owned())
+        }
+
+        fn name_problem(&self, address: &str) -> Option<String> {
+            Some(format!("{address} is slow"))
+        }
+    }
+
+    #[test]
+    fn the_problem_of_a_name_reaches_the_operator() {
+        let problem = Redial(Arc::new(Slow)).name_problem("fe2:9010");
+        assert_eq!(problem.as_deref(), Some("fe2:9010 is slow"));
     }
 }

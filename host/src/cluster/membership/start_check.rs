@@ -26,7 +26,7 @@ use crate::cluster::health::status::STATUS_TIMEOUT;
 use crate::cluster::membership::standing::{Expulsion, is_of_other_cluster};
 use crate::proto::cluster::{StatusRequest, StatusResponse};
 use crate::raft::LostEntries;
-use crate::types::{Address, LogId, NodeId, RaftType};
+use crate::types::{Address, FrontendKind, LogId, NodeId, RaftType};
 
 /// Time that a start waits for the answers of the others.
 const START_TIMEOUT: Duration = Duration::from_secs(1);
@@ -62,6 +62,13 @@ impl Answers {
 /// # Errors
 /// [`Expulsion::Lost`] or [`Expulsion::Copied`].
 pub async fn admit(cluster: &Cluster, helpers: &[String]) -> Result<(), Expulsion> {
+    let mut addresses = helpers.to_vec();
+    for (node, frontend) in cluster.machine().view().frontends() {
+        if node != cluster.identity().node && frontend.kind == FrontendKind::Follower {
+            addresses.push(frontend.address());
+        }
+    }
+    cluster.environment().learn_names(&addresses).await;
     let deadline = Instant::now() + START_TIMEOUT;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
