@@ -33,7 +33,7 @@ use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::recovery::survey::DirectoryAtRest;
 use crate::maintenance::thread::run_on_apply_thread;
 use crate::state_machine::{Applier, Machine, is_address};
-use crate::storage::{Identity, Log, StateStore};
+use crate::storage::{Identity, Log, Note, Notes, StateStore};
 use crate::types::{
     Action, Batch, BatchHeader, Caller, ClusterId, Command, Entry, EntryPayload, Frontend,
     FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, Outcome, Peer,
@@ -102,6 +102,10 @@ pub(in crate::maintenance) fn begin(
     // New frontends can get ids that lost ones had, if this log lacks the entries that gave them.
     log.retain_acknowledged(|_| false);
     log.close()?;
+    // They are about the old identity. The next start would set the new generation aside.
+    let notes = Notes::Folder(directory.path().to_owned());
+    notes.set(Note::Obsolete, None)?;
+    notes.set(Note::Resting, None)?;
     directory.set_identity(&begun.identity)?;
     // The state must write no more files when the directory hands them to its owner.
     drop(state);
