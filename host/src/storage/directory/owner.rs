@@ -10,7 +10,9 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Access, AtFlags, Dir, FileType, Mode, OFlags, access, openat, statat};
+use rustix::fs::{
+    Access, AtFlags, CWD, Dir, FileType, Mode, OFlags, access, fstat, openat, statat,
+};
 use rustix::io::Errno;
 use rustix::process::{getegid, geteuid};
 use walkdir::WalkDir;
@@ -122,11 +124,14 @@ fn visit(
 /// Leaves it alone if `path` is a link.
 pub(super) fn give(file: &File, path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    let Some((user, group)) = heir(&fs::metadata(parent.unwrap_or(Path::new(".")))?) else {
-        return Ok(());
-    };
-    let (found, named) = (file.metadata()?, fs::symlink_metadata(path)?);
-    let is_named = (found.dev(), found.ino()) == (named.dev(), named.ino());
+    let Some(name) = path.file_name().filter(|_| geteuid().is_root()) else { return Ok(()) };
+    // The path is followed once, so that the owner and the name are those of the same folder.
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
+    let folder = File::from(openat(CWD, parent.unwrap_or(Path::new(".")), flags, Mode::empty())?);
+    let Some((user, group)) = heir(&folder.metadata()?) else { return Ok(()) };
+    let (opened, named) = (fstat(file)?, statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW)?);
+    let is_named = (opened.st_dev, opened.st_ino) == (named.st_dev, named.st_ino);
+    let found = file.metadata()?;
     if found.uid() == ROOT && is_named && (found.is_dir() || found.nlink() == 1) {
         fchown(file, Some(user), Some(group))?;
     }
