@@ -25,7 +25,7 @@ use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
 use crate::types::Caller;
 
-pub use entrance::{Entrance, serve};
+pub use entrance::{Entrance, serve, serve_entrance};
 
 type Services = State<Arc<dyn FrontendServices>>;
 

@@ -8,11 +8,13 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use parking_lot::Mutex;
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
 use super::{failed, metrics, refusal, routes, shown};
+use crate::config::Port;
 use crate::config::networks::Trusted;
 use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
@@ -21,7 +23,7 @@ use crate::session::web::Listener;
 /// The state that all listeners of `http_port` share.
 pub struct Entrance {
     trusted: Trusted,
-    /// The reason why a first start waits, or an empty text.
+    /// The message of a first start that waits, with its reason after a colon, or an empty text.
     waits: watch::Receiver<String>,
     /// The step of the start, once the frontend has its identity.
     step: Mutex<Option<&'static str>>,
@@ -47,7 +49,7 @@ impl Entrance {
     fn reason(&self) -> String {
         let (step, waits) = (*self.step.lock(), self.waits.borrow());
         match step {
-            None if !waits.is_empty() => format!("waiting to join: {}", *waits),
+            None if !waits.is_empty() => String::clone(&waits),
             step => format!("starting: {}", step.unwrap_or("looking for its cluster")),
         }
     }
@@ -55,7 +57,20 @@ impl Entrance {
 
 /// Serves clients until `stop` is cancelled. The caller cancels it after the other servers have
 /// ended, so that clients see that the frontend is no longer ready.
-pub async fn serve(listener: Listener, entrance: Arc<Entrance>, stop: CancellationToken) {
+pub async fn serve(
+    listener: TcpListener,
+    services: Arc<dyn FrontendServices>,
+    stop: CancellationToken,
+) {
+    let listener = Listener::new(listener, &services, Port::Http);
+    let entrance =
+        Entrance::new(services.config().trusted.clone(), watch::channel(String::new()).1);
+    entrance.open(services);
+    serve_entrance(listener, entrance, stop).await;
+}
+
+/// Works as [`serve`], also before the frontend has services.
+pub async fn serve_entrance(listener: Listener, entrance: Arc<Entrance>, stop: CancellationToken) {
     let routes = Router::new()
         .fallback(answer)
         .with_state(entrance)

@@ -28,9 +28,14 @@ impl Readiness {
         self.leaving.cancel();
     }
 
+    /// Returns whether the frontend has begun to stop.
+    pub fn is_leaving(&self) -> bool {
+        self.leaving.is_cancelled()
+    }
+
     /// Returns the reason why the frontend is not ready, if there is one. Details follow a colon.
     pub fn problem(&self) -> Option<String> {
-        if self.leaving.is_cancelled() {
+        if self.is_leaving() {
             return Some("shutting down".to_owned());
         }
         let status = self.health.status();

@@ -77,6 +77,8 @@ impl FrontendServices for LocalServices {
         FrontendStatus {
             cluster: cluster.identity().cluster,
             registered: cluster.machine().view().frontends(),
+            is_leaving: self.readiness.is_leaving(),
+            problem: self.readiness.problem(),
             silence: cluster.node().contact().silence,
             status: self.health.status(),
             node: cluster.node().status(),

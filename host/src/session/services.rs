@@ -159,7 +159,9 @@ pub trait FrontendServices: Send + Sync + 'static {
 
     /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
     /// Details follow a colon, and are only for trusted clients.
-    fn not_ready(&self) -> Option<String>;
+    fn not_ready(&self) -> Option<String> {
+        self.status().not_ready()
+    }
 
     /// Installs a module for `caller` and waits until all voters have acknowledged or refused it,
     /// or do not answer in time.
@@ -193,6 +195,10 @@ pub struct FrontendStatus {
     pub cluster: ClusterId,
     /// All registered frontends.
     pub registered: Vec<(NodeId, Frontend)>,
+    /// True if the frontend is shutting down.
+    pub is_leaving: bool,
+    /// The reason why clients should not use the frontend now.
+    pub problem: Option<String>,
     /// The time since the last contact with a leader that had a majority, or else since the start.
     pub silence: Duration,
     /// The status that this frontend also reports to other frontends.
@@ -219,4 +225,11 @@ pub struct FrontendStatus {
     pub level: Level,
     /// The parts of this program that are not in force yet.
     pub waiting: crate::cluster::upgrade::Waiting,
+}
+
+impl FrontendStatus {
+    /// Returns the reason why clients should not use the frontend now, or `None` if it is ready.
+    pub fn not_ready(&self) -> Option<String> {
+        self.problem.clone()
+    }
 }

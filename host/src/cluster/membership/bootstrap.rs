@@ -124,6 +124,23 @@ pub enum JoinError {
     Stopped,
 }
 
+/// Checks the addresses of the helpers.
+///
+/// # Errors
+/// The first address that is malformed or belongs to this frontend, as written or as resolved.
+pub async fn check(
+    helpers: &[String],
+    frontend: &Frontend,
+    environment: &Environment,
+) -> Result<(), JoinError> {
+    for helper in helpers {
+        if usable(std::slice::from_ref(helper), frontend, environment).await?.is_empty() {
+            return Err(JoinError::Itself(helper.clone()));
+        }
+    }
+    Ok(())
+}
+
 /// Returns the addresses at which to ask the helpers. Leaves out this frontend, as written or as
 /// resolved. A name with several addresses stands for each of them.
 ///

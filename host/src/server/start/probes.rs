@@ -50,7 +50,7 @@ impl Probes {
             let tls = (Arc::clone(tls), Port::Http);
             let listener = Listener::within(listener, trusted.clone(), Arc::clone(limits), tls);
             let entrance = Arc::clone(&entrance);
-            let start = clients.task(move |stop| http::serve(listener, entrance, stop));
+            let start = clients.task(move |stop| http::serve_entrance(listener, entrance, stop));
             running.push(start(stop.clone()));
         }
         Ok(Self { entrance, stop, running })
