@@ -143,8 +143,6 @@ fn text(path: &str) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::time::Duration;
-
     use super::*;
     use crate::config::{Config, Settings};
 

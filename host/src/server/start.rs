@@ -111,8 +111,7 @@ impl Frontend {
         let registered = registered(config);
         refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
-        let live = DynamicConfig::new(config.clone());
-        let environment = Environment::with_names(live, tls.names().clone());
+        let environment = environment(config, &tls);
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
         let clients = ClientRuntime::start()?;
         let limits = ConnectionLimits::of_process(clients.handle());
@@ -327,6 +326,11 @@ fn watched_tls(config: &Config) -> Result<(Arc<Tls>, AbortOnDropHandle<()>), Sta
     let tls = Tls::new(config)?;
     let watching = tokio::spawn(Arc::clone(&tls).watch());
     Ok((tls, AbortOnDropHandle::new(watching)))
+}
+
+/// Returns the environment of this machine. Connections profit from its look-ups of names.
+fn environment(config: &Config, tls: &Tls) -> Environment {
+    Environment::with_names(DynamicConfig::new(config.clone()), tls.names().clone())
 }
 
 /// Adds the tasks that a simulation does not have.
