@@ -39,7 +39,7 @@ use tracing_subscriber::EnvFilter;
 
 pub use backups::BackupConfig;
 pub use dynamic::{DynamicConfig, SetError};
-pub use earlier::{check_meta_dir, earlier_meta_dir, has_data};
+pub use earlier::{check_meta_dir, earlier_meta_dir, has_data, remarked_meta_dir};
 pub use environment::{check_environment, from_environment, from_scripts};
 pub use file::{expand, parse, parse_option};
 pub use keys::{KEYS, Key, Kind, Scope};

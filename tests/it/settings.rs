@@ -41,15 +41,40 @@ fn a_start_checks_each_file_before_it_creates_anything() {
     ] {
         let set = format!("{key}={}", write(dir.path(), "file", content));
         daemon.start(&["--set", &set]).expect(2, &[key, reason]);
-        daemon.start(&["--set", &format!("{set}.absent")]).expect(2, &[key, "No such file"]);
         assert!(!daemon.meta_dir().exists() && !home.join("fe.out").exists());
     }
+    daemon.start(&["--set", "root_password_file=/no/such/file"]).expect(2, &["No such file"]);
+    assert!(!daemon.meta_dir().exists());
+}
+
+#[test]
+fn keys_may_come_after_the_start_but_the_first_password_may_not() {
+    let dir = crate::folder();
+    let daemon = Daemon::new(dir.path());
+    let text = "engine_keys_file = /no/such/file\nstorage_keys_file = /no/such/file";
+    let conf = write(dir.path(), "fe.conf", text);
+    daemon.start(&["--conf", &conf]).expect(0, &["fe.conf:1", "fe.conf:2", "does not exist"]);
+    daemon.stop(&[]).expect(0, &[]);
+    let unusable = ["--set", "root_password_file=/no/such/file"];
+    daemon.start(&unusable).expect(2, &["root has no password", "No such file"]);
+}
+
+#[test]
+fn a_line_may_use_the_folders_of_the_start_scripts() {
+    let dir = crate::folder();
+    let text = "LOG_DIR = logs\nPID_DIR = ${NOT_SET}/run\nmeta_dir = ${LOG_DIR}/data";
+    let conf = write(dir.path(), "fe.conf", text);
+    let mut doctor = Command::new(binary());
+    doctor.args(["doctor", "--conf", &conf]).current_dir(dir.path());
+    let found = Ended::of(&mut doctor).out;
+    assert!(found.contains("logs/data has no data"), "{found}");
 }
 
 #[test]
 fn data_under_a_misread_name_gets_no_empty_cluster_beside_it() {
     for (line, misread) in [
         ("meta_dir = data  # on the fast disk", "data  # on the fast disk"),
+        ("meta_dir = data", "data # a remark that is gone"),
         ("meta_dir = 'data'", "'data'"),
         ("META_DIR = data", "meta"),
         ("# ours\rmeta_dir = data\r", "meta"),
@@ -86,6 +111,10 @@ fn the_doctor_works_before_and_beside_a_frontend_and_leaves_nothing() {
     doctor(&["--json"]).expect(1, &[r#""ok":false"#, "choose another port"]);
     drop(taken);
     doctor(&["--set", "tsl=require"]).expect(2, &["did you mean tls?"]);
+
+    for option in ["--module", "--reset-root-password-from"] {
+        doctor(&[option, "/no/such/file"]).expect(1, &[option, "No such file"]);
+    }
 
     daemon.started(&[]);
     daemon.mariadb().ok(&format!(

@@ -1,12 +1,15 @@
 //! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
 
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, stream};
 use quorate::config::Config;
+use quorate::server::RootPassword;
 use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
 use serde_json::json;
 
@@ -71,7 +74,8 @@ async fn findings(
 ) -> Result<Vec<Finding>, Exit> {
     let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
     found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
-    found.extend(examine(config));
+    found.extend(examine(config, arguments.start.joins()));
+    found.extend(files_of_options(&arguments.start));
     match inside::check(config) {
         Ok(()) if config.lake_worker.engines_file.is_none() => {}
         Ok(()) => found.push(Verdict::Ok.of("lake_worker", "lake_engines_file can be used")),
@@ -113,11 +117,33 @@ async fn findings(
     Ok(found)
 }
 
+/// Checks the files that the options of a start name.
+fn files_of_options(arguments: &start::Arguments) -> Vec<Finding> {
+    let finding = |option: &str, file: &Path, result: io::Result<()>| {
+        let named = format!("{option} {}", file.display());
+        match result {
+            Ok(()) => Verdict::Ok.of("files", format!("{named} can be read")),
+            Err(error) => Verdict::Failed
+                .of("files", format!("cannot use {named}: {error}; correct the path or the file")),
+        }
+    };
+    let mut found = Vec::new();
+    if let Some(file) = arguments.module.as_deref() {
+        found.push(finding("--module", file, std::fs::read(file).map(drop)));
+    }
+    if let Some(file) = arguments.reset_root_password_from.as_deref() {
+        let read = RootPassword::replacement(file).map(drop);
+        found.push(finding("--reset-root-password-from", file, read));
+    }
+    found
+}
+
 /// Returns the frontends to ask: those that the operator names, or else this one if it runs.
 fn endpoints(arguments: &Arguments, config: &Config) -> Vec<String> {
     let runs = quorate::server::user(&config.meta_dir).is_ok_and(|user| user.is_some());
-    if !arguments.endpoints.is_empty() || !runs {
-        return arguments.endpoints.clone();
+    let named: Vec<_> = arguments.endpoints.iter().filter(|one| !one.is_empty()).cloned().collect();
+    if !named.is_empty() || !runs {
+        return named;
     }
     let (host, port) = (&config.frontend_address, config.rpc_port);
     let has_tls = arguments.login.ca_file.is_some() || arguments.login.cert_file.is_some();

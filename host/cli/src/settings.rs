@@ -1,14 +1,16 @@
 //! The settings of a frontend, from a file, the environment and the command line.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
 use quorate::config::reader::{self, Entry};
-use quorate::config::{self, Settings};
+use quorate::config::{self, Setting, Settings};
 
 /// The variables with the folder of an installation, which only the start scripts set.
 const HOMES: [&str; 2] = ["QUORATE_HOME", "STARROCKS_HOME"];
+/// The names in a file that StarRocks' start scripts turn into variables.
+const FOLDERS: [&str; 2] = ["LOG_DIR", "PID_DIR"];
 
 #[derive(Args)]
 pub struct Source {
@@ -38,14 +40,20 @@ impl Source {
             unexplained.retain(|(name, _)| !text.contains(&format!("${{{name}}}")));
             let unusable = lines_for_scripts(&name, &text);
             set.retain(|_, setting| !unusable.contains(&setting.source_name));
-            config::expand(&mut set, variable)?;
-            if let (Some(meant), Some(earlier)) = (set.get("meta_dir"), self.earlier_meta_dir()) {
-                config::check_meta_dir(meant, &earlier)?;
+            let folders = folders(&text);
+            config::expand(&mut set, |name| variable_beside(&folders, name))?;
+            if let Some(meant) = set.get("meta_dir")
+                && !overrides.contains_key("meta_dir")
+            {
+                let remarked = || config::remarked_meta_dir(Path::new(&meant.value));
+                if let Some(earlier) = self.earlier_meta_dir().or_else(remarked) {
+                    config::check_meta_dir(meant, &earlier)?;
+                }
             }
             settings.extend(set);
         }
-        warnings.extend(config::check_environment(&unexplained)?);
         settings.extend(overrides);
+        warnings.extend(config::check_environment(&unexplained, &settings)?);
         Ok((settings, warnings))
     }
 
@@ -78,21 +86,57 @@ impl Source {
         if self.overrides().ok()?.contains_key("meta_dir") {
             return None;
         }
+        // A pipe cannot be read again.
+        let file = self.conf.as_ref().filter(|path| path.is_file())?;
         // They refused other encodings, and a byte order mark.
-        let text = std::fs::read_to_string(self.conf.as_ref()?).ok()?;
-        config::earlier_meta_dir(&text, variable).filter(|_| !text.starts_with('\u{feff}'))
+        let text = std::fs::read_to_string(file).ok()?;
+        let folders = folders(&text);
+        let found = config::earlier_meta_dir(&text, |name| variable_beside(&folders, name));
+        found.filter(|_| !text.starts_with('\u{feff}'))
     }
 }
 
-/// Returns the lines, as `file:number`, that put `LOG_DIR` or `PID_DIR` into the home of an
-/// installation, if the program runs without the scripts that name this home.
+/// Returns the values of `LOG_DIR` and `PID_DIR` in a file, which its other lines may use as
+/// variables. Without the start scripts, a variable of the same name wins.
+fn folders(text: &str) -> Settings {
+    let mut folders = Settings::new();
+    for (_, entry) in reader::entries(text) {
+        let Entry::Pair(name, value) = entry else { continue };
+        let needs_variable = value.text.contains(&format!("${{{name}}}"));
+        let variable_wins = needs_variable || (!has_home() && variable(&name).is_some());
+        if !FOLDERS.contains(&name.as_str()) || variable_wins {
+            continue;
+        }
+        let setting = Setting { value: value.text, source_name: String::new() };
+        let mut one = Settings::from([(name, setting)]);
+        if config::expand(&mut one, |name| variable_beside(&folders, name)).is_ok() {
+            folders.extend(one);
+        }
+    }
+    folders
+}
+
+fn variable_beside(folders: &Settings, name: &str) -> Option<String> {
+    folders.get(name).map(|setting| setting.value.clone()).or_else(|| variable(name))
+}
+
+fn has_home() -> bool {
+    HOMES.into_iter().any(|home| variable(home).is_some())
+}
+
+/// Returns the lines, as `file:number`, whose `LOG_DIR` or `PID_DIR` needs a variable that is not
+/// set, if the program runs without the scripts for which these lines are meant.
 fn lines_for_scripts(file: &str, text: &str) -> Vec<String> {
+    let folders = folders(text);
     let line = |(number, entry): (usize, Entry)| {
         let Entry::Pair(name, value) = entry else { return None };
-        let is_unset =
-            |home: &&str| variable(home).is_none() && value.text.contains(&format!("${{{home}}}"));
-        let is_unusable =
-            ["LOG_DIR", "PID_DIR"].contains(&name.as_str()) && HOMES.iter().any(is_unset);
+        let is_unset = |after_sign: &str| {
+            let mut words = after_sign.trim_start_matches('{').split(['}', '/']);
+            let used = words.next().unwrap_or_default();
+            variable_beside(&folders, used).is_none() && (HOMES.contains(&used) || !has_home())
+        };
+        let mut used = value.text.split("${").skip(1).chain(value.text.strip_prefix('$'));
+        let is_unusable = FOLDERS.contains(&name.as_str()) && used.any(is_unset);
         is_unusable.then(|| format!("{file}:{number}"))
     };
     reader::entries(text).into_iter().filter_map(line).collect()

@@ -44,17 +44,24 @@ pub struct Arguments {
     host_type: Option<String>,
     /// Component file of the first module of a new cluster (default: the catalog)
     #[arg(long)]
-    module: Option<PathBuf>,
+    pub module: Option<PathBuf>,
     /// File whose first line becomes the password of root, if the old one was forgotten; needs a
     /// leader, and must be given for one start only
     #[arg(long, value_name = "FILE")]
-    reset_root_password_from: Option<PathBuf>,
+    pub reset_root_password_from: Option<PathBuf>,
     /// Stop when standard input is closed
     #[arg(long, hide = true)]
     stop_with_stdin: bool,
     /// Report the progress of the start on standard input, a socket to the parent process
     #[arg(long, hide = true, conflicts_with_all = ["stop_with_stdin", "daemon"])]
     pub started_as_daemon: bool,
+}
+
+impl Arguments {
+    /// Returns whether a first start joins through helpers.
+    pub fn joins(&self) -> bool {
+        self.helper.iter().any(|helper| !helper.is_empty())
+    }
 }
 
 /// Tokens that signals cancel. `stop` begins an orderly stop. `hurry` shortens the time that
@@ -206,7 +213,8 @@ fn root_password(
 /// Returns the configuration of a start, and warnings about it. Checks each file that it names.
 pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
     let (config, mut warnings) = settings(arguments)?;
-    warnings.extend(quorate::server::check_files(&config).map_err(Exit::usage)?);
+    let joins = arguments.joins();
+    warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
     inside::check(&config).map_err(Exit::usage)?;
     // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
     if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {

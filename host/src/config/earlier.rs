@@ -34,6 +34,21 @@ pub fn earlier_meta_dir(
     Some(PathBuf::from(text(&settings, KEY))).filter(|path| has_data(path))
 }
 
+/// Returns a folder with data that has the name of an empty `meta_dir` and a remark. It is left
+/// behind if the operator removes the remark from the file.
+pub fn remarked_meta_dir(meta_dir: &Path) -> Option<PathBuf> {
+    let meant = std::path::absolute(meta_dir).ok().filter(|path| !has_data(path))?;
+    let name = meant.file_name()?.to_str()?;
+    let has_remark = |path: &PathBuf| {
+        let rest = path.file_name().and_then(|found| found.to_str()?.strip_prefix(name));
+        rest.is_some_and(|rest| {
+            rest.starts_with(char::is_whitespace) && rest.trim_start().starts_with('#')
+        })
+    };
+    let beside = std::fs::read_dir(meant.parent()?).ok()?.flatten().map(|entry| entry.path());
+    beside.filter(has_remark).find(|path| has_data(path))
+}
+
 /// Checks that the data directory of a file's setting is the one that [`earlier_meta_dir`] found.
 ///
 /// # Errors

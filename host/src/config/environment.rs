@@ -28,14 +28,17 @@ pub fn from_environment(variables: impl Iterator<Item = (String, String)>) -> Se
 }
 
 /// Returns warnings about the variables that [`from_environment`] ignores and that resemble a key.
+/// `settings` are those of all sources.
 ///
 /// # Errors
 /// If one of them was probably meant to protect something.
-pub fn check_environment(variables: &[(String, String)]) -> Result<Vec<String>, ConfigError> {
-    let settings = from_environment(variables.iter().cloned());
+pub fn check_environment(
+    variables: &[(String, String)],
+    settings: &Settings,
+) -> Result<Vec<String>, ConfigError> {
     let all = variables.iter().cloned().filter_map(ours);
     let unused = all.filter(|(name, _)| local_key(name).is_none());
-    let judge = |(name, setting): (String, Setting)| names::unused(&name, &setting, &settings);
+    let judge = |(name, setting): (String, Setting)| names::unused(&name, &setting, settings);
     unused.map(judge).filter_map(Result::transpose).collect()
 }
 

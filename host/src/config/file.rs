@@ -27,7 +27,7 @@ pub fn parse(name: &str, text: &str) -> Result<(Settings, Vec<String>), ConfigEr
         let (key, of_script) = (key.map(|key| key.name), key_of_script(&written));
         let counts = |doubt: &Doubt| match doubt {
             Doubt::Remark => false,
-            Doubt::Quote if !is_of_script(&written) => true,
+            Doubt::Quote if !is_of_script(&written) && value.text.starts_with('"') => true,
             _ => key.or(of_script).is_some(),
         };
         if let Some(doubt) = value.doubt.filter(counts) {
@@ -160,6 +160,13 @@ mod tests {
         let (settings, warnings) = parse("fe.conf", "JAVA_OPTS = -X=1\nsome_key = 1").unwrap();
         assert!(settings.is_empty());
         assert_eq!(warnings, ["fe.conf:2: unknown key 'some_key' is ignored"]);
+    }
+
+    #[test]
+    fn a_line_for_another_program_that_asks_for_no_protection_only_warns() {
+        for line in ["some_key = 'a' b", "ssl_force_secure_transport = FALSE", "ssl_dir ="] {
+            assert_eq!(parse("fe.conf", line).unwrap().1.len(), 1, "{line}");
+        }
     }
 
     #[test]

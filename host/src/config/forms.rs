@@ -67,8 +67,11 @@ fn directives(filter: &str) -> Option<Vec<String>> {
     if filter.contains('[') {
         return Some(vec![filter.to_owned()]);
     }
+    // Beside a level, any word may be the name of a library.
+    let has_level = filter.split([',', ';']).any(|part| level(part).is_some());
     let is_part = |word: &str| {
-        !word.contains(' ') && (word.contains("::") || ["quorate", "openraft"].contains(&word))
+        !word.contains(' ')
+            && (has_level || word.contains("::") || ["quorate", "openraft"].contains(&word))
     };
     let directive = |part: &str| match part.split_once('=') {
         Some((target, word)) => Some(format!("{}={}", target.trim(), level(word)?)),
@@ -98,11 +101,16 @@ pub(super) fn path_advice(path: &str) -> Option<&'static str> {
         return None;
     }
     let quotes = ['"', '\'', '`', '“', '”', '‘', '’'];
-    let has_remark = ["# ", " ;", "; ", " //"].iter().any(|sign| path.contains(sign));
+    let signs = ["# ", " ;", "\t;", "; ", " //", " /*", " -- "];
+    let has_remark = signs.iter().any(|sign| path.contains(sign));
     if path.starts_with('~') {
         Some("~ is not replaced; write the whole path, or ${HOME} in a file")
     } else if path.starts_with(['$', '%']) || path.contains("/$") || path.contains("${") {
         Some("only ${NAME} in a file is replaced by a variable; write that, or the whole path")
+    } else if path.starts_with('=') {
+        Some("it begins with a second sign; write key = value")
+    } else if path.contains("://") {
+        Some("it is a URL; write a path of this machine")
     } else if path.starts_with(quotes) || path.ends_with(quotes) {
         Some("a quote is left in it; put the whole path between two quotes, or use none")
     } else if path.ends_with([';', ',', '\\']) {
@@ -143,7 +151,7 @@ mod tests {
         for value in ["INFO", "info,openraft=warn", LOG_LEVEL] {
             assert_eq!(log_filter(value).as_deref(), Some(LOG_LEVEL));
         }
-        for value in ["error", "info,openraft=debug", "quorate::raft"] {
+        for value in ["error", "info,openraft=debug", "quorate::raft", "error,h2"] {
             assert_eq!(log_filter(value).as_deref(), Some(value));
         }
         for value in ["verbose", "INFO # was DEBUG", "quorate=loud"] {
@@ -154,6 +162,9 @@ mod tests {
     #[test]
     fn a_path_with_signs_of_a_shell_is_not_taken() {
         for path in ["~/m", "$HOME/m", "/d/$USER/m", "'/d'/m", "/d/m;", "/d/m# x", "/d/m // x"] {
+            assert!(path_advice(path).is_some(), "{path}");
+        }
+        for path in ["= m", "file:///m", "m\t;x", "m -- x", "m /* x */"] {
             assert!(path_advice(path).is_some(), "{path}");
         }
         for path in ["", "meta", "/a$b/it's/m#1", "/my disk/m~"] {

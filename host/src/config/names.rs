@@ -47,7 +47,7 @@ pub(super) fn key(name: &str) -> Option<&'static Key> {
     KEYS.iter().find(|key| key.aliases.iter().chain([&key.name]).any(|one| letters(one) == name))
 }
 
-/// Judges a name that sets nothing on a frontend, beside the `settings` of the same source. Returns
+/// Judges a name that sets nothing on a frontend, beside the `settings` that are known. Returns
 /// the warning about it, which is `None` if it resembles no key. Shows no value, which may be a
 /// secret.
 ///
@@ -73,7 +73,8 @@ pub(super) fn unused(
     let is_foreign = |(right, others): &(&str, &[&str])| {
         !settings.contains_key(*right) && others.iter().any(|other| letters(other) == letters(name))
     };
-    let foreign = FOREIGN.into_iter().find(is_foreign).map(|(right, _)| right);
+    let is_on = !["", "false", "off"].contains(&setting.value.to_ascii_lowercase().as_str());
+    let foreign = FOREIGN.into_iter().find(is_foreign).filter(|_| is_on).map(|(right, _)| right);
     match near.or(foreign) {
         Some(right) if PROTECTING.contains(&right) => Err(stop(format!(
             "unknown key '{name}'; did you mean {right}? That key protects something, so correct \

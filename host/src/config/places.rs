@@ -9,7 +9,11 @@ use super::{Config, ConfigError, Key, Setting, forms};
 pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError> {
     let Setting { value, source_name } = setting;
     let is_path = key.name.ends_with("_dir") || key.name.ends_with("_file");
-    let Some(advice) = is_path.then(|| forms::path_advice(value)).flatten() else { return Ok(()) };
+    let advice = match key.name {
+        "meta_dir" if value.is_empty() => Some("a frontend needs a folder; name one"),
+        _ => is_path.then(|| forms::path_advice(value)).flatten(),
+    };
+    let Some(advice) = advice else { return Ok(()) };
     let mut message = format!("{} is '{value}', but {advice}", key.name);
     if has_data(Path::new(value)) {
         let folder = for_shell(Path::new(value));

@@ -4,6 +4,7 @@ use super::*;
 #[test]
 fn a_value_that_does_not_fit_its_key_is_named_with_key_and_source() {
     for (key, value) in [
+        ("meta_dir", ""),
         ("http_port", "x"),
         ("http_port", "0"),
         ("http_port", "70000"),
@@ -88,10 +89,14 @@ fn variables_of_kubernetes_are_passed_over_and_a_slip_in_a_protecting_one_is_not
         variable("SERVICE_HOST", "10.0.0.1"),
         variable("PASSWORD", "secret"),
     ];
-    assert_eq!(check_environment(&services), Ok(Vec::new()));
+    assert_eq!(check_environment(&services, &Settings::new()), Ok(Vec::new()));
     assert!(from_environment(services.into_iter()).is_empty());
     for name in ["ROOT_PASWORD_FILE", "ROOT_PASSWORD"] {
-        let error = check_environment(&[variable(name, "secret")]).unwrap_err().to_string();
+        let error = check_environment(&[variable(name, "secret")], &Settings::new());
+        let error = error.unwrap_err().to_string();
         assert!(error.contains("root_password_file") && !error.contains("secret"), "{error}");
     }
+    // As in `--set meta_dir=$QUORATE_DATA_DIR`.
+    let own = check_environment(&[variable("DATA_DIR", "/m")], &settings(&[("meta_dir", "/m")]));
+    assert_eq!(own, Ok(Vec::new()));
 }

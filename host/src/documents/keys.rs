@@ -99,7 +99,7 @@ pub(super) fn taken(
         Some(Doubt::Remark) if !is_secret => {}
         Some(doubt @ (Doubt::Quote | Doubt::Backslash)) if is_secret => {
             let advice = doubt.advice();
-            warnings.push(format!("the secret in line {number} is taken as it is, but {advice}"));
+            warnings.push(format!("the secret in line {number} is taken as it is; it {advice}"));
         }
         Some(doubt) => return Err(format!("the value in line {number} {}", doubt.advice())),
     }

@@ -51,9 +51,9 @@ impl Verdict {
     }
 }
 
-/// Checks the files, ports and machine of a frontend. Blocks.
-pub fn examine(config: &Config) -> Vec<Finding> {
-    let mut found = files(config);
+/// Checks the files, ports and machine of a frontend, which `joins` if it has helpers. Blocks.
+pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
+    let mut found = files(config, joins);
     found.extend(secrets(config));
     found.extend(certificates(config));
     found.extend(folders(config));
@@ -64,9 +64,9 @@ pub fn examine(config: &Config) -> Vec<Finding> {
 }
 
 /// Makes the checks of a start.
-fn files(config: &Config) -> Vec<Finding> {
+fn files(config: &Config, joins: bool) -> Vec<Finding> {
     let (mut found, places) = (Vec::new(), config.own_places());
-    for (key, result) in preflight::checks(config) {
+    for (key, result) in preflight::checks(config, joins) {
         match result {
             Err(error) => found.push(Verdict::Failed.of("files", error.to_string())),
             Ok(warnings) if warnings.is_empty() => {

@@ -1,6 +1,7 @@
 //! Reads each file that a configuration names, so that a mistake in one stops the start and does
 //! not reach the clients. Creates nothing. All functions block.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use super::root_password;
@@ -9,12 +10,13 @@ use crate::config::{Config, ConfigError, has_data, text};
 use crate::documents::{EngineKeys, Stores};
 use crate::security::Tls;
 
-/// Checks the files of a configuration. Returns warnings about them.
+/// Checks the files of a configuration. Returns warnings about them. `joins` is true if the start
+/// has helpers.
 ///
 /// # Errors
 /// The first file that cannot be used.
-pub fn check_files(config: &Config) -> Result<Vec<String>, ConfigError> {
-    let all = checks(config).into_iter().map(|(_, result)| result);
+pub fn check_files(config: &Config, joins: bool) -> Result<Vec<String>, ConfigError> {
+    let all = checks(config, joins).into_iter().map(|(_, result)| result);
     Ok(all.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
@@ -22,32 +24,50 @@ pub fn check_files(config: &Config) -> Result<Vec<String>, ConfigError> {
 type Checked = Result<Vec<String>, ConfigError>;
 
 /// Returns the result for each key that names files.
-pub(super) fn checks(config: &Config) -> Vec<(&'static str, Checked)> {
+pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked)> {
     let of_key = |key: &'static str, result: Result<Vec<String>, String>| {
         let source_name = config.source_of(key).to_owned();
         (key, result.map_err(|message| ConfigError { source_name, message, transient: false }))
     };
+    // Files with keys are read at each use, so another program may bring them after the start.
+    let of_keys = |key: &'static str, file: Option<&Path>, result: Result<Vec<String>, String>| {
+        let absent = file.filter(|file| matches!(file.try_exists(), Ok(false)));
+        let warning = absent.map(|file| {
+            format!(
+                "{}: {key} {} does not exist, so requests that need its keys fail; create it, or \
+                 correct the path",
+                config.source_of(key),
+                file.display()
+            )
+        });
+        of_key(key, warning.map_or(result, |warning| Ok(vec![warning])))
+    };
+    let storage = config.storage_keys_file.as_deref();
+    let engines = config.engine_keys_file.as_deref();
     vec![
-        of_key("root_password_file", first_password(config)),
-        of_key("storage_keys_file", Stores::of_frontend(config).check_keys()),
-        of_key("engine_keys_file", EngineKeys::check(config.engine_keys_file.as_deref())),
+        of_key("root_password_file", first_password(config, joins)),
+        of_keys("storage_keys_file", storage, Stores::of_frontend(config).check_keys()),
+        of_keys("engine_keys_file", engines, EngineKeys::check(engines)),
         ("tls_dir", Tls::new(config).map(|_| Vec::new())),
     ]
 }
 
-/// Checks the first password of `root`. After the first start the file may be gone.
-fn first_password(config: &Config) -> Result<Vec<String>, String> {
+/// Checks the first password of `root`. Once the cluster exists, the file may be gone.
+fn first_password(config: &Config, joins: bool) -> Result<Vec<String>, String> {
     let Some(file) = &config.root_password_file else { return Ok(Vec::new()) };
     let named = format!("root_password_file {}", file.display());
-    match root_password::read(file) {
-        Ok(password) if password.contains(" #") || password.starts_with(['"', '\'']) => {
+    match root_password::peek(file) {
+        Ok(Some(password)) if password.contains(" #") || password.starts_with(['"', '\'']) => {
             Ok(vec![format!("{named}: all of line 1 is the password, with any quotes and #")])
         }
         Ok(_) => Ok(Vec::new()),
-        Err(error) if has_data(&config.meta_dir) => Ok(vec![format!(
-            "cannot use {named}: {error}. If root has a password, remove the key; if not, clients \
-             wait until the file is right"
+        Err(error) if joins || has_data(&config.meta_dir) => Ok(vec![format!(
+            "cannot use {named}: {error}. If root has a password, remove the key; if not, write \
+             one into the file"
         )]),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(format!(
+            "cannot use {named}: {error}; write the first password of root into this file"
+        )),
         Err(error) => Err(format!("cannot use {named}: {error}")),
     }
 }

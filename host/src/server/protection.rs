@@ -10,10 +10,12 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::root_password::RootPassword;
+use super::root_password::{self, RootPassword};
 use super::tasks::Tasks;
+use super::{StartError, StartOptions};
 use crate::cluster::Cluster;
 use crate::cluster::membership::bootstrap::FOUNDER;
+use crate::config::ConfigError;
 
 /// Maximum time that clients wait if no leader answers, or if this frontend cannot apply entries.
 /// After it, the state as it is decides, so that a cluster without a password can be read without a
@@ -23,6 +25,26 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(20);
+
+/// Ends a start that must give `root` its first password and cannot, because all clients would wait
+/// for it. Only a leader can tell that `root` still has none.
+pub(super) async fn check(options: &StartOptions, cluster: &Cluster) -> Result<(), StartError> {
+    let is_first = options.root_password.as_ref().is_some_and(|password| !password.replaces());
+    let file = options.config.root_password_file.as_deref();
+    let Some(file) = file.filter(|_| is_first && state(cluster).1) else { return Ok(()) };
+    let Err(error) = root_password::peek(file) else { return Ok(()) };
+    let is_recent = cluster.catch_up_until(Instant::now() + LEADER_TIMEOUT).await.is_ok();
+    if !is_recent || state(cluster) != (true, true) {
+        return Ok(());
+    }
+    let message = format!(
+        "root has no password, and root_password_file {} cannot be used: {error}; write a password \
+         into the file, or remove the key to leave the cluster open",
+        file.display()
+    );
+    let source_name = options.config.source_of("root_password_file").to_owned();
+    Err(ConfigError { source_name, message, transient: false }.into())
+}
 
 /// Returns a token that is cancelled when statements of clients may be served. With
 /// `initial_members` that also needs the first module, before which a founding may be given up.

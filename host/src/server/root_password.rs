@@ -6,7 +6,7 @@
 //! a command of the frontend itself, so it needs a leader and holds on all frontends.
 
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -118,8 +118,13 @@ impl RootPassword {
     }
 }
 
+/// Reads the password to check it. Returns `None` for a pipe, which can be read only once.
+pub(super) fn peek(file: &Path) -> io::Result<Option<String>> {
+    if file.metadata()?.file_type().is_fifo() { Ok(None) } else { read(file).map(Some) }
+}
+
 /// Reads the password in the first line of a file. Warns if other users can read the file.
-pub(super) fn read(file: &Path) -> io::Result<String> {
+fn read(file: &Path) -> io::Result<String> {
     if file.metadata()?.permissions().mode() & 0o004 != 0 {
         tracing::warn!("every user of this machine can read the password in {}", file.display());
     }

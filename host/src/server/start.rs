@@ -34,7 +34,7 @@ use super::{RequiredAction, SetLogLevel, StartError, engine};
 use crate::cluster::membership::initial::further::give_back_vote;
 use crate::cluster::membership::peer_access::PeerAccess;
 use crate::cluster::membership::redial::Redial;
-use crate::cluster::membership::standing::Expelled;
+use crate::cluster::membership::standing::{Expelled, Expulsion};
 use crate::cluster::{Cluster, Environment, Health, VERSION};
 use crate::config::{Config, DynamicConfig, ElectionProfile, Port};
 use crate::documents::Stores;
@@ -161,10 +161,10 @@ impl Frontend {
 
         let stop_peers = CancellationToken::new();
         let access = serve_peers(&assembly, listeners.edit_log, &limits, &tls, &stop_peers);
-        if let Err(expulsion) = assembly.admit().await {
+        if let Err(error) = may_serve(assembly.admit().await, &options, &assembly.cluster).await {
             assembly.cluster.node().shutdown().await;
             stop_peers.cancel();
-            return Err(expulsion.into());
+            return Err(error);
         }
 
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
@@ -297,6 +297,16 @@ impl Frontend {
         drop(self.directory);
         drop(self.pid_file);
     }
+}
+
+/// Checks that a frontend which the others have admitted can let clients in.
+async fn may_serve(
+    admitted: Result<(), Expulsion>,
+    options: &StartOptions,
+    cluster: &Cluster,
+) -> Result<(), StartError> {
+    admitted?;
+    protection::check(options, cluster).await
 }
 
 /// Returns the source of backups, and adds the task that takes them on a schedule.

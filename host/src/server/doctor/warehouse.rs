@@ -25,7 +25,9 @@ pub async fn check_warehouse(config: &Config, url: &str) -> Finding {
 }
 
 async fn probe(stores: &Stores, url: &str) -> Result<(), String> {
-    let folder = Location::parse(url).map_err(|failure| failure.message)?;
+    let folder = Location::parse(url).map_err(|failure| {
+        format!("{}; write a URL such as s3://bucket/lake or file:///data/lake", failure.message)
+    })?;
     if folder.scheme() == Scheme::File && !Path::new(folder.path()).is_dir() {
         return Err("there is no such folder on this machine; create or mount it".to_owned());
     }
