@@ -58,6 +58,16 @@ impl Endpoints {
         self.endpoints.iter().map(String::as_str).filter(|address| !address.is_empty())
     }
 
+    /// Returns the endpoints for a command that uses all of them. Fails if there is none.
+    pub fn listed(&self) -> Result<Vec<String>, Exit> {
+        let listed: Vec<_> = self.addresses().map(str::to_owned).collect();
+        if listed.is_empty() {
+            let error = anyhow!("name a frontend in --endpoints or QUORATE_ENDPOINTS");
+            return Err(Exit::usage(error));
+        }
+        Ok(listed)
+    }
+
     /// Connects to the first endpoint that answers.
     pub async fn connect(&self) -> Result<Client, Exit> {
         let connector = self.login.connector().await?;

@@ -19,7 +19,7 @@ struct Results<'a> {
     /// The version of this program.
     version: &'a str,
     workload: Kind,
-    endpoints: &'a [String],
+    endpoints: Vec<&'a str>,
     writes_percent: u8,
     warm_up_seconds: u32,
     /// The settings of the workload `kv`.
@@ -42,7 +42,7 @@ pub fn tell(arguments: &Arguments, report: &Report) -> anyhow::Result<()> {
     let results = Results {
         version: env!("CARGO_PKG_VERSION"),
         workload: arguments.workload,
-        endpoints: &arguments.endpoints.endpoints,
+        endpoints: arguments.endpoints.addresses().collect(),
         writes_percent: arguments.writes,
         warm_up_seconds: arguments.warm_up,
         kv: matches!(arguments.workload, Kind::Kv).then_some(&arguments.kv),

@@ -15,6 +15,7 @@ pub const PARALLEL: usize = 64;
 
 pub struct Site {
     endpoints: Endpoints,
+    addresses: Vec<String>,
     pub connector: Connector,
     /// The name of the database, namespace or range of keys of this run.
     pub name: String,
@@ -23,14 +24,15 @@ pub struct Site {
 impl Site {
     /// Reads the login. Connects to nothing yet.
     pub async fn open(endpoints: &Endpoints) -> Result<Self, Exit> {
+        let addresses = endpoints.listed()?;
         let connector = endpoints.login.connector().await?;
         let name = format!("bench_{:08x}", rand::random::<u32>());
-        Ok(Self { endpoints: endpoints.clone(), connector, name })
+        Ok(Self { endpoints: endpoints.clone(), addresses, connector, name })
     }
 
     /// Returns the gRPC addresses of the frontends.
     pub fn addresses(&self) -> &[String] {
-        &self.endpoints.endpoints
+        &self.addresses
     }
 
     /// Connects to the first frontend that answers.

@@ -80,9 +80,10 @@ pub fn failure(status: &Status) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use clap::{Arg, CommandFactory};
+    use clap::{Arg, Args, Command, CommandFactory, FromArgMatches};
 
     use super::*;
+    use crate::client::Endpoints;
 
     #[test]
     fn endpoints_are_read_as_people_type_them() {
@@ -101,6 +102,17 @@ mod tests {
         for typed in ["fe1:", "fe1:x", "fe1:70000", "a b", "a;b", "mysql://a", "a/v1", "[a]"] {
             assert!(parse(typed).is_err(), "{typed}");
         }
+    }
+
+    #[test]
+    fn empty_places_of_a_list_name_no_frontend() {
+        let listed = |text: &str| {
+            let command = Endpoints::augment_args(Command::new("test"));
+            let found = command.get_matches_from(["test", "--endpoints", text]);
+            Endpoints::from_arg_matches(&found).unwrap().listed().ok()
+        };
+        assert_eq!(listed(",fe1, ,fe2:1,").unwrap(), ["fe1:9020", "fe2:1"]);
+        assert_eq!(listed(","), None);
     }
 
     #[test]

@@ -70,7 +70,7 @@ impl Follower {
     }
 
     pub async fn run(mut self) -> Result<(), Exit> {
-        let endpoints = self.arguments.endpoints.endpoints.clone();
+        let endpoints = self.arguments.endpoints.listed()?;
         let retry = Duration::from_secs(self.arguments.retry.into());
         let mut pause = PAUSE;
         loop {
