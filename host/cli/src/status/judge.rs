@@ -9,6 +9,9 @@ use serde::Serialize;
 const LAG_MS_MAX: u64 = 2000;
 /// The number of entries that it may lack. A new leader does not know the age of old entries.
 const LAG_ENTRIES_MAX: u64 = 5000;
+/// The beginnings of those parts of `ErrMsg` that say where a frontend runs. It serves and votes
+/// all the same, so they are notes.
+const PLACEMENTS: [&str; 2] = ["on the same machine as ", "http_port is "];
 
 /// The answer of one endpoint to `SHOW FRONTENDS`.
 #[derive(Clone, Default)]
@@ -108,6 +111,12 @@ impl Frontend {
         if self.role == Role::Observer { self.votes } else { self.alive && !self.votes }
     }
 
+    /// Returns the parts of `ErrMsg` that are notes, and those that are problems.
+    fn messages(&self) -> (Vec<&str>, Vec<&str>) {
+        let parts = self.problem.iter().flat_map(|text| text.split("; "));
+        parts.partition(|part| PLACEMENTS.iter().any(|start| part.starts_with(*start)))
+    }
+
     /// Returns the reason why the cluster cannot count on this frontend.
     fn trouble(&self) -> Option<String> {
         let lags = self.lag_ms > Some(LAG_MS_MAX) || self.lag_entries > Some(LAG_ENTRIES_MAX);
@@ -117,7 +126,9 @@ impl Frontend {
             (self.is_changing(), "its vote is being given or taken"),
         ];
         let found = found.into_iter().find(|(holds, _)| *holds);
-        self.problem.clone().or_else(|| found.map(|(_, text)| text.to_owned()))
+        let (_, problems) = self.messages();
+        let told = (!problems.is_empty()).then(|| problems.join("; "));
+        told.or_else(|| found.map(|(_, text)| text.to_owned()))
     }
 
     fn is_healthy_voter(&self) -> bool {
@@ -229,6 +240,10 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
         problem: one.trouble(),
         ..one.clone()
     };
+    let mut notes = view.notes.clone();
+    for one in &view.frontends {
+        notes.extend(one.messages().0.iter().map(|note| format!("{}: {note}", one.address())));
+    }
     Ok(Report {
         state,
         cluster_id: view.cluster.clone(),
@@ -242,7 +257,7 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
         module: leader.into_iter().chain(&view.frontends).find_map(|one| one.module.clone()),
         frontends: view.frontends.iter().map(judged).collect(),
         problems,
-        notes: view.notes.clone(),
+        notes,
         can_stop: can_stop.transpose()?,
     })
 }
@@ -305,6 +320,22 @@ mod tests {
             assert_eq!(state(&view), State::Degraded);
             assert!(!may_stop(&view, &["fe1"]) && may_stop(&view, &["fe2"]));
         }
+    }
+
+    #[test]
+    fn a_shared_machine_is_a_note_and_hides_no_problem() {
+        let shared = "on the same machine as fe0.test:9010";
+        let mut view = cluster(3);
+        view.frontends[2].problem = Some(format!("http_port is 1, but fe0 uses 2; {shared}"));
+        let found = report(std::slice::from_ref(&view), &[]).unwrap();
+        assert_eq!((found.state, found.healthy_voters), (State::Healthy, 3));
+        assert_eq!(found.notes[1], format!("fe2.test:9010: {shared}"));
+        assert!(may_stop(&view, &["fe1"]));
+
+        view.frontends[2].problem = Some(format!("ill; see the log; {shared}"));
+        let found = report(std::slice::from_ref(&view), &[]).unwrap();
+        assert_eq!(found.frontends[2].problem.as_deref(), Some("ill; see the log"));
+        assert!(!may_stop(&view, &["fe1"]));
     }
 
     #[test]
