@@ -148,6 +148,11 @@ fn a_graceful_stop_of_a_leader_hands_over_and_lets_statements_end_while_probes_s
             (port != leader.edit_log_port().to_string()).then_some(())
         });
         other.mariadb().ok("CREATE DATABASE meanwhile");
+        eventually("the others know that it stops", || {
+            let shown = other.mariadb().run("SHOW FRONTENDS").ok()?;
+            let port = shown.cell(("ErrMsg", "shutting down"), "EditLogPort")?;
+            (port == leader.edit_log_port().to_string()).then_some(())
+        });
         assert!(!running.is_finished(), "the statement still runs");
         stopping.join().expect("the stopping thread does not panic").expect(0, &["stopped"]);
     });

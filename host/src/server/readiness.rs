@@ -13,32 +13,29 @@ pub(super) struct Readiness {
     health: Health,
     /// Cancelled when the servers for statements let clients in.
     protected: CancellationToken,
-    /// Cancelled when the frontend begins to stop.
-    leaving: CancellationToken,
 }
 
 impl Readiness {
     pub fn new(health: &Health, protected: &CancellationToken) -> Self {
-        let leaving = CancellationToken::new();
-        Self { health: health.clone(), protected: protected.clone(), leaving }
+        Self { health: health.clone(), protected: protected.clone() }
     }
 
     /// Makes the frontend not ready for good.
     pub fn leave(&self) {
-        self.leaving.cancel();
+        self.health.leave();
     }
 
     /// Returns whether the frontend has begun to stop.
     pub fn is_leaving(&self) -> bool {
-        self.leaving.is_cancelled()
+        self.health.status().is_leaving
     }
 
     /// Returns the reason why the frontend is not ready, if there is one. Details follow a colon.
     pub fn problem(&self) -> Option<String> {
-        if self.is_leaving() {
+        let status = self.health.status();
+        if status.is_leaving {
             return Some("shutting down".to_owned());
         }
-        let status = self.health.status();
         if !status.stalled.is_empty() {
             return Some(format!("does not apply entries: {}", status.stalled));
         }

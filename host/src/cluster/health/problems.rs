@@ -87,6 +87,9 @@ pub(in crate::cluster) fn problems(
         Err(problem) => return vec![problem.clone()],
     };
     let mut found = Vec::new();
+    if status.is_leaving {
+        found.push("shutting down".to_owned());
+    }
     if !status.stalled.is_empty() {
         found.push(status.stalled.clone());
     }
@@ -192,6 +195,13 @@ mod tests {
         for at in 0..3 {
             assert_eq!(told(&asked, at, &RULES), "");
         }
+    }
+
+    #[test]
+    fn a_frontend_that_stops_says_so_while_it_still_answers() {
+        let mut asked = cluster();
+        status(&mut asked, 2).is_leaving = true;
+        assert_eq!(told(&asked, 2, &RULES), "shutting down");
     }
 
     #[test]

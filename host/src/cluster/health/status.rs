@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -78,6 +79,7 @@ struct Inner {
     address: Arc<AddressRecord>,
     documents: Documents,
     last_seen: LastSeen,
+    is_leaving: AtomicBool,
 }
 
 impl Health {
@@ -88,8 +90,14 @@ impl Health {
         address: Arc<AddressRecord>,
         documents: Documents,
     ) -> Self {
-        let last_seen = LastSeen::default();
-        Self { inner: Arc::new(Inner { cluster, commits, address, documents, last_seen }) }
+        let (last_seen, is_leaving) = (LastSeen::default(), AtomicBool::new(false));
+        let inner = Inner { cluster, commits, address, documents, last_seen, is_leaving };
+        Self { inner: Arc::new(inner) }
+    }
+
+    /// Reports from now on that this frontend stops.
+    pub fn leave(&self) {
+        self.inner.is_leaving.store(true, Ordering::Release);
     }
 
     /// This frontend's handle to the cluster.
@@ -155,6 +163,7 @@ impl Health {
             node: cluster.identity().node.0,
             contact_problem: cluster.node().contact().problem().unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
+            is_leaving: self.inner.is_leaving.load(Ordering::Acquire),
         }
     }
 
