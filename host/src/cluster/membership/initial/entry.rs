@@ -9,13 +9,14 @@ use tokio::time::{Instant, sleep};
 
 use super::survey::{self, Answer, PATIENT};
 use crate::cluster::Environment;
+use crate::cluster::health::problems::is_loopback;
 use crate::cluster::membership::bootstrap::{self, Asked, Entrant, JoinError, Joined};
 use crate::cluster::membership::lobby::{LISTEN_TIME, Lobby};
 use crate::config::MemberSettings;
 use crate::faults::{Defect, has_defect};
 use crate::proto::cluster::{JoinRequest, SurveyRequest};
 use crate::raft::Dial;
-use crate::types::{Frontend, FrontendKind};
+use crate::types::{Address, Frontend, FrontendKind};
 
 /// Pause between two rounds of questions.
 const ROUND_INTERVAL: Duration = Duration::from_millis(250);
@@ -61,6 +62,7 @@ impl Entry<'_> {
         let members = self.environment.config.get().members.clone();
         let first = members.initial.first();
         let is_first = first.is_some_and(|first| first.is_of(self.frontend));
+        let shared = shared_host(&members.initial);
         let began = Instant::now();
         let mut said: Option<(Instant, String)> = None;
         loop {
@@ -70,6 +72,11 @@ impl Entry<'_> {
                     Err(reason) => format!("{leader}: {reason}"),
                 },
                 Round::Wait(reason) => reason,
+                Round::Empty if shared.is_some() => format!(
+                    "initial_members names the host {} more than once, so no cluster is founded; \
+                     give each initial member an address or a name of its own",
+                    shared.unwrap_or_default()
+                ),
                 Round::Empty => {
                     if is_first
                         && began.elapsed() >= LISTEN_TIME
@@ -188,4 +195,24 @@ fn obstacle(
 /// Returns the message to a frontend whose list is `own` about one whose list is `other`.
 pub(super) fn other_list(other: &str, own: &str) -> String {
     format!("its initial_members are '{other}', not '{own}'; all frontends need the same list")
+}
+
+/// Returns a host that the registry of a new cluster would refuse to take twice. Its founder would
+/// wait for ever, and serve no client who could set `allow_colocated`.
+fn shared_host(initial: &[Address]) -> Option<&str> {
+    let hosts = || initial.iter().map(|member| member.host.as_str());
+    hosts().find(|host| !is_loopback(host) && hosts().filter(|other| other == host).count() > 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_loopback_host_may_have_several_initial_members() {
+        let member = |host: &str, port| Address { host: host.to_owned(), port };
+        assert_eq!(shared_host(&[member("a", 1), member("b", 1)]), None);
+        assert_eq!(shared_host(&[member("127.0.0.1", 1), member("127.0.0.1", 2)]), None);
+        assert_eq!(shared_host(&[member("a", 1), member("b", 1), member("b", 2)]), Some("b"));
+    }
 }
