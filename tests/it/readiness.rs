@@ -106,6 +106,7 @@ fn probes_answer_while_a_frontend_waits_to_join() {
     let mut waiting = Frontend::new(dir.path(), Some(cluster.frontends[0].address()), None);
     waiting.start();
     wait_probe(&waiting, 503, "waiting to join: ");
+    assert_eq!(waiting.get("/readyz").matches("waiting to join").count(), 1);
     assert!(waiting.get("/livez").starts_with("HTTP/1.1 200"));
     assert_eq!(waiting.metric("quorate_ready"), Some(0.0));
     let add = format!("ALTER SYSTEM ADD FOLLOWER \"{}\"", waiting.address());

@@ -84,7 +84,8 @@ fn recover(arguments: Arguments) -> Result<(), Exit> {
     table::print_error(&format!(
         "next: start this frontend as before, at {}. Do not start any other frontend with its old \
          data directory: empty the directory first, then add the frontend again with ALTER SYSTEM \
-         ADD FOLLOWER, and start it with a helper and the join token of that statement",
+         ADD FOLLOWER, and start it with a helper and the join token of that statement. With \
+         initial_members, an empty frontend joins by itself",
         begun.address
     ));
     Ok(())

@@ -300,7 +300,8 @@ fn restored(options: &RestoreOptions) -> Result<(), Exit> {
     }
     table::print_error(&format!(
         "next: start a frontend with meta_dir={} and edit_log_port={}, and add other frontends with \
-         ALTER SYSTEM ADD FOLLOWER; frontends of the old generation cannot join",
+         ALTER SYSTEM ADD FOLLOWER; frontends of the old generation cannot join. With \
+         initial_members, empty frontends join by themselves",
         options.meta_dir.display(),
         options.edit_log_port
     ));

@@ -22,6 +22,11 @@ pub(super) fn reason(error: &io::Error) -> String {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     match (cause, error.kind()) {
         (Some(rustls::Error::InvalidMessage(_)), _) => "the other side does not use TLS".to_owned(),
+        (Some(rustls::Error::AlertReceived(rustls::AlertDescription::AccessDenied)), _) => {
+            "the other side refuses TLS with this one: AccessDenied; check that both have the same \
+             cluster.secret, or certificates of the same CA"
+                .to_owned()
+        }
         (Some(rustls::Error::AlertReceived(alert)), _) => {
             format!("the other side refuses TLS with this one: {alert:?}")
         }

@@ -78,7 +78,7 @@ impl RootPassword {
                 }
                 // A founder needs a moment until it leads.
                 Err(failure) if said.elapsed() >= SAY_INTERVAL => {
-                    tracing::error!("cannot set the password of root yet: {failure}");
+                    report(&failure);
                     said = Instant::now();
                 }
                 Err(_) => {}
@@ -121,6 +121,17 @@ impl RootPassword {
 /// Reads the password to check it. Returns `None` for a pipe, which can be read only once.
 pub(super) fn peek(file: &Path) -> io::Result<Option<String>> {
     if file.metadata()?.file_type().is_fifo() { Ok(None) } else { read(file).map(Some) }
+}
+
+/// Logs a failed attempt. Only a file that cannot be used needs an operator.
+fn report(failure: &Failure) {
+    if failure.code == errors::LAGGING.number {
+        tracing::info!("the password of root is checked when this frontend has caught up");
+    } else if failure.code == errors::UNREADABLE_FILE.number {
+        tracing::error!("cannot set the password of root: {failure}");
+    } else {
+        tracing::warn!("cannot check or set the password of root yet: {failure}");
+    }
 }
 
 /// Reads the password in the first line of a file. Warns if other users can read the file.
