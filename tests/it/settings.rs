@@ -41,16 +41,17 @@ fn a_start_checks_each_file_before_it_creates_anything() {
     ] {
         let set = format!("{key}={}", write(dir.path(), "file", content));
         daemon.start(&["--set", &set]).expect(2, &[key, reason]);
+        daemon.start(&["--set", &format!("{set}.absent")]).expect(2, &[key, "No such file"]);
         assert!(!daemon.meta_dir().exists() && !home.join("fe.out").exists());
     }
-    daemon.start(&["--set", "root_password_file=/no/such/file"]).expect(2, &["No such file"]);
-    assert!(!daemon.meta_dir().exists());
 }
 
 #[test]
-fn keys_may_come_after_the_start_but_the_first_password_may_not() {
+fn keys_may_come_after_a_later_start_but_the_first_password_may_not() {
     let dir = crate::folder();
     let daemon = Daemon::new(dir.path());
+    daemon.started(&[]);
+    daemon.stop(&[]).expect(0, &[]);
     let text = "engine_keys_file = /no/such/file\nstorage_keys_file = /no/such/file";
     let conf = write(dir.path(), "fe.conf", text);
     daemon.start(&["--conf", &conf]).expect(0, &["fe.conf:1", "fe.conf:2", "does not exist"]);

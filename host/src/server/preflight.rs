@@ -29,9 +29,11 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
         let source_name = config.source_of(key).to_owned();
         (key, result.map_err(|message| ConfigError { source_name, message, transient: false }))
     };
-    // Files with keys are read at each use, so another program may bring them after the start.
+    // Files with keys are read at each use. A frontend with data may rely on another program that
+    // brings them after the start.
+    let may_wait = has_data(&config.meta_dir);
     let of_keys = |key: &'static str, file: Option<&Path>, result: Result<Vec<String>, String>| {
-        let absent = file.filter(|file| matches!(file.try_exists(), Ok(false)));
+        let absent = file.filter(|file| may_wait && matches!(file.try_exists(), Ok(false)));
         let warning = absent.map(|file| {
             format!(
                 "{}: {key} {} does not exist, so requests that need its keys fail; create it, or \
