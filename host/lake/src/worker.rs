@@ -40,6 +40,8 @@ const POLL_MIN: Duration = Duration::from_millis(500);
 const POLL_MAX: Duration = Duration::from_secs(16);
 /// Longest time between two reads while a task runs or waits, perhaps for a time.
 const POLL_BUSY_MAX: Duration = Duration::from_secs(4);
+/// Shortest time between two reads while no catalog has ever had a task.
+const POLL_UNUSED_MIN: Duration = Duration::from_secs(4);
 /// Time before a statement is repeated that the cluster has not answered.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Maximum number of attempts to report the end of a task.
@@ -170,6 +172,7 @@ impl Worker {
                 }
             };
             let is_busy = found.as_ref().is_none_or(|found| found.iter().any(Count::has_work));
+            let is_unused = found.as_ref().is_some_and(Vec::is_empty);
             if let Some(found) = found {
                 told = None;
                 (self.parts.tell)(Event::Counts(&found));
@@ -177,6 +180,9 @@ impl Worker {
             }
             pause = (pause * 2).min(if is_busy { POLL_BUSY_MAX } else { POLL_MAX });
             let until = Instant::now() + pause;
+            if is_unused {
+                sleep(POLL_UNUSED_MIN).await;
+            }
             while Instant::now() < until {
                 sleep(POLL_MIN).await;
                 if wakes && cluster.position().is_none_or(|now| Some(now) != position) {
@@ -194,7 +200,8 @@ impl Worker {
             let advice = "the counts of tasks are cut; SET GLOBAL sql_select_limit = DEFAULT";
             return Err(refusal(&Failure::of(errors::TOO_MANY_ROWS, advice)));
         }
-        Ok(found.rows.iter().filter_map(|row| Count::parse(&found, row)).collect())
+        let now_us = self.parts.cluster.wall_clock_us();
+        Ok(found.rows.iter().filter_map(|row| Count::parse(&found, row, now_us)).collect())
     }
 
     /// Reports an error unless it is like the one that was `told` before.

@@ -65,7 +65,7 @@ impl Query {
     /// Returns the result set with these packed rows, and with their number in each.
     pub fn result(self, packed: &[u8]) -> Rows {
         let names = match self {
-            Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes Total",
+            Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes NextMs Total",
             Self::Inventory => "Part Name Type State Location Detail Total",
         };
         let columns: Vec<_> = names.split(' ').map(Column::text).collect();

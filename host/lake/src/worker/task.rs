@@ -156,13 +156,16 @@ pub struct Count {
 
 impl Count {
     /// Returns `None` for a kind that this program does not know.
-    pub(super) fn parse(rows: &Rows, row: &[Value]) -> Option<Self> {
+    pub(super) fn parse(rows: &Rows, row: &[Value], now_us: i64) -> Option<Self> {
+        // `Due` goes by the time of the log, which stands still in an idle cluster.
+        let next_ms = cell(rows, row, "NextMs").and_then(|text| text.parse::<i64>().ok());
+        let has_come = next_ms.is_some_and(|next_ms| next_ms <= now_us / 1000);
         let number = |name| cell(rows, row, name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let kind = cell(rows, row, "Kind")?;
         Some(Self {
             catalog: cell(rows, row, "Catalog")?,
             kind: Kind::ALL.into_iter().find(|known| known.name().eq_ignore_ascii_case(&kind))?,
-            due: number("Due"),
+            due: u64::from(has_come).max(number("Due")),
             running: number("Running"),
             failing: number("Failing"),
             done: number("Done"),

@@ -18,6 +18,11 @@ struct Fake(Mutex<Script>);
 #[derive(Default)]
 struct Script {
     due: Vec<Kind>,
+    /// The time at which an expiry becomes due, in milliseconds. No entry of the log follows.
+    next_ms: Option<i64>,
+    /// True if the log grows all the time.
+    is_changing: bool,
+    position: u64,
     statements: Vec<String>,
     events: Vec<String>,
     /// The error of all statements.
@@ -43,6 +48,9 @@ impl Script {
         self.statements.push(sql.to_owned());
         if let Some(failure) = &self.error {
             return Err(refusal(failure));
+        }
+        if let Some(next_ms) = self.next_ms.filter(|_| sql == COUNTS) {
+            return Ok(rows("Catalog Kind Due NextMs", &[format!("lake expire 0 {next_ms}")]));
         }
         if sql == COUNTS {
             let due: Vec<_> =
@@ -91,7 +99,9 @@ impl Statements for Fake {
 
 impl Cluster for Fake {
     fn position(&self) -> Option<u64> {
-        Some(1)
+        let mut script = self.0.lock();
+        script.position += u64::from(script.is_changing);
+        Some(script.position)
     }
 
     fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
@@ -229,4 +239,19 @@ async fn a_worker_without_work_only_reads_seldom_and_complains_at_most_once() {
         assert_eq!(script.events.len(), events);
     }
     assert!(is_transient(&anyhow!("connection reset")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_whose_time_has_come_since_the_last_entry_of_the_log_is_claimed() {
+    let now_ms = 100 * HOUR_US / 1000;
+    for (next_ms, is_claimed) in [(now_ms, true), (now_ms + 1, false)] {
+        let (script, _) = run(lake(), Script { next_ms: Some(next_ms), ..Script::default() }).await;
+        assert_eq!(script.sent("CLAIM").is_empty(), !is_claimed);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_busy_cluster_without_maintenance_is_seldom_asked() {
+    let (script, _) = run(lake(), Script { is_changing: true, ..Script::default() }).await;
+    assert!(script.statements.len() < 155, "{}", script.statements.len());
 }

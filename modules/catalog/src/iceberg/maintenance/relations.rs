@@ -1,7 +1,7 @@
 //! `quorate.maintenance` and `quorate.maintenance_counts`, and the folders that a clean may enter.
 //!
 //! A relation knows the time of the last entry of the log. So a task whose time has come since is
-//! still shown as scheduled.
+//! still shown as scheduled. Workers find it by `NextMs` and their own clocks.
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
@@ -10,7 +10,7 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use super::health;
-use super::model::{SWITCHES, State, TALLIES, TASKS, Task, Work};
+use super::model::{NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Task, Work};
 use super::queue::{self, control};
 use super::settings::{self, Settings};
 use super::statements::check_worker;
@@ -49,7 +49,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
     ),
     (
         "maintenance_counts",
-        &[("Catalog Kind", Text), ("Due Running Failing Done Failed Files Bytes", Int)],
+        &[("Catalog Kind", Text), ("Due Running Failing Done Failed Files Bytes NextMs", Int)],
         counts,
     ),
     (
@@ -154,7 +154,11 @@ fn counts(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
         let numbers =
             [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
-        Some(names.into_iter().chain(numbers.map(int)).collect())
+        let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
+        let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
+        let next =
+            next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
+        Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
     });
     RelationPage { rows: rows.collect(), next: page.next }
 }

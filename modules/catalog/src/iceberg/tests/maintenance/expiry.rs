@@ -116,8 +116,8 @@ fn an_expiry_and_a_writer_that_overtake_each_other_both_succeed() {
     assert_eq!(client.harness.lsn, lsn);
 }
 
-#[test]
-fn a_very_long_history_expires_in_rounds() {
+/// Returns a maintained table with 30,001 old snapshots.
+fn very_long() -> Client {
     let mut client = maintained();
     let mut table = client.get(ORDERS).body["metadata"].take();
     let snapshot = |id: i64| {
@@ -131,6 +131,46 @@ fn a_very_long_history_expires_in_rounds() {
     client.harness.documents.put(&location, table.to_string());
     let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
     client.done("POST", "/v1/lake/namespaces/shop/register", &register);
+    client
+}
+
+#[test]
+fn an_ordered_expiry_runs_all_its_rounds_without_a_worker_or_a_pause() {
+    let mut client = very_long();
+    client.sql("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots()");
+    let wait = client.harness.follow_up().unwrap();
+    client.sql(&wait);
+    assert_eq!(client.sql(&wait)[1], "30000");
+}
+
+#[test]
+fn an_erased_table_loses_the_snapshots_that_a_tag_has_kept() {
+    let mut client = maintained();
+    client.commit(json!({}));
+    client.sql("CREATE TAG t ON CATALOG lake");
+    client.commit(json!({}));
+    client.pass(6 * DAY);
+    client.work();
+    assert_idle(&mut client);
+    client.sql("ERASE TABLE lake.shop.orders FROM HISTORY");
+    assert_eq!((client.work(), client.snapshots()), (vec!["expire", "clean"], vec![2]));
+}
+
+#[test]
+fn the_end_of_the_retention_makes_the_expiry_due_at_once() {
+    let mut client = maintained();
+    client.sql("ALTER CATALOG lake SET ('history.retention' = '100d')");
+    (0..2).for_each(|_| client.commit(json!({})));
+    client.pass(6 * DAY);
+    client.work();
+    client.pass(DAY);
+    client.sql("ALTER CATALOG lake SET ('history.retention' = 'off')");
+    assert_eq!((client.work(), client.snapshots()), (vec!["expire", "clean"], vec![2]));
+}
+
+#[test]
+fn a_very_long_history_expires_in_rounds() {
+    let mut client = very_long();
     assert_eq!(client.work(), ["expire", "expire", "clean"]);
     let done = client.shown("maintenance", &[1, 14]);
     assert_eq!(done, ["clean 0", "expire 20000", "expire 10000"]);

@@ -159,3 +159,15 @@ fn wrong_statements_of_workers_change_nothing() {
     client.harness.accounts.grant("OPERATE", JACK);
     client.finish("TASK 1 LEASE 1", "done", "");
 }
+
+#[test]
+fn the_counts_tell_when_the_next_task_can_be_claimed() {
+    let mut client = maintained();
+    let lease = client.claim("clean").unwrap();
+    client.finish(&lease, "done", ", 'again_after' = '3d'");
+    let next_ms = (client.harness.time_us + 3 * DAY).div_ceil(1000);
+    assert_eq!(client.shown("maintenance_counts", &[2, 9]), [format!("0 {next_ms}")]);
+    client.harness.time_us = next_ms * 1000;
+    assert_eq!(client.work(), ["clean"]);
+    assert_eq!(client.shown("maintenance_counts", &[2, 9]), ["0 NULL"]);
+}
