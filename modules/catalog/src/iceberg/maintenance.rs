@@ -6,6 +6,7 @@
 //! 3. Workers and users send [`statements`]. These become [steps](model::Step), which [`leases`]
 //!    applies. [`queue`] keeps the rows of tasks consistent.
 //! 4. [`relations`] and [`health`] show the result.
+//! 5. [`registration`] keeps dead files dead while a worker deletes them.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
@@ -18,6 +19,7 @@ pub mod jobs;
 pub mod leases;
 pub mod model;
 pub mod queue;
+pub mod registration;
 pub mod relations;
 pub mod settings;
 pub mod statements;

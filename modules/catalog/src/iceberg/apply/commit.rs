@@ -5,7 +5,7 @@ use super::{Change, Event, Place};
 use crate::iceberg::command::{Swap, Target};
 use crate::iceberg::delegation::Keys;
 use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
-use crate::iceberg::maintenance::{due, settings};
+use crate::iceberg::maintenance::{due, registration, settings};
 use crate::iceberg::metadata::properties::is_essential;
 use crate::iceberg::metadata::{Effects, PropertyChange, Summary};
 use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
@@ -32,6 +32,10 @@ impl Change<'_> {
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
         self.judge(&place, &object, before.as_ref(), &after, Some(&summary))?;
+        if settings::is_registered(&summary) {
+            let at = (self.stamp.time_us, place.warehouse.id);
+            registration::check(self.store, at, &object.metadata, &location)?;
+        }
         match &before {
             Some(_) => {
                 migration::adopt(self.store, place.warehouse.id, Holder::Live, &object);

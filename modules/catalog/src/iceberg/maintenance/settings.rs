@@ -30,6 +30,8 @@ const REF_AGE: &str = "history.expire.max-ref-age-ms";
 const FILE_BYTES: &str = "write.target-file-size-bytes";
 /// The properties that only a catalog has, because a clean is for all of it.
 const OF_CATALOG: [&str; 3] = [CLEAN_INTERVAL, FILE_AGE, LONGEST_WRITE];
+/// The properties that decide which snapshots expire.
+const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
 
 const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;
@@ -96,8 +98,8 @@ impl<'a> Settings<'a> {
         all.filter_map(|properties| properties.get(name)).find_map(|value| read(value))
     }
 
-    fn number(&self, name: &str, least: i64) -> Option<i64> {
-        self.find(name, |value| value.parse().ok().filter(|number| *number >= least))
+    fn number(&self, name: &str) -> Option<i64> {
+        self.find(name, |value| value.parse().ok().filter(|number| *number > 0))
     }
 
     /// Returns the least time between two expiries or merges of a table.
@@ -122,22 +124,30 @@ impl<'a> Settings<'a> {
 
     /// Returns the number of small files and delete files from which a table needs merging.
     pub fn small_files(&self) -> u64 {
-        self.number(SMALL_FILES, 1).map_or(50, i64::unsigned_abs)
+        self.number(SMALL_FILES).map_or(50, i64::unsigned_abs)
     }
 
     /// Returns the size from which a file is not small: three quarters of the target, as in Spark.
     pub fn small_bytes(&self) -> u64 {
-        (self.number(FILE_BYTES, 1).map_or(512 << 20, i64::unsigned_abs) / 4 * 3).max(1)
+        (self.number(FILE_BYTES).map_or(512 << 20, i64::unsigned_abs) / 4 * 3).max(1)
+    }
+
+    /// Returns the nearest limit of expiry. One that cannot be read keeps everything: it may have
+    /// come with a registered table, and have been meant to keep more than the next one.
+    fn limit(&self, name: &str, least: i64) -> Option<i64> {
+        self.find(name, |value| {
+            Some(value.parse().ok().filter(|number| *number >= least).unwrap_or(FOREVER))
+        })
     }
 
     /// Returns the limits of expiry. The defaults are those of Iceberg.
     pub fn policy(&self) -> Policy {
         let ms = |us: u64| (us / 1000).cast_signed();
-        let keep = self.number(SNAPSHOTS_KEPT, 1).unwrap_or(1);
+        let keep = self.limit(SNAPSHOTS_KEPT, 1).unwrap_or(1);
         Policy {
-            age_ms: self.number(SNAPSHOT_AGE, 0).unwrap_or(ms(5 * DAY_US)),
+            age_ms: self.limit(SNAPSHOT_AGE, 0).unwrap_or(ms(5 * DAY_US)),
             keep: u32::try_from(keep).unwrap_or(u32::MAX),
-            ref_age_ms: self.number(REF_AGE, 0).unwrap_or(FOREVER),
+            ref_age_ms: self.limit(REF_AGE, 0).unwrap_or(FOREVER),
             pause_ms: ms(self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)),
         }
     }
@@ -177,10 +187,9 @@ pub fn is_used(store: &dyn ReadStore, warehouse: u64) -> bool {
 
 /// Returns whether a property belongs to maintenance.
 pub fn is_setting(name: &str) -> bool {
-    [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE, SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE]
-        .iter()
-        .chain(&OF_CATALOG)
-        .any(|known| *known == name)
+    [SWITCH, INTERVAL, SMALL_FILES].contains(&name)
+        || OF_EXPIRY.contains(&name)
+        || OF_CATALOG.contains(&name)
 }
 
 fn check_one(name: &str, value: &str) -> Result<(), Refusal> {
@@ -223,7 +232,8 @@ pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> 
 /// Checks the properties that a database gets.
 ///
 /// # Errors
-/// Fails for an invalid value, and if the caller may not switch maintenance on.
+/// Fails for an invalid value, and if the caller may not switch maintenance on or let snapshots
+/// expire.
 pub fn check_database(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -231,7 +241,20 @@ pub fn check_database(
 ) -> Result<(), Refusal> {
     // Its switch also reaches the databases in it, even those of later times.
     let tables = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
-    set.iter().try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))
+    set.iter()
+        .try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))?;
+    let may_alter = |on: Securable| access.may(ObjectPrivilege::Alter, on);
+    match OF_EXPIRY.iter().find(|name| set.contains_key(**name)) {
+        Some(name) if !may_alter(Securable::catalog(warehouse.id)) && !may_alter(tables) => {
+            let message = format!(
+                "Access denied; {name} lets snapshots expire, so for a database you need ALTER on \
+                 CATALOG {} or on all its tables. Or set it on each table",
+                warehouse.name
+            );
+            Err(Refusal::new(Reason::Denied, message))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Checks the properties that a commit sets. A registered document may have any.

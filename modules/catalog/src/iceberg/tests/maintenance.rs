@@ -8,6 +8,7 @@ use super::client::{Client, LAKE, ORDERS, TABLES};
 mod execute;
 mod expiry;
 mod leases;
+mod safety;
 mod switches;
 
 const SECOND: u64 = 1_000_000;
