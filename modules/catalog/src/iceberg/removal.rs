@@ -228,10 +228,7 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result
                 end(store, now, key, &dropped);
             }
         }
-        Removal::Moments { warehouse } => {
-            prune::run_job(store, now, warehouse);
-            due::littered(store, now.time_us, warehouse);
-        }
+        Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
         Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
         Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
         Removal::History { history } | Removal::UnheldHistory { history, .. } => {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Codec, Reply};
+use quorate_guest::Reply;
 
 use super::{Change, Event};
 use crate::iceberg::command::{Action, Named, Swap, Target};
 use crate::iceberg::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
 use crate::iceberg::model::Warehouse;
-use crate::iceberg::moments::{self, JOURNALS};
+use crate::iceberg::moments::JOURNALS;
 use crate::iceberg::names::dotted;
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::refusal::{Reason, Refusal};
@@ -18,15 +18,11 @@ use crate::iceberg::restore::model::{
 };
 use crate::iceberg::restore::plan::{Database, Item, Placed, Plan};
 use crate::iceberg::restore::{CHANGED_MAX, answer, steps, too_large};
-use crate::shared::changes;
 use crate::shared::grants::Securable;
-use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;
-/// The number of last changes among which those of the running log entry are sought.
-const NEIGHBOURS_MAX: u32 = 64;
 
 impl Change<'_> {
     /// Runs a step of a restore. Only the last one changes tables, views and databases.
@@ -114,7 +110,7 @@ impl Change<'_> {
         if changed == 0 {
             return Ok(answer::unchanged(warnings));
         }
-        let tag = self.keep_before(warehouse.id, self.stamp.lsn == end.lsn)?;
+        let tag = self.keep_before(warehouse.id)?;
         self.run_plan(&plan, &mut swaps)?;
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
@@ -123,14 +119,9 @@ impl Change<'_> {
     }
 
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.
-    fn keep_before(&mut self, warehouse: u64, is_draft: bool) -> Result<Option<String>, Refusal> {
+    fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
         let Stamp { lsn: now, time_us } = self.stamp;
         let (lsn, ending) = (now - 1, Ending::Undo { warehouse, lsn: now - 1 });
-        let is_kept = moments::is_kept(self.store, warehouse, lsn);
-        // Without a retention, earlier commands of this entry may have left no undo rows.
-        if !is_kept && !is_draft && self.follows_change_of(warehouse) {
-            return Err(Refusal::new(Reason::Conflict, "the catalog has changed meanwhile"));
-        }
         let journal = JOURNALS.get(self.store, &warehouse);
         if journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn <= lsn) {
             return Ok(None);
@@ -140,14 +131,6 @@ impl Change<'_> {
             ending.plan(self.store, time_us + UNDO_US);
         }
         Ok(Some(ending.tag()))
-    }
-
-    /// Returns whether an earlier command of this log entry may have changed a warehouse.
-    fn follows_change_of(&self, warehouse: u64) -> bool {
-        let last = self.store.scan(&[tag::CHANGES], &[tag::CHANGES + 1], true, NEIGHBOURS_MAX);
-        let changes = last.pairs.iter().filter_map(|(_, row)| changes::Change::unpack(row).ok());
-        let own: Vec<_> = changes.take_while(|change| change.at.lsn == self.stamp.lsn).collect();
-        own.len() == last.pairs.len() || own.iter().any(|change| change.on.catalog == warehouse)
     }
 
     /// Runs the commands of a plan, in an order in which each finds its name and its folder free.

@@ -8,6 +8,7 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::resolve::lsn_at;
 use super::undo::{self, decoded, has_tag, id_in};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, UNDO, UNDO_ORDER};
+use crate::iceberg::maintenance::due;
 use crate::iceberg::model::Object;
 use crate::iceberg::removal::{self, Removal};
 use crate::shared::keys::{Tail, tag};
@@ -22,7 +23,10 @@ const DELAY_US_MAX: u64 = 60_000_000;
 
 /// Returns the time of the job for a change at `time_us`.
 pub(super) fn due_us(journal: &Journal, time_us: u64) -> u64 {
-    time_us + journal.retention_us + DELAY_US_MAX.min(journal.retention_us / 16)
+    match journal.retention_us {
+        0 => time_us + DELAY_US_MAX,
+        retention_us => time_us + retention_us + DELAY_US_MAX.min(retention_us / 16),
+    }
 }
 
 /// Stores a journal, and sets the time of its job.
@@ -49,15 +53,20 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
     let rows =
         UNDO_ORDER.scan_from(store, &(warehouse, lsn, Tail(key)), &UNDO_ORDER.prefix(&warehouse));
     let rows: Vec<_> = rows.take(STEP_ROWS + 1).collect();
-    let mut bytes = 0;
+    let (mut bytes, mut is_littered) = (0, false);
     for (count, ((_, lsn, Tail(key)), time_us)) in rows.into_iter().enumerate() {
-        if journal.retention_us > 0 && lsn > journal.floor.lsn {
+        // A later command of this entry may keep the moment before it.
+        if lsn >= now.lsn || journal.retention_us > 0 && lsn > journal.floor.lsn {
             let due_us = due_us(&journal, time_us.max(journal.floor.time_us));
             return plan(store, (warehouse, &mut journal), due_us.max(now.time_us + 1));
         } else if count == STEP_ROWS || bytes > STEP_BYTES {
             return plan(store, (warehouse, &mut journal), 0);
         }
-        bytes += examine(store, warehouse, &key, lsn);
+        let (read, is_released) = examine(store, warehouse, &key, lsn);
+        bytes += read;
+        if is_released && !std::mem::replace(&mut is_littered, true) {
+            due::littered(store, now.time_us, warehouse);
+        }
         journal.swept = (lsn, [&key[..], &[0]].concat());
     }
     if journal.is_on() {
@@ -72,8 +81,9 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
     }
 }
 
-/// Removes an undo row outside of the retention, unless a tag needs it. Returns the bytes read.
-fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> usize {
+/// Removes an undo row outside of the retention, unless a tag needs it. Returns the bytes read,
+/// and whether a held document has become garbage.
+fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> (usize, bool) {
     let before = undo::near(store, key, (lsn.saturating_sub(1), true), 1).pop();
     let (mut from, bytes) =
         before.map_or((0, 0), |(at, row)| (at, row.value.map_or(0, |v| v.len())));
@@ -81,7 +91,7 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
         from = from.max(ERASED.get(store, &(warehouse, id_in(key))).unwrap_or(0));
     }
     if has_tag(store, warehouse, from, lsn) {
-        return bytes;
+        return (bytes, false);
     }
     let own = undo::key(key, lsn);
     let record = (key[0] == tag::LAKE_OBJECTS).then(|| UNDO.get(store, &own)?.value).flatten();
@@ -92,9 +102,10 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
         let has_other = |reverse| undo::of_line(store, key, (lsn, reverse), line).is_some();
         if HELD.contains(store, &(object.id, line)) && !has_other(true) && !has_other(false) {
             release(store, &(object.id, line));
+            return (bytes, true);
         }
     }
-    bytes
+    (bytes, false)
 }
 
 /// Forgets a held document, and continues the removals that have waited for that.

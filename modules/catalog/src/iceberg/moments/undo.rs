@@ -85,8 +85,8 @@ pub(super) fn has_tag(store: &dyn ReadStore, warehouse: u64, from: u64, to: u64)
     from < to && !store.scan(&low, &high, false, 1).pairs.is_empty()
 }
 
-/// Stores the value that a key had before the running command, unless an undo row has it for all
-/// kept moments already.
+/// Stores the value that a key had before the running command, unless an earlier command of the log
+/// entry has. Also without a retention, so that a restore can keep the moment before its entry.
 pub fn record(
     store: &mut dyn WriteStore,
     now: Stamp,
@@ -95,17 +95,12 @@ pub fn record(
     value: Option<Vec<u8>>,
 ) {
     let own = key(changed, now.lsn);
-    let is_known = match journal.last_tag.filter(|tag| journal.retention_us == 0 && *tag < now.lsn)
-    {
-        Some(tag) => after(store, changed, tag).is_some(),
-        None => UNDO.contains(store, &own),
-    };
-    if is_known {
+    if UNDO.contains(store, &own) {
         return;
     }
     UNDO.put(store, &own, &Undo { time_us: now.time_us, value });
     UNDO_ORDER.put(store, &(warehouse, now.lsn, Tail(changed.to_vec())), &now.time_us);
-    if journal.retention_us > 0 && !journal.has_job {
+    if !journal.has_job {
         let due_us = prune::due_us(journal, now.time_us);
         prune::plan(store, (warehouse, journal), due_us);
     }

@@ -87,7 +87,7 @@ pub struct End {
     pub plan: [u8; 16],
     /// The generation of the cluster, for the position in the answer.
     pub generation: u64,
-    /// The LSN of the evaluation. Only a draft runs the command at this one.
+    /// The LSN of the evaluation.
     pub lsn: u64,
 }
 codec!(struct End { plan, generation, lsn });

@@ -11,9 +11,12 @@ use serde_json::json;
 
 use super::{CATALOG, TABLE, tagged, texts};
 use crate::Catalog;
+use crate::iceberg::keys;
+use crate::iceberg::moments::prune;
 use crate::iceberg::restore::CHANGED_MAX;
 use crate::iceberg::restore::model::{DRAFTS, RESTORES};
 use crate::iceberg::tests::client::{Client, JACK, Logged, ORDERS, set};
+use crate::shared::model::Stamp;
 
 const MINUTE_US: u64 = 60_000_000;
 
@@ -131,14 +134,25 @@ fn any_change_in_the_restored_part_after_the_evaluation_is_a_conflict() {
 }
 
 #[test]
-fn without_a_retention_a_restore_does_not_share_its_entry_with_an_earlier_change() {
+fn without_a_retention_a_restore_shares_its_entry_with_other_writers() {
     let mut client = tagged();
-    client.write_rows("shop.orders");
-    let Then::Command(command) = client.prepared(TABLE).then else { panic!("no command") };
     client.create("other");
+    client.write_rows("shop.orders");
+    client.write_rows("shop.other");
+    let (before, lsn) = (client.content("lake"), client.harness.lsn);
+    let writing = client.prepared(TABLE);
+    for (location, document) in writing.documents {
+        client.harness.documents.put(&location, document);
+    }
+    client.write_rows("shop.other");
     let context = client.context();
-    let failure = Catalog::apply(&context, &mut client.harness.store, command).unwrap_err();
-    assert!(errors::CONFLICT.is(&failure), "{failure}");
+    let lake = keys::warehouse_id(&client.harness.store, "lake").unwrap();
+    prune::run_job(&mut client.harness.store, Stamp::of(&context), lake);
+    let Then::Command(command) = writing.then else { panic!("no command") };
+    Catalog::apply(&context, &mut client.harness.store, command).unwrap();
+    assert_eq!(client.table("shop.orders")["current-snapshot-id"], 10);
+    assert_eq!(client.content(&format!("lake@before_restore_{lsn}")), before);
+    client.check();
 }
 
 #[test]
