@@ -6,6 +6,7 @@ use quorate_guest::store::prefix_end;
 use super::{Change, Event};
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
 use crate::iceberg::maintenance::due;
+use crate::iceberg::maintenance::settings::{LONGEST_WRITE, Settings};
 use crate::iceberg::metadata::properties::may_delete_files;
 use crate::iceberg::model::{Dropped, Warehouse};
 use crate::iceberg::moments::{
@@ -24,8 +25,6 @@ const TAGS_MAX: u64 = 10_000;
 const TAG_BYTES_MAX: usize = 128;
 /// The number of held documents that an erasure releases for a table at once. Jobs do the rest.
 const RELEASED_MAX: usize = 8;
-/// The property of a catalog with the time that its slowest writer takes, and its default.
-const LONGEST_WRITE: (&str, u64) = ("maintenance.longest-write", 86_400_000_000);
 
 impl Change<'_> {
     /// Returns the journal of a warehouse for a change of what it keeps.
@@ -58,7 +57,7 @@ impl Change<'_> {
         names: &[String],
     ) -> Result<(), Refusal> {
         let is_named = |wanted: &str| names.iter().any(|name| name == wanted);
-        if !is_named(RETENTION) && !is_named(LONGEST_WRITE.0) {
+        if !is_named(RETENTION) && !is_named(LONGEST_WRITE) {
             return Ok(());
         }
         let value = |name| warehouse.properties.get(name).map(|text| duration::parse(name, text));
@@ -68,13 +67,13 @@ impl Change<'_> {
             false => Ok(journal.retention_us),
         };
         let retention_us = retention_us.map_err(|why| Refusal::new(Reason::Invalid, why))?;
-        let longest_us = value(LONGEST_WRITE.0).and_then(Result::ok).unwrap_or(LONGEST_WRITE.1);
+        let longest_us = Settings::of_catalog(warehouse).longest_write_us();
         if (1..longest_us).contains(&retention_us) {
             let message = format!(
                 "'{RETENTION}' = '{}' is shorter than running writers need: '{}' is {}. Choose a \
                  longer retention, or lower that property if no writer takes so long",
                 duration::text(retention_us),
-                LONGEST_WRITE.0,
+                LONGEST_WRITE,
                 duration::text(longest_us)
             );
             return Err(Refusal::new(Reason::Invalid, message));

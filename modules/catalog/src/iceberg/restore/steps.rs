@@ -13,7 +13,7 @@ use super::plan::{Item, Plan};
 use super::{CHANGED_MAX, answer, explain, too_large};
 use crate::iceberg::command::{Action, Client, Command};
 use crate::iceberg::keys::WAREHOUSES;
-use crate::iceberg::maintenance::settings::LONGEST_WRITE;
+use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::Need;
 use crate::iceberg::model::Warehouse;
 use crate::iceberg::moments::{self, Past};
@@ -22,8 +22,8 @@ use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::sql::{Lake, names};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
+use crate::shared::refusal;
 use crate::shared::sql::Scope;
-use crate::shared::{duration, refusal};
 
 /// The number of steps that prepare objects again which have changed meanwhile.
 const REPEATS_MAX: u64 = 10;
@@ -121,9 +121,7 @@ pub fn draft(
     item: &Item,
 ) -> Option<Rewound> {
     let Stored { time_us, rewound } = DRAFTS.get(scope.store, &(number, item.id()))?;
-    let longest = warehouse.properties.get(LONGEST_WRITE);
-    let longest = longest.and_then(|text| duration::parse(LONGEST_WRITE, text).ok());
-    let age_max_us = longest.unwrap_or(IDLE_US).min(IDLE_US) / 2;
+    let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
     let is_young = scope.context.time_us.saturating_sub(time_us) <= age_max_us;
     let is_current = rewound.version == item.now.object.version;
     (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
