@@ -118,9 +118,10 @@ fn split<'n>(store: &dyn ReadStore, name: &'n str) -> Option<(Warehouse, String,
         Some((catalog, format!("{}:{}", number()?, number()?), parts.next()))
     };
     let of_name = || name.rsplit_once('@').map(|(catalog, text)| (catalog, text.to_owned(), None));
-    let (catalog, text, tag) = of_prefix().or_else(of_name)?;
-    let is_catalog = keys::warehouse_id(store, name).is_some();
-    Some((keys::warehouse(store, catalog).filter(|_| !is_catalog)?, text, tag))
+    // The name of a tag may look like the end of a prefix.
+    let find = |(catalog, text, tag)| Some((keys::warehouse(store, catalog)?, text, tag));
+    let found = of_name().and_then(find).or_else(|| find(of_prefix()?));
+    found.filter(|_| keys::warehouse_id(store, name).is_none())
 }
 
 impl ReadStore for Shown<'_> {

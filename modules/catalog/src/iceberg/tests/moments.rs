@@ -241,6 +241,8 @@ fn a_catalog_without_history_writes_nothing_more_and_a_tag_little() {
     client.run_as_root(&[TAG]);
     assert_eq!(rows_of_moments(&client), 3);
     grow(&mut client, 4..=9);
+    pass(&mut client, 60_000_000);
+    assert_eq!(client.harness.store.jobs().count(), 0);
     assert_eq!(rows_of_moments(&client), 7);
 }
 
@@ -273,4 +275,14 @@ fn a_catalog_of_an_earlier_release_keeps_its_name_and_properties() {
     client.harness.evaluate(Request::Text("ALTER CATALOG lake SET ('comment' = 'old')")).unwrap();
     client.done("GET", TABLES, &Value::Null);
     assert_eq!(rows_of_moments(&client), 0);
+}
+
+#[test]
+fn the_name_of_a_tag_may_look_like_a_prefix() {
+    let mut client = with_snapshots(1);
+    client.run_as_root(&["CREATE TAG `close-at-2026-12` ON CATALOG lake"]);
+    grow(&mut client, 2..=2);
+    let config = client.done("GET", "/v1/config?warehouse=lake@close-at-2026-12", &Value::Null);
+    let path = format!("/v1/{}/namespaces/shop/tables/orders", config.text("/overrides/prefix"));
+    assert_eq!(snapshots(&metadata(&mut client, &path)), [1]);
 }
