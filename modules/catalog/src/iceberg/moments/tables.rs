@@ -7,7 +7,7 @@ use super::undo::{self, decoded};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, Past, TAG_ORDER, UNDO};
 use crate::iceberg::keys::OBJECTS;
 use crate::iceberg::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of};
-use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::model::{Dropped, Kind, Object};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
@@ -18,6 +18,9 @@ const REFS: u8 = 1;
 const PROPERTIES: u8 = 2;
 /// The number of commits after which one that removes nothing looks for holds that can end.
 const HOLD_COMMITS: u64 = 64;
+/// The number of tags since its creation in which a dropped object is sought. The first one has it,
+/// unless it was dropped then and recovered later.
+const TRIED_TAGS_MAX: usize = 8;
 
 /// Returns the changed key for a part of a table's document.
 fn key(table: &Object, part: u8) -> Vec<u8> {
@@ -138,6 +141,19 @@ pub fn newest(store: &dyn ReadStore, then: &Object) -> Object {
     let live = OBJECTS.get(store, &then.id).filter(|live| Held::line(live) == line);
     let held = || HELD.get(store, &(then.id, line)).map(|held| held.object);
     live.or_else(held).unwrap_or_else(|| then.clone())
+}
+
+/// Returns a time up to which moments have a dropped table or view, or `None` if a tag has it.
+pub fn held_until(store: &dyn ReadStore, warehouse: u64, dropped: &Dropped) -> Option<u64> {
+    let Dropped { object, at, .. } = dropped;
+    let is_held = |_: &Journal| HELD.scan_prefix(store, &object.id).next().is_some();
+    let Some(journal) = JOURNALS.get(store, &warehouse).filter(is_held) else { return Some(0) };
+    let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
+    let first = (warehouse, object.created.lsn.max(erased), String::new());
+    let tags = TAG_ORDER.scan_from(store, &first, &TAG_ORDER.prefix(&warehouse));
+    let mut tags = tags.map(|((_, lsn, _), _)| lsn).take(TRIED_TAGS_MAX);
+    let is_tagged = tags.any(|lsn| OBJECTS.contains(&Past::new(store, warehouse, lsn), &object.id));
+    (!is_tagged).then_some(at.time_us + journal.retention_us)
 }
 
 /// Returns a table as it was at a moment. `then` is its record there, and `table` is the document

@@ -11,7 +11,7 @@ use crate::iceberg::command::{Action, Command};
 use crate::iceberg::keys::{self, DROPPED, Levels, OBJECT_NAMES, name_key};
 use crate::iceberg::model::{Entry, Kind};
 use crate::iceberg::moments::shown::{Shown, read_only};
-use crate::iceberg::moments::{self, TAG_ORDER, TAGS, UNDO};
+use crate::iceberg::moments::{self, HELD, TAG_ORDER, TAGS, UNDO};
 use crate::iceberg::names::is_possible;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Securable;
@@ -91,6 +91,7 @@ impl Lake<'_> {
             let dropped = dropped.filter(|one| !is_purged(&one.id));
             let all = dropped.map(|one| Entry { id: one.id, kind: one.kind }).chain(live);
             tables.extend(all.filter(|one| one.kind == Kind::Table).map(|one| one.id));
+            tables.extend(forgotten_tables(store, warehouse, &levels, &name));
             if let Some(namespace) = namespace.filter(|_| tables.is_empty()) {
                 tables = earlier_tables(store, namespace.id, &name);
             }
@@ -115,6 +116,21 @@ impl Lake<'_> {
         let (catalog, database) = (Some(self.warehouse.name.clone()), Some(database.to_owned()));
         MomentStatement::EraseTable(ObjectName { catalog, database, name: name.into() }).to_string()
     }
+}
+
+/// Returns the ids of the tables that were dropped under a name and that only moments still have,
+/// because they were registered again.
+fn forgotten_tables(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    levels: &[String],
+    name: &str,
+) -> BTreeSet<u64> {
+    let held = HELD.iter(store).map(|(_, held)| held);
+    let held = held.filter(|held| held.warehouse == warehouse && held.levels == levels);
+    let tables =
+        held.map(|held| held.object).filter(|it| it.kind == Kind::Table && it.name == name);
+    tables.map(|table| table.id).filter(|id| !keys::DEFINITIONS.contains(store, id)).collect()
 }
 
 /// Returns the ids of the tables that had a name at a kept moment from which they are not erased.

@@ -1,11 +1,12 @@
 //! `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
 
-use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage};
+use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage, Value};
 use quorate_sql::{Show, ShowFilter};
 
 use crate::iceberg::command::Command;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
 use crate::iceberg::model::{Dropped, Kind};
+use crate::iceberg::moments::held_until;
 use crate::iceberg::names::dotted;
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::shared::calendar::timestamp_text;
@@ -56,13 +57,15 @@ pub fn scan(
             Kind::Table => "Table",
             Kind::View => "View",
         };
+        let until = held_until(store, warehouse, &dropped)
+            .map(|time_us| timestamp_text(time_us.max(dropped.at.time_us + RECOVERABLE_US)));
         Some(vec![
             name.into(),
             kind.into(),
             catalog.name.into(),
             dotted(&levels, None).into(),
             timestamp_text(dropped.at.time_us).into(),
-            timestamp_text(dropped.at.time_us + RECOVERABLE_US).into(),
+            until.map_or(Value::Null, Value::from),
             dropped.user.into(),
             if dropped.purge { "true".into() } else { "false".into() },
         ])

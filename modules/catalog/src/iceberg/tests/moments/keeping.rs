@@ -142,3 +142,31 @@ fn an_erased_table_is_in_no_earlier_moment() {
     assert_eq!(states(&client)[3..], ["PURGED".into()]);
     client.check();
 }
+
+#[test]
+fn an_erasure_reaches_a_table_that_was_dropped_and_registered_again() {
+    let mut client = with_snapshots(1);
+    let last = client.get(ORDERS).text("/metadata-location").to_owned();
+    client.run_as_root(&[TAG, "DROP TABLE lake.shop.orders"]);
+    let body = json!({ "name": "orders", "metadata-location": last });
+    client.done("POST", "/v1/lake/namespaces/shop/register", &body);
+    assert_eq!(client.get(&at("t", "orders")).status, 200);
+    client.run_as_root(&["ERASE TABLE lake.shop.orders FROM HISTORY"]);
+    assert_eq!(client.get(&at("t", "orders")).status, 404);
+    assert_eq!(states(&client), ["LIVE".into()]);
+    pass(&mut client, DAY_US);
+    client.check();
+}
+
+#[test]
+fn the_recycle_bin_tells_how_long_moments_keep_a_table() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[RETAIN, TAG, "DROP TABLE lake.shop.orders"]);
+    let bin = |client: &mut Client| shown(client, "SHOW CATALOG RECYCLE BIN");
+    assert!(bin(&mut client).contains("Null"));
+    client.run_as_root(&[UNTAG]);
+    pass(&mut client, 6 * DAY_US);
+    assert!(bin(&mut client).contains("2026-01-08 12:00:00"));
+    pass(&mut client, 2 * DAY_US);
+    assert_eq!(bin(&mut client), "[]");
+}
