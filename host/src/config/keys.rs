@@ -85,8 +85,8 @@ const fn cluster(kind: Kind, name: &'static str, default: &'static str, help: &'
 
 /// The default filter of the program's log. While a frontend is down, openraft logs hundreds of
 /// failed calls per second, so the filter shows only errors of the parts that log them.
-pub(super) const LOG_LEVEL: &str = "info,openraft=warn,openraft::replication=error,openraft::engine=error,\
-                         openraft::core::heartbeat=error";
+pub(super) const LOG_LEVEL: &str = "info,openraft=warn,openraft::replication=error,\
+                                    openraft::engine=error,openraft::core::heartbeat=error";
 
 /// All keys, in the order of `ADMIN SHOW FRONTEND CONFIG`.
 pub const KEYS: &[Key] = &[
