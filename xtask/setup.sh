@@ -306,44 +306,40 @@ setup_azurite() {
     printf '%s\n' "$folder"
 }
 
-# Installs Trino and MinIO into a folder that all clones share.
-setup_engines() {
-    local trino=434 minio=2025.01.20.14.49.07 folder
-    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/engines-$trino-$minio
+# Installs packages of conda-forge into a folder that all clones share, and prints its path.
+# Arguments: the name of the folder, the words for the progress, and the packages.
+setup_conda() {
+    local folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/$1 what=$2
+    shift 2
     mkdir -p "${folder%/*}"
     exec 9>"$folder.lock"
     flock 9
     if [ ! -f "$folder/complete" ]; then
-        command -v micromamba >/dev/null || die "Trino and MinIO need micromamba, which is missing"
-        say "installing Trino $trino and MinIO (about three minutes)"
+        command -v micromamba >/dev/null || die "$what need micromamba, which is missing"
+        say "installing $what (up to three minutes)"
         rm -rf "$folder"
         micromamba create --yes --quiet --prefix "$folder" --override-channels -c conda-forge \
-            "trino-server=$trino" "minio-server=$minio" >&2 ||
-            die "micromamba could not install Trino and MinIO"
+            "$@" >&2 || die "micromamba could not install $what"
         : >"$folder/complete"
     fi
     flock -u 9
     printf '%s\n' "$folder"
 }
 
-# Installs Helm and the control plane of Kubernetes into a folder that all clones share.
+# Installs Trino and MinIO.
+setup_engines() {
+    local trino=434 minio=2025.01.20.14.49.07
+    setup_conda "engines-$trino-$minio" "Trino $trino and MinIO" \
+        "trino-server=$trino" "minio-server=$minio"
+}
+
+# Installs Helm and the control plane of Kubernetes.
 setup_kubernetes() {
     local kubernetes=1.34.3 helm=4.2.0 etcd=3.4.16 compose=5.5.1 folder
-    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/kubernetes-$kubernetes-$helm-$etcd-$compose
-    mkdir -p "${folder%/*}"
-    exec 9>"$folder.lock"
-    flock 9
-    if [ ! -f "$folder/complete" ]; then
-        command -v micromamba >/dev/null || die "Kubernetes needs micromamba, which is missing"
-        say "installing Kubernetes $kubernetes and Helm $helm (about a minute)"
-        rm -rf "$folder"
-        micromamba create --yes --quiet --prefix "$folder" --override-channels -c conda-forge \
-            "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" \
-            "kubernetes-helm=$helm" "etcd=$etcd" "docker-compose=$compose" >&2 ||
-            die "micromamba could not install Kubernetes and Helm"
-        : >"$folder/complete"
-    fi
-    flock -u 9
+    folder=$(setup_conda "kubernetes-$kubernetes-$helm-$etcd-$compose" \
+        "Kubernetes $kubernetes and Helm $helm" \
+        "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" \
+        "kubernetes-helm=$helm" "etcd=$etcd" "docker-compose=$compose") || exit
     printf '%s\n' "$folder/bin"
 }
 
