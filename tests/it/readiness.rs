@@ -112,7 +112,13 @@ fn probes_answer_while_a_frontend_waits_to_join() {
     let add = format!("ALTER SYSTEM ADD FOLLOWER \"{}\"", waiting.address());
     cluster.frontends[0].mariadb().ok(&add);
     wait_probe(&waiting, 200, "ok");
-    for metric in ["process_resident_memory_bytes", "process_open_fds", "quorate_disk_free_bytes"] {
+    for metric in [
+        "process_cpu_seconds_total",
+        "process_resident_memory_bytes",
+        "process_open_fds",
+        "quorate_disk_free_bytes",
+        "quorate_disk_size_bytes",
+    ] {
         assert!(waiting.metric(metric) > Some(0.0), "{metric}");
     }
 }

@@ -61,7 +61,10 @@ fn a_development_cluster_starts_stops_and_keeps_its_data_until_reset() {
         modules.iter().map(|path| path.metadata().expect("the file exists").ino()).max()
     });
     assert!(first.is_some() && [second, third] == [first; 2]);
-    Mariadb::new(cluster.ports[1]).ok("CREATE DATABASE kept");
+    let client = Mariadb::new(cluster.ports[1]);
+    client.ok("CREATE DATABASE kept; CREATE DATABASE lake.a; CREATE TABLE lake.a.t (id INT)");
+    let health = client.ok("SELECT Maintenance FROM quorate.table_health");
+    assert_eq!(health.column("Maintenance"), ["ON"]);
     cluster.stop();
 
     let cluster = Dev::start(dir.path(), &["--frontends", "3"]);
