@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::{Codec, ReadStore};
 
 use super::model::{Reach, Restore, Rewound};
-use super::{COMPARED_MAX, changed, too_large};
+use super::{CHANGED_MAX, COMPARED_MAX, changed, too_large};
 use crate::iceberg::digest::digest;
 use crate::iceberg::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
 use crate::iceberg::metadata::properties::restored;
@@ -113,6 +113,12 @@ impl Item {
         self.is_dropped || self.then.is_none() || self.is_renamed()
     }
 
+    /// Returns whether the state alone shows that the object changes.
+    pub fn surely_changes(&self) -> bool {
+        let is_other = |then: &Placed| then.object.current != self.now.object.current;
+        self.changes_name() || self.rewinds && self.then.as_ref().is_some_and(is_other)
+    }
+
     /// Returns the name that the object had at the moment, or else the present one.
     pub fn name(&self) -> String {
         self.then.as_ref().unwrap_or(&self.now).name()
@@ -215,12 +221,17 @@ impl Plan {
     /// plan has only what the caller sees.
     ///
     /// # Errors
-    /// Fails with the first obstacle.
+    /// Fails with the first obstacle, or if too many objects are sure to change.
     pub fn check(&mut self, access: &Access<'_>) -> Result<(), Refusal> {
         if self.hide(access) {
             let message = "Access denied; the restore would change objects on which you have no \
                            privilege. Restore single tables, or ask an administrator";
             return Err(Refusal::new(Reason::Denied, message));
+        }
+        let databases = self.databases.iter().filter(|database| database.differs()).count();
+        if databases + self.items.iter().filter(|item| item.surely_changes()).count() > CHANGED_MAX
+        {
+            return Err(too_large(CHANGED_MAX, "have changed"));
         }
         let mut obstacles = self.items.iter().filter_map(|one| Some((one, one.obstacle.as_ref()?)));
         obstacles.next().map_or(Ok(()), |(item, why)| Err(item.refusal(Reason::Argument, why)))

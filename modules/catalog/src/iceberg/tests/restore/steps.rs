@@ -253,3 +253,13 @@ fn the_largest_restore_fits_into_a_command() {
     client.create("young");
     assert!(client.sql_refused(CATALOG).contains("restore databases or tables one by one"));
 }
+
+#[test]
+fn a_restore_of_too_many_rows_is_refused_before_its_first_step() {
+    let mut client = many(CHANGED_MAX + 1);
+    let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
+    assert!(format!("{explained:?}").contains("RESTORE would fail. Cannot restore at once"));
+    assert!(client.sql_refused(CATALOG).contains("more than 500"));
+    assert!(!client.has_restore_rows());
+    assert_eq!(texts(&client.sql("SHOW TAGS FROM lake")).len(), 1);
+}
