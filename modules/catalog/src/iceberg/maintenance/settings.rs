@@ -11,6 +11,7 @@ use crate::iceberg::keys::{DEFINITIONS, NAMESPACES};
 use crate::iceberg::metadata::properties::check_value;
 use crate::iceberg::metadata::{FOREVER, Origin, Policy, Summary};
 use crate::iceberg::model::{Kind, Namespace, Object, Properties, Warehouse};
+use crate::iceberg::moments::RETENTION;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::shared::duration;
 use crate::shared::grants::{ALL, Access, Securable};
@@ -37,6 +38,8 @@ const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;
 /// The number of switches that are read to learn that a catalog has none that is on.
 const SWITCHES_MAX: usize = 256;
+/// The number of wrong letters up to which a name is taken for that of a setting.
+const SLIPS_MAX: usize = 2;
 
 /// The settings of a table, a database or a catalog.
 pub struct Settings<'a> {
@@ -280,6 +283,35 @@ pub fn is_registered(summary: &Summary) -> bool {
     summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
 }
 
+/// Checks the name of a property below the catalog. Users may choose names of their own there.
+///
+/// # Errors
+/// Fails if it looks like a setting and would have no effect.
+pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
+    let message = if OF_CATALOG.contains(&name) || name == RETENTION {
+        format!("{name} is a property of catalogs. Set it with ALTER CATALOG")
+    } else if let Some(right) = meant(name, value) {
+        format!("Invalid property {name}: did you mean {right}?")
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(Reason::Argument, message))
+}
+
+/// Returns the property of maintenance that a name misspells, if the value fits it.
+fn meant(name: &str, value: &str) -> Option<&'static str> {
+    let begins_alike = name.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(&SWITCH[..4]));
+    if !begins_alike || is_setting(name) {
+        return None;
+    }
+    let name = name.to_ascii_lowercase();
+    [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE].into_iter().chain(OF_CATALOG).find(|right| {
+        name.len().abs_diff(right.len()) <= SLIPS_MAX
+            && check_one(right, value).is_ok()
+            && strsim::osa_distance(&name, right) <= SLIPS_MAX
+    })
+}
+
 /// Checks a property below the catalog. To switch maintenance on for `tables`, a user must be able
 /// to do so for the whole catalog, or to drop them with their files.
 fn check_inner(
@@ -288,10 +320,7 @@ fn check_inner(
     tables: Securable,
     (name, value): (&str, &str),
 ) -> Result<(), Refusal> {
-    if OF_CATALOG.contains(&name) {
-        let message = format!("{name} is a property of catalogs. Set it with ALTER CATALOG");
-        return Err(Refusal::new(Reason::Argument, message));
-    }
+    check_inner_name(name, value)?;
     check_one(name, value)?;
     if name != SWITCH
         || flag(value) != Some(true)

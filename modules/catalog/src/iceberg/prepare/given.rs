@@ -2,7 +2,7 @@
 
 use quorate_sql::is_catalog_property;
 
-use crate::iceberg::maintenance::settings::{SWITCH, is_setting};
+use crate::iceberg::maintenance::settings::{SWITCH, check_inner_name, is_setting};
 use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, check_alone};
 use crate::iceberg::model::{Properties, Warehouse};
 use crate::iceberg::refusal::{Reason, Refusal};
@@ -25,6 +25,7 @@ pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusa
         let message = format!("{key} is not needed: set {name}, which all tables inherit");
         return Err(Refusal::new(Reason::Argument, message));
     }
+    check_inner_name(name, value)?;
     if PATHS.contains(&name) {
         let url = folders::resolve(value)?;
         if name == METADATA_PATH && !folders::is_in(&url, warehouse) {

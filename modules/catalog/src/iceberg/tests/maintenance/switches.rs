@@ -158,10 +158,17 @@ fn wrong_properties_are_refused() {
         ("CATALOG lake", "'table-default.maintenance' = 'on'", "all tables inherit"),
         ("DATABASE lake.shop", "'history.expire.min-snapshots-to-keep' = '0'", "min-snapshots"),
         ("DATABASE lake.shop", "'maintenance.clean-interval' = '1h'", "ALTER CATALOG"),
+        ("CATALOG lake", "'table-default.history.retention' = '7d'", "ALTER CATALOG"),
+        ("DATABASE lake.shop", "'history.retention' = '7d'", "ALTER CATALOG"),
+        ("TABLE lake.shop.orders", "'history.retention' = '7d'", "ALTER CATALOG"),
+        ("DATABASE lake.shop", "'maintainance' = 'off'", "mean maintenance?"),
+        ("TABLE lake.shop.orders", "'MAINTENANCE' = 'off'", "mean maintenance?"),
+        ("TABLE lake.shop.orders", "'maintenance.intervall' = '1h'", "mean maintenance.interval?"),
         ("TABLE lake.shop.orders", "'maintenance.interval' = '1.5h'", "such as 12h"),
         ("TABLE lake.shop.orders", "'maintenance.min-small-files' = '0'", "above 0"),
     ] {
         let message = client.error(&format!("ALTER {place} SET ({property})"));
         assert!(message.contains(wanted), "{property}: {message}");
     }
+    client.sql("ALTER TABLE lake.shop.orders SET ('maintenance.team' = 'a', 'Maintenance' = 'b')");
 }
