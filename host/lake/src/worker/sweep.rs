@@ -13,7 +13,7 @@ use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
 use crate::clean::{Amount, Observer, Scope, Summary, Wanted, clean_within};
 use crate::statements::is_transient;
-use crate::{Catalog, Inventory, Listed, Place, rows};
+use crate::{Catalog, Doubt, Inventory, Listed, Place, rows};
 
 /// The precision of the times of files in object stores, in microseconds.
 const PRECISION_US: i64 = 1_000_000;
@@ -33,10 +33,22 @@ struct Sweep<'a> {
 struct Found {
     /// The folders of tables and views, with true for those in which files may be deleted.
     cleaned: BTreeMap<Place, bool>,
+    /// The part that the tables of each name have in the task.
+    concerns: BTreeMap<String, Concern>,
     /// The time of the youngest garbage that must wait.
     youngest_us: Option<i64>,
     /// True if another cluster has taken the warehouse over.
     is_taken: bool,
+}
+
+/// The part that a table has in a task. Of tables with one name, the last of this list counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Concern {
+    /// It is outside of the warehouse, so its doubts fail the cleans of its own catalog.
+    Elsewhere,
+    /// It is not cleaned. Those who see the task may have no right to know its name.
+    Spared,
+    Cleaned,
 }
 
 pub async fn run(
@@ -68,7 +80,7 @@ pub async fn run(
     let summary = clean_within(&sweep, &store, &mut &sweep, &wanted, observer).await;
     let summary = sweep.budget.check().and(summary);
     let found = sweep.found.lock();
-    let (ending, message) = match summary.map(|summary| problem(&summary)) {
+    let (ending, message) = match summary.map(|summary| problem(&summary, &found)) {
         Ok(None) => (Ending::Done, String::new()),
         Err(error) if found.is_taken => (Ending::Skipped, format!("{error:#}")),
         Err(error) if lease.is_lost() => (Ending::Yielded, format!("{error:#}")),
@@ -84,18 +96,23 @@ pub async fn run(
 }
 
 /// Describes the doubts and the failed deletions, if there are any.
-fn problem(Summary { doubts, failures, .. }: &Summary) -> Option<String> {
+fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<String> {
     let failed = failures
         .first()
         .map(|first| format!("{} files could not be deleted, such as: {first}", failures.len()));
-    let worst = doubts.iter().min_by_key(|doubt| !doubt.is_everywhere).map(|doubt| {
+    let concern = |doubt: &Doubt| *found.concerns.get(&doubt.table).unwrap_or(&Concern::Cleaned);
+    let counts = |doubt: &&Doubt| doubt.is_everywhere || concern(doubt) != Concern::Elsewhere;
+    let doubts: Vec<_> = doubts.iter().filter(counts).collect();
+    let named = doubts.iter().filter(|doubt| concern(doubt) == Concern::Cleaned);
+    let example = named.min_by_key(|doubt| !doubt.is_everywhere).map_or_else(
+        || "This task cleans none of them".to_owned(),
+        |doubt| format!("{}: cannot use {}: {}", doubt.table, doubt.file, doubt.reason),
+    );
+    let worst = (!doubts.is_empty()).then(|| {
         format!(
             "{} tables are in doubt, and the files that they may need are kept; `quorate lake \
-             clean` lists them. {}: cannot use {}: {}",
-            doubts.len(),
-            doubt.table,
-            doubt.file,
-            doubt.reason
+             clean` lists them. {example}",
+            doubts.len()
         )
     });
     [worst, failed].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
@@ -119,7 +136,18 @@ impl Catalog for &Sweep<'_> {
         }
         // The lease still holds after the query, so the column `Cleaned` was that of this task.
         self.lease.renew().await?;
-        self.found.lock().cleaned = cleaned;
+        let mut concerns = BTreeMap::new();
+        for table in &inventory.tables {
+            let concern = match cleaned.get(&table.folder) {
+                Some(true) => Concern::Cleaned,
+                _ if table.folder.is_in(self.warehouse) => Concern::Spared,
+                _ => Concern::Elsewhere,
+            };
+            let known = concerns.entry(table.name.clone()).or_insert(concern);
+            *known = concern.max(*known);
+        }
+        let mut found = self.found.lock();
+        (found.cleaned, found.concerns) = (cleaned, concerns);
         Ok(inventory)
     }
 }

@@ -32,6 +32,8 @@ struct Script {
     /// The number of renewals after which the machine is suspended for an hour.
     suspended_after: Option<usize>,
     other_owner: Option<String>,
+    /// True if `u` has its location in another catalog.
+    is_elsewhere: bool,
     wall_clock_us: i64,
 }
 
@@ -58,10 +60,13 @@ impl Script {
             return Ok(rows("Catalog Kind Due", &due));
         }
         if sql.starts_with("SELECT") {
+            let folder = if self.is_elsewhere { "/other/u" } else { "/lake/u" };
+            let other =
+                format!("TABLE u TABLE LIVE {folder} /lake/u/metadata/00003-u.metadata.json 5");
             let found = [
                 "WAREHOUSE lake - - /lake - 5",
                 "TABLE t TABLE LIVE /lake/t /lake/t/metadata/00003-t.metadata.json 5",
-                "TABLE u TABLE LIVE /lake/u /lake/u/metadata/00003-u.metadata.json 5",
+                other.as_str(),
                 "CLEANED t TABLE LIVE /lake/t LOCATION 5",
                 "FOLDER u TABLE LIVE /lake/u LOCATION 5",
             ];
@@ -204,6 +209,18 @@ async fn a_file_that_cannot_be_read_keeps_the_garbage_and_is_named() {
     let (script, deleted) = run(lake, cleaning()).await;
     assert_eq!(deleted, []);
     assert_finished(&script, &["'failed'", "t-3-m.avro", "SlowDown"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_doubt_about_another_table_is_not_named_and_fails_only_its_own_catalog() {
+    for (is_elsewhere, state) in [(false, "'failed'"), (true, "'done'")] {
+        let lake = lake();
+        lake.store.lock().files.remove(&at("u/metadata/u-3-m.avro")).unwrap();
+        let (script, deleted) = run(lake, Script { is_elsewhere, ..cleaning() }).await;
+        assert_eq!(deleted, [at("t/data/lost")]);
+        assert_finished(&script, &[state]);
+        assert!(!script.sent("FINISH")[0].contains("u-3-m.avro"));
+    }
 }
 
 #[tokio::test(start_paused = true)]
