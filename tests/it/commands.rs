@@ -83,10 +83,11 @@ fn sql(frontend: &Frontend, more: &[&str]) -> Ended {
 fn sql_runs_scripts_and_prints_each_format() {
     let cluster = Cluster::start(1);
     let frontend = &cluster.frontends[0];
-    sql(frontend, &[r"SHOW FRONTENDS\G SELECT '\\G;' AS a"])
+    sql(frontend, &[r"SHOW FRONTENDS\G", r"SELECT '\\G;' AS a"])
         .expect(0, &[" Role: LEADER", r"| \G; |"]);
-    let select = "CREATE DATABASE IF NOT EXISTS shop; SELECT 1 AS a, NULL AS b, '' AS c";
-    let out = sql(frontend, &["--format", "json", select]).expect(0, &["OK at LSN"]);
+    let select = "SELECT 1 AS a, NULL AS b, '' AS c";
+    let out = sql(frontend, &["--format", "json", "CREATE DATABASE shop", select])
+        .expect(0, &["OK at LSN"]);
     assert_eq!(parse(&out), json!([{ "a": 1, "b": null, "c": "" }]));
     assert_eq!(sql(frontend, &["--format", "csv", select]).expect(0, &[]), "a,b,c\r\n1,,\"\"\r\n");
 

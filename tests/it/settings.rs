@@ -66,7 +66,7 @@ fn a_line_may_use_the_folders_of_the_start_scripts() {
     let text = "LOG_DIR = logs\nPID_DIR = ${NOT_SET}/run\nmeta_dir = ${LOG_DIR}/data";
     let conf = write(dir.path(), "fe.conf", text);
     let mut doctor = Command::new(binary());
-    doctor.args(["doctor", "--conf", &conf]).current_dir(dir.path());
+    doctor.args(["doctor", "--conf", &conf, "--set", "JAVA_OPTS=-Xmx8g"]).current_dir(dir.path());
     let found = Ended::of(&mut doctor).out;
     assert!(found.contains("logs/data has no data"), "{found}");
 }

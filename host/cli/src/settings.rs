@@ -74,7 +74,13 @@ impl Source {
     /// Returns the settings of the variables and options.
     fn overrides(&self) -> anyhow::Result<Settings> {
         let mut settings = config::from_environment(variables());
-        for option in &self.settings {
+        // As in a file, names of StarRocks' start scripts such as JAVA_OPTS are passed over.
+        let is_of_scripts = |option: &str| {
+            let parsed = config::parse("--set", option);
+            option.split_once('=').is_some_and(|(name, _)| !name.contains(char::is_lowercase))
+                && parsed.is_ok_and(|(set, warnings)| set.is_empty() && warnings.is_empty())
+        };
+        for option in self.settings.iter().filter(|option| !is_of_scripts(option)) {
             let (key, setting) = config::parse_option(option)?;
             settings.insert(key, setting);
         }

@@ -33,8 +33,8 @@ pub struct Arguments {
     /// Form of the results
     #[arg(long, value_enum, default_value_t = Format::Table)]
     format: Format,
-    /// SQL statements; within an argument they end with ; or \g, or with \G for one line for each
-    /// column (default: those on standard input)
+    /// SQL statements, one for each argument; a final \G prints one line for each column (default:
+    /// the script on standard input)
     statements: Vec<String>,
 }
 
@@ -54,8 +54,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     if statements.is_empty() {
         return Ok(session.run_input().await?);
     }
-    for statement in statements.iter().flat_map(|text| script::of_argument(text)) {
-        session.run(&statement).await?;
+    for text in &statements {
+        session.run(&script::of_argument(text)).await?;
     }
     Ok(())
 }

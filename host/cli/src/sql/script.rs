@@ -71,13 +71,16 @@ fn whole(text: &str) -> Statement {
     Statement { text: text.to_owned(), is_vertical: false }
 }
 
-/// Returns the statements of an argument. A text that cannot be cut, or has no statement, is left
-/// for the frontend to judge.
-pub fn of_argument(text: &str) -> Vec<Statement> {
-    let mut script = Script::default();
-    let Ok(mut found) = script.push(text) else { return vec![whole(text)] };
-    found.extend(script.finish());
-    if found.is_empty() { vec![whole(text)] } else { found }
+/// Returns the statement of an argument, without a final `\g` or `\G`. An argument is never cut:
+/// a module may give `;` a meaning of its own.
+pub fn of_argument(text: &str) -> Statement {
+    let trimmed = text.trim_end_matches(|it: char| it == ';' || it.is_whitespace());
+    let has_token_at = |at| tokens(trimmed).is_ok_and(|all| all.iter().any(|it| it.start == at));
+    let ended = ENDS.iter().find_map(|&(mark, is_vertical)| {
+        let rest = trimmed.strip_suffix(mark).filter(|rest| has_token_at(rest.len()))?;
+        Some(Statement { text: rest.to_owned(), is_vertical })
+    });
+    ended.unwrap_or_else(|| whole(text))
 }
 
 /// Returns whether the effect of a statement ends with its session.
@@ -140,7 +143,17 @@ mod tests {
 
     fn cut(text: &str) -> Vec<String> {
         let show = |it: Statement| format!("{}{}", it.text, if it.is_vertical { "!" } else { "" });
-        of_argument(text).into_iter().map(show).collect()
+        let mut script = Script::default();
+        script.push(text).unwrap().into_iter().chain(script.finish()).map(show).collect()
+    }
+
+    #[test]
+    fn an_argument_is_one_statement_and_may_end_with_a_backslash_and_g() {
+        for text in ["a; b;", r"a '\G'", r"a 'open\G", r"a -- \G", ""] {
+            assert_eq!(of_argument(text), whole(text));
+        }
+        assert_eq!(of_argument(r"a\g"), whole("a"));
+        assert_eq!(of_argument(r"a\G; "), Statement { is_vertical: true, ..whole("a") });
     }
 
     #[test]
@@ -157,7 +170,6 @@ mod tests {
             "a /* \\G; */ -- \\G;\n # \\G;\n b",
             r"a /*! b; c\G */ d",
             r"a 'open\G",
-            "",
         ] {
             assert_eq!(cut(text), [text]);
         }

@@ -43,7 +43,9 @@ impl Drop for Group {
 }
 
 pub async fn merge(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
-    let mut child = command(engine, task)?.spawn().context("cannot start the command")?;
+    let mut child = command(engine, task)?
+        .spawn()
+        .context("cannot start the command; check its path in the file of engines")?;
     let id = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
     let group = id.map(Group);
     let pipes = (child.stdout.take(), child.stderr.take());
