@@ -22,6 +22,9 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 /// commands of clients run. Stepped work thus takes at most a quarter of the time, which leaves
 /// processors free for the compactions that it causes.
 const REST: u32 = 3;
+/// Longest such pause. A command also takes long if it waits for a majority, which costs no
+/// processor time.
+const REST_MAX: Duration = Duration::from_secs(1);
 
 /// A command, and the time from which the leader may propose it.
 pub(in crate::cluster) struct Due {
@@ -52,7 +55,7 @@ pub(in crate::cluster) async fn propose_due(
                 match cluster.propose(command).await {
                     Ok(_) => {
                         applied(&cluster.machine().view());
-                        began.elapsed() * REST
+                        REST_MAX.min(began.elapsed() * REST)
                     }
                     Err(failure) => {
                         tracing::debug!("a due command failed, proposing it again: {failure}");
