@@ -434,6 +434,10 @@ table! {
         "Check the name with SHOW TABLES.";
 }
 
+/// The errors after which the same request may succeed, because the cluster was only busy or away.
+pub const TRANSIENT: &[ErrorCode] =
+    &[BUSY, INTERRUPTED, LAGGING, NO_LEADER, OUTCOME_UNKNOWN, SHUTTING_DOWN, TIMEOUT];
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -32,16 +32,8 @@ pub(crate) fn is_error(error: &anyhow::Error, code: ErrorCode) -> bool {
 
 /// Returns whether an error tells only that the cluster did not answer.
 pub fn is_transient(error: &anyhow::Error) -> bool {
-    let codes = [
-        errors::BUSY,
-        errors::INTERRUPTED,
-        errors::LAGGING,
-        errors::NO_LEADER,
-        errors::OUTCOME_UNKNOWN,
-        errors::SHUTTING_DOWN,
-        errors::TIMEOUT,
-    ];
-    !error.to_string().starts_with("ERROR ") || codes.into_iter().any(|code| is_error(error, code))
+    let mut codes = errors::TRANSIENT.iter();
+    !error.to_string().starts_with("ERROR ") || codes.any(|code| is_error(error, *code))
 }
 
 /// Returns a value as text, or `None` if it is NULL or the column is missing.

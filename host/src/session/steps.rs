@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorate_wire::{ErrorCode, Failure, errors};
+use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, sleep};
 
 use crate::session::{Answer, Consistency, Request, Sessions, Statement, StatementContext};
@@ -17,17 +17,6 @@ const STEPS_MAX: u32 = 1_000_000;
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 /// The longest pause. A frontend that stops waits so long for the statement.
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-
-/// The errors after which the same step may succeed.
-const PASSING: [ErrorCode; 7] = [
-    errors::BUSY,
-    errors::INTERRUPTED,
-    errors::LAGGING,
-    errors::NO_LEADER,
-    errors::OUTCOME_UNKNOWN,
-    errors::SHUTTING_DOWN,
-    errors::TIMEOUT,
-];
 
 /// A statement that continues a request to the module.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,7 +86,7 @@ impl Steps {
         let Some(next) = &self.next else { return failure };
         let reason = &failure.message;
         // Clients recognise an unknown outcome by the end of the message.
-        let message = match PASSING.iter().any(|code| code.is(&failure)) {
+        let message = match errors::TRANSIENT.iter().any(|code| code.is(&failure)) {
             true => format!("the statement has begun, run `{next}` to go on: {reason}"),
             false => format!("{reason} (in the step `{next}`)"),
         };
