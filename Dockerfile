@@ -4,9 +4,10 @@
 
 FROM rust:1-bookworm AS build
 WORKDIR /sources
+ENV QUORATE_CACHE=/cache
 COPY . .
 RUN --mount=type=cache,target=/sources/target \
-    --mount=type=cache,target=/root/.cache/quorate \
+    --mount=type=cache,target=/cache \
     --mount=type=cache,target=/usr/local/cargo/registry \
     make production && xtask/image.sh --files target/package/production/quorate /image
 

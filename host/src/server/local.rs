@@ -35,7 +35,7 @@ impl Local {
     /// succeed and may have changed something. Dropping the future cancels the statement.
     ///
     /// # Errors
-    /// Those that a client would get.
+    /// The statement fails for the same reasons as that of a client.
     pub async fn execute(
         &self,
         name: &'static str,
