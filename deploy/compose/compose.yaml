@@ -8,7 +8,7 @@
 name: quorate
 
 x-quorate: &quorate
-  image: quorate:0.2.1
+  image: quorate:0.2.2
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -56,6 +56,9 @@ pub fn generate() -> Result<()> {
             include quorate:machine/state-machine@0.1.0;
             include quorate:documents/imports@0.2.0;
             include quorate:session/imports@0.2.1;
+            include quorate:parts/imports@0.2.2;
+            include quorate:turns/imports@0.2.2;
+            include quorate:rules/imports@0.2.2;
         }";
 
     let mut resolve = Resolve::default();

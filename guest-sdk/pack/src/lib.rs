@@ -22,10 +22,13 @@ pub const WIT: [(&str, &str); 7] = [
 
 /// The packages of the interface: their files, and their world. A module imports only the functions
 /// that it calls.
-const PACKAGES: [(&[(&str, &str)], &str); 3] = [
+const PACKAGES: [(&[(&str, &str)], &str); 6] = [
     (&WIT, "state-machine"),
     (&[("cleanup.wit", include_str!("../../../wit/deps/documents/cleanup.wit"))], "imports"),
     (&[("requests.wit", include_str!("../../../wit/deps/session/requests.wit"))], "imports"),
+    (&[("parts.wit", include_str!("../../../wit/deps/parts/parts.wit"))], "imports"),
+    (&[("turns.wit", include_str!("../../../wit/deps/turns/turns.wit"))], "imports"),
+    (&[("rules.wit", include_str!("../../../wit/deps/rules/rules.wit"))], "imports"),
 ];
 
 /// The prefix of the custom sections that describe a core module's imports and exports.

@@ -21,8 +21,10 @@ impl Level {
     pub const SECOND: Self = Self(2);
     /// The level of release 0.2.1.
     pub const THIRD: Self = Self(3);
+    /// The level of release 0.2.2.
+    pub const FOURTH: Self = Self(4);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::THIRD;
+    pub const NEWEST: Self = Self::FOURTH;
 }
 
 impl Default for Level {
