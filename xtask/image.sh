@@ -77,7 +77,9 @@ add_programs() {
     local libraries library
     mkdir -p "$root/usr/bin"
     # Without debug information, but with the names of functions, which crash reports contain.
-    strip --strip-debug -o "$root/usr/bin/quorate" "$program"
+    strip --strip-debug -o "$root/usr/bin/stripped" "$program"
+    "$root/usr/bin/stripped" precompile "$root/usr/bin/quorate"
+    rm "$root/usr/bin/stripped"
     chmod 755 "$root/usr/bin/quorate"
     # Keeps a container alive in which an operator repairs the data directory.
     borrow /usr/bin/sleep

@@ -68,7 +68,8 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || 
 export SOURCE_DATE_EPOCH
 
 # Without debug information, but with the names of functions, which crash reports contain.
-strip --strip-debug -o "$work/program" "$program"
+strip --strip-debug -o "$work/stripped" "$program"
+"$work/stripped" precompile "$work/program"
 while read -r mode source in_deb in_tarball; do
     [ -n "$mode" ] || continue
     [ "$source" = PROGRAM ] && source=$work/program

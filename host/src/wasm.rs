@@ -58,6 +58,7 @@ use crate::types::{Level, Levels, ModuleDigest};
 
 pub use abi::{ClientSession, Request};
 pub use accounts::{AccountLookup, CallAccounts};
+pub use artefact::attach_artefacts;
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
 pub use engine::{Codegen, FUEL_MAX, MEMORY_BYTES_MAX, STACK_BYTES};

@@ -24,6 +24,7 @@ const EXPOSURE_MAX: u32 = 20;
 /// Makes the packages of the program under test in a folder.
 pub(crate) fn make(out: &Path) {
     let mut script = Command::new(xtask::workspace().join("xtask/package.sh"));
+    script.env(COMPILED_MODULES, compiled_modules());
     Ended::of(script.arg("--draft").arg(binary()).arg(out)).expect(0, &[".deb", ".tar.gz"]);
 }
 
@@ -147,7 +148,6 @@ impl Service {
         });
         let mut command = Command::new(words.next().expect("the unit names a program"));
         command.args(words).env("NOTIFY_SOCKET", &address).env("WATCHDOG_USEC", "200000");
-        command.env(COMPILED_MODULES, compiled_modules());
         let [edit_log, rpc, http] = free_ports();
         for (key, port) in
             [("EDIT_LOG", edit_log), ("RPC", rpc), ("HTTP", http), ("QUERY", query_port)]
@@ -180,6 +180,8 @@ fn the_service_tells_systemd_when_it_serves_lives_and_stops() {
     service.wait_message("READY=1");
     Mariadb::new(query_port).ok("CREATE DATABASE served");
     service.wait_message("WATCHDOG=1");
+    let compiled = files(&package.root().join("var/lib/quorate/meta/modules"), ".module");
+    assert_eq!(compiled, [] as [PathBuf; 0], "the program has the machine code of its catalog");
     assert!(package.text("var/log/quorate/fe.log").contains("serves clients"));
     assert_eq!(package.of_unit("KillSignal"), "SIGUSR1");
     send_signal(service.process.id(), Signal::USR1);

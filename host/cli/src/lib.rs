@@ -23,6 +23,7 @@ mod log;
 mod login;
 mod manual;
 mod module;
+mod precompile;
 mod prompt;
 mod recover;
 mod replay;
@@ -86,6 +87,9 @@ enum Command {
     Manual(manual::Arguments),
     /// Create, check, install and activate modules
     Module(module::Arguments),
+    /// Write a copy of this program that starts without compiling its catalog
+    #[command(hide = true)]
+    Precompile(precompile::Arguments),
     /// Recover a cluster that has permanently lost its majority
     Recover(recover::Arguments),
     /// Replay one log entry of a stopped frontend and show what it did
@@ -175,6 +179,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
         Command::Module(arguments) => module::run(arguments).boxed_local(),
+        Command::Precompile(arguments) => async move { precompile::run(&arguments) }.boxed_local(),
         Command::Recover(arguments) => recover::run(arguments).boxed_local(),
         Command::Replay(arguments) => replay::run(arguments).boxed_local(),
         Command::Snapshot(arguments) => snapshot::run(arguments).boxed_local(),

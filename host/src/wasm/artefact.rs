@@ -5,10 +5,12 @@
 //! cannot be used (another release, a torn or damaged file, a full disk), the module is compiled
 //! again. The directory may be emptied at any time. Unused artefacts are removed.
 
+mod attached;
+
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::{env, fs, io};
 
 use wasmtime::Engine;
 use wasmtime::component::Component;
@@ -24,8 +26,9 @@ const MAGIC: [u8; 8] = *b"QRMODULE";
 const PARTIAL: &str = "partial";
 const HEAD_BYTES: usize = MAGIC.len() + blake3::OUT_LEN;
 
-/// Loads the compiled component from its file in `directory`. If there is no usable file, compiles
-/// the component and writes the file. Without a directory, only compiles.
+/// Loads the compiled component from the program's own file, or from its file in `directory`. If
+/// neither is usable, compiles the component and writes the file. Without a directory, only
+/// compiles.
 ///
 /// # Errors
 /// Fails if the component is not valid, or if its compilation has ended the process several times.
@@ -40,13 +43,15 @@ pub(super) fn component(
     };
     let path = path(engine, digest, directory);
     faults::fetch_compiled(&path);
-    match read(engine, &path) {
-        Ok(component) => return Ok(component),
-        Err(error) if is_missing(&error) => {}
-        Err(error) => tracing::warn!(
-            "cannot use the compiled file of module {}, compiling the module again: {error:#}",
-            digest.short()
-        ),
+    for read in [of_program, |path: &Path| fs::read(path)] {
+        match read(&path).map_err(Into::into).and_then(|file| unpack(engine, &file)) {
+            Ok(component) => return Ok(component),
+            Err(error) if is_missing(&error) => {}
+            Err(error) => tracing::warn!(
+                "cannot use the compiled file of module {}, compiling the module again: {error:#}",
+                digest.short()
+            ),
+        }
     }
     let _attempt = Attempt::begin(&path)?;
     let compiled = compile(engine, bytes)?;
@@ -57,6 +62,25 @@ pub(super) fn component(
         }
     }
     load(engine, &compiled).map_err(invalid)
+}
+
+/// Returns the artefact in the program's own file that has the file name of `path`.
+fn of_program(path: &Path) -> io::Result<Vec<u8>> {
+    let program = env::current_exe().and_then(fs::File::open).or(Err(io::ErrorKind::NotFound))?;
+    attached::find(&program, path.file_name().unwrap_or_default())
+}
+
+/// Appends the artefacts of a directory to the file of a program, whose frontends then load them.
+///
+/// # Errors
+/// Fails if a file cannot be read or written.
+pub fn attach_artefacts(directory: &Path, program: &Path) -> io::Result<()> {
+    let mut program = fs::File::options().append(true).open(program)?;
+    let paths = fs::read_dir(directory)?.map(|entry| Ok(entry?.path()));
+    for path in paths.collect::<io::Result<BTreeSet<_>>>()? {
+        attached::append(&mut program, path.file_name().unwrap_or_default(), &fs::read(&path)?)?;
+    }
+    Ok(())
 }
 
 fn invalid(error: wasmtime::Error) -> LoadError {
@@ -74,9 +98,9 @@ fn compile(engine: &Engine, bytes: &[u8]) -> Result<Vec<u8>, LoadError> {
 
 /// Loads machine code that [`compile`] returned.
 fn load(engine: &Engine, compiled: &[u8]) -> wasmtime::Result<Component> {
-    // SAFETY: `component` passes the compiler's output, and `read` a file whose checksum shows that
-    // `write` stored such output. The engine checks its release and settings. An attacker who can
-    // replace the file can also replace the state, which is in the same data directory.
+    // SAFETY: `component` passes the compiler's output, and `unpack` a file whose checksum shows
+    // that `write` stored such output. The engine checks its release and settings. An attacker who
+    // can replace the file can also replace the state beside it, or the program.
     #[allow(unsafe_code)]
     unsafe {
         Component::deserialize(engine, compiled)
@@ -89,8 +113,7 @@ fn path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
     directory.join(format!("{digest}-{:016x}.module", hasher.finish()))
 }
 
-fn read(engine: &Engine, path: &Path) -> wasmtime::Result<Component> {
-    let file = fs::read(path)?;
+fn unpack(engine: &Engine, file: &[u8]) -> wasmtime::Result<Component> {
     let (head, compiled) = file
         .split_at_checked(HEAD_BYTES)
         .ok_or_else(|| wasmtime::Error::msg("the file is cut short"))?;

@@ -1,0 +1,30 @@
+//! `quorate precompile`: writes a copy of the program that has the machine code of its catalog. The
+//! packages and the image contain such a copy.
+
+use std::path::PathBuf;
+use std::{env, fs};
+
+use anyhow::Context;
+use clap::Args;
+use quorate::wasm::{Runtime, RuntimeOptions, attach_artefacts};
+
+use super::Exit;
+use crate::start::CATALOG;
+
+#[derive(Args)]
+pub struct Arguments {
+    /// File to write the program to; it must not exist
+    file: PathBuf,
+}
+
+pub fn run(Arguments { file }: &Arguments) -> Result<(), Exit> {
+    if file.exists() {
+        return Err(Exit::usage(anyhow::anyhow!("{} exists; name a new file", file.display())));
+    }
+    let artefacts = tempfile::tempdir().context("cannot create a temporary folder")?;
+    let runtime = Runtime::new(RuntimeOptions { read_slots: 1 })?;
+    runtime.with_artefact_directory(artefacts.path()).load(CATALOG)?;
+    let copied = env::current_exe().and_then(|program| fs::copy(program, file));
+    let written = copied.and_then(|_| attach_artefacts(artefacts.path(), file));
+    Ok(written.with_context(|| format!("cannot write {}", file.display()))?)
+}
