@@ -119,8 +119,8 @@ bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in
 	@xtask/setup.sh etcd zookeeper
 	$(measure) $(args)
 
-bench-lake: production  ## Iceberg commits and loads beside rustberg on PostgreSQL, and the price of history
-	@xtask/setup.sh rustberg >/dev/null
+bench-lake: production  ## Iceberg commits and loads beside rustberg and SeaweedFS, and the price of history; needs micromamba
+	@xtask/setup.sh rustberg seaweedfs engines lake >/dev/null
 	$(measure) --lake $(args)
 
 endurance: test-build  ## random faults under write load for half an hour; then what was lost or done twice

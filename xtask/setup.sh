@@ -24,6 +24,7 @@
 #              Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
+#   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
 #
 # The guest toolchain is rustup's when rustup can provide the target. Otherwise it is Debian's
 # rustc, for which the standard library is built from Debian's own source package.
@@ -333,6 +334,12 @@ setup_engines() {
         "trino-server=$trino" "minio-server=$minio"
 }
 
+# Installs SeaweedFS, which has an Iceberg catalog of its own.
+setup_seaweedfs() {
+    local version=4.18
+    setup_conda "seaweedfs-$version" "SeaweedFS $version" "seaweedfs=$version"
+}
+
 # Installs Helm and the control plane of Kubernetes.
 setup_kubernetes() {
     local kubernetes=1.34.3 helm=4.2.0 etcd=3.4.16 compose=5.5.1 folder
@@ -346,12 +353,12 @@ setup_kubernetes() {
 # Installs rustberg into a folder that all clones share.
 setup_rustberg() {
     local version=0.3.0 folder
-    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/rustberg-$version
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/rustberg-$version-s3
     install_packages postgresql
     if [ ! -x "$folder/bin/rustberg" ]; then
         say "installing rustberg $version from source (a quarter of an hour on two cores)"
         cargo install --quiet --locked --root "$folder" --no-default-features \
-            --features cli,catalog-postgres "rustberg@$version" >&2 ||
+            --features cli,catalog-postgres,storage-s3 "rustberg@$version" >&2 ||
             die "could not install rustberg $version"
     fi
     printf '%s\n' "$folder"
@@ -383,6 +390,7 @@ for part in "${parts[@]}"; do
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
     azurite) setup_azurite ;;
+    seaweedfs) setup_seaweedfs ;;
     rustberg) setup_rustberg ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;
     esac

@@ -15,6 +15,7 @@ pub mod peers;
 pub mod quorate;
 pub mod report;
 pub mod rustberg;
+pub mod seaweedfs;
 pub mod secure;
 pub mod state;
 pub mod tables;

@@ -1,5 +1,6 @@
 //! The Iceberg catalog rustberg, with its state in PostgreSQL.
 
+use std::fmt::Write;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use crate::lake::http::Client;
+use crate::lake::{BUCKET, Minio};
 use crate::{Ended, Server, eventually_async, free_ports};
 
 const START_LIMIT: Duration = Duration::from_secs(30);
@@ -22,27 +24,39 @@ pub struct Rustberg {
 }
 
 impl Rustberg {
-    /// Starts PostgreSQL with its default settings, and rustberg without its limit of requests.
+    /// Starts PostgreSQL with its default settings, and rustberg without its limit of requests. Its
+    /// warehouse is on MinIO, or else in a folder.
     ///
     /// # Errors
     /// If a program is not installed.
     ///
     /// # Panics
     /// If rustberg does not answer within 30 seconds.
-    pub async fn start(dir: &Path) -> Result<Self> {
+    pub async fn start(dir: &Path, minio: Option<&Minio>) -> Result<Self> {
         let [sql, http] = free_ports();
         let database = postgres(&dir.join("postgres"), sql)?;
         let config = dir.join("rustberg.toml");
-        let settings =
-            "[rate_limit]\nenabled = false\n[audit]\nsink = \"none\"\nfail_closed = false\n";
+        let mut settings = "[rate_limit]\nenabled = false\n[audit]\nsink = \"none\"\n\
+                            fail_closed = false\n[storage.properties]\n"
+            .to_owned();
+        for (name, value) in minio.iter().flat_map(|minio| minio.properties()) {
+            writeln!(settings, "{name:?} = {value:?}")?;
+        }
         std::fs::write(&config, settings)?;
-        let warehouse = dir.join("warehouse");
-        std::fs::create_dir_all(&warehouse)?;
+        let folder = dir.join("warehouse");
+        std::fs::create_dir_all(&folder)?;
+        let warehouse = match minio {
+            Some(_) => format!("s3://{BUCKET}/rustberg"),
+            None => format!("file://{}", folder.display()),
+        };
         let mut command = Command::new(program()?);
         command.arg("--config").arg(config).args(["--dev", "--no-auth", "--insecure-http"]);
         command.args(["--host", "127.0.0.1", "--port", &http.to_string(), "--log-level", "error"]);
         command.args(["--catalog-url", &format!("postgres://{USER}@127.0.0.1:{sql}/postgres")]);
-        command.arg("--warehouse").arg(format!("file://{}", warehouse.display()));
+        command
+            .arg("--warehouse")
+            .arg(warehouse)
+            .envs(minio.iter().flat_map(|minio| minio.environment()));
         // Started again until the database accepts connections.
         let mut started = Self {
             catalog: Server::start(&mut command)?,

@@ -30,9 +30,22 @@ pub async fn create_namespace(client: &mut Client, name: &str) -> Result<()> {
 /// # Errors
 /// If the catalog refuses it.
 pub async fn create_table(client: &mut Client, namespace: &str, name: &str) -> Result<()> {
+    create_table_with(client, namespace, name, &json!({})).await
+}
+
+/// Creates a table for [`Rows`] with these properties.
+///
+/// # Errors
+/// If the catalog refuses it.
+pub async fn create_table_with(
+    client: &mut Client,
+    namespace: &str,
+    name: &str,
+    properties: &Value,
+) -> Result<()> {
     let field = json!({ "id": 1, "name": "id", "type": "long", "required": false });
     let schema = json!({ "type": "struct", "schema-id": 0, "fields": [field] });
-    let body = json!({ "name": name, "schema": schema });
+    let body = json!({ "name": name, "schema": schema, "properties": properties });
     match client.call("POST", &format!("/namespaces/{namespace}/tables"), Some(&body)).await {
         Ok(_) => Ok(()),
         Err(miss) => bail!("cannot create the table {name}: {miss:?}"),
@@ -124,43 +137,54 @@ impl Appender {
 
     /// Writes the manifest list of a new snapshot, and returns the body of the commit.
     fn commit(&self, metadata: &Value, id: i64, row: usize) -> Result<Value> {
-        let parent = metadata["current-snapshot-id"].as_i64().filter(|id| *id >= 0);
-        let of_parent = |snapshot: &&Value| snapshot["snapshot-id"].as_i64() == parent;
-        let mut snapshots = metadata["snapshots"].as_array().into_iter().flatten();
-        let parent_list = match parent.and_then(|_| snapshots.find(of_parent)) {
-            Some(snapshot) => Some(std::fs::read(local(&snapshot["manifest-list"])?)?),
-            None => None,
-        };
-        ensure!(parent.is_some() == parent_list.is_some(), "the current snapshot is missing");
-        let sequence = metadata["last-sequence-number"].as_i64().context("no sequence number")? + 1;
-
         let list = format!("{}/metadata/snap-{id}.avro", text(&metadata["location"])?);
-        let path = local(&Value::from(list.as_str()))?;
-        std::fs::write(&path, self.rows.list(parent_list, row, id, sequence)?)
-            .with_context(|| format!("cannot write {path}"))?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis();
-        let mut snapshot = json!({
-            "snapshot-id": id,
-            "sequence-number": sequence,
-            "timestamp-ms": u64::try_from(now)?,
-            "manifest-list": list,
-            "summary": { "operation": "append", "added-data-files": "1", "added-records": "1" },
-            "schema-id": 0,
-        });
-        if let Some(parent) = parent {
-            snapshot["parent-snapshot-id"] = parent.into();
-        }
-        Ok(json!({
-            "requirements": [
-                { "type": "assert-table-uuid", "uuid": metadata["table-uuid"] },
-                { "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": parent },
-            ],
-            "updates": [
-                { "action": "add-snapshot", "snapshot": snapshot },
-                { "action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": id },
-            ],
-        }))
+        let (commit, parent_list, sequence) = append_to(metadata, id, &list)?;
+        let parent_list = parent_list.map(|url| anyhow::Ok(std::fs::read(local(url)?)?));
+        let content = self.rows.list(parent_list.transpose()?, row, id, sequence)?;
+        std::fs::write(local(&list)?, content).with_context(|| format!("cannot write {list}"))?;
+        Ok(commit)
     }
+}
+
+/// Returns the commit of a snapshot that appends one row to a table with this metadata, the URL of
+/// its parent's manifest list, and its sequence number. `list` is the URL of its own list.
+///
+/// # Errors
+/// If the metadata lacks its current snapshot or its sequence number.
+pub fn append_to<'a>(
+    metadata: &'a Value,
+    id: i64,
+    list: &str,
+) -> Result<(Value, Option<&'a str>, i64)> {
+    let parent = metadata["current-snapshot-id"].as_i64().filter(|id| *id >= 0);
+    let of_parent = |snapshot: &&Value| snapshot["snapshot-id"].as_i64() == parent;
+    let mut snapshots = metadata["snapshots"].as_array().into_iter().flatten();
+    let parent_list = snapshots.find(of_parent).and_then(|one| one["manifest-list"].as_str());
+    ensure!(parent.is_some() == parent_list.is_some(), "the current snapshot is missing");
+    let sequence = metadata["last-sequence-number"].as_i64().context("no sequence number")? + 1;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis();
+    let mut snapshot = json!({
+        "snapshot-id": id,
+        "sequence-number": sequence,
+        "timestamp-ms": u64::try_from(now)?,
+        "manifest-list": list,
+        "summary": { "operation": "append", "added-data-files": "1", "added-records": "1" },
+        "schema-id": 0,
+    });
+    if let Some(parent) = parent {
+        snapshot["parent-snapshot-id"] = parent.into();
+    }
+    let commit = json!({
+        "requirements": [
+            { "type": "assert-table-uuid", "uuid": metadata["table-uuid"] },
+            { "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": parent },
+        ],
+        "updates": [
+            { "action": "add-snapshot", "snapshot": snapshot },
+            { "action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": id },
+        ],
+    });
+    Ok((commit, parent_list, sequence))
 }
 
 fn snapshot_ids(metadata: &Value) -> impl Iterator<Item = i64> {
@@ -173,8 +197,6 @@ fn text(value: &Value) -> Result<&str> {
 }
 
 /// Returns the path of a `file://` URL.
-fn local(url: &Value) -> Result<String> {
-    let url = text(url)?;
-    let path = url.strip_prefix("file://");
-    Ok(path.with_context(|| format!("{url} is no local file"))?.to_owned())
+fn local(url: &str) -> Result<&str> {
+    url.strip_prefix("file://").with_context(|| format!("{url} is no local file"))
 }

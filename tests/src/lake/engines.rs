@@ -73,6 +73,40 @@ impl Minio {
         ])
     }
 
+    /// Returns the same as properties of an Iceberg library.
+    pub fn properties(&self) -> Vec<(String, String)> {
+        owned([
+            ("s3.endpoint", &self.url),
+            ("s3.access-key-id", KEY),
+            ("s3.secret-access-key", SECRET),
+            ("s3.region", "us-east-1"),
+            ("s3.path-style-access", "true"),
+            ("s3.disable-ec2-metadata", "true"),
+            ("s3.disable-config-load", "true"),
+        ])
+    }
+
+    /// Returns `host:port`.
+    pub fn address(&self) -> &str {
+        self.url.trim_start_matches("http://")
+    }
+
+    /// Lets clients without keys read and write the bucket.
+    ///
+    /// # Panics
+    /// If MinIO refuses.
+    pub fn open_to_all(&self, python: &Python) {
+        let policy = serde_json::json!({ "Version": "2012-10-17", "Statement": [{
+            "Effect": "Allow", "Principal": "*", "Action": ["s3:GetObject", "s3:PutObject"],
+            "Resource": format!("arn:aws:s3:::{BUCKET}/*"),
+        }]});
+        let put = format!(
+            "import boto3; boto3.client('s3').put_bucket_policy(Bucket='{BUCKET}', Policy='{policy}')"
+        );
+        Ended::of(python.program("python").args(["-c", &put]).envs(self.environment()))
+            .expect(0, &[]);
+    }
+
     /// Returns the content of an `engine_keys_file` by which engines get temporary keys.
     pub fn engine_keys(&self) -> String {
         let url = &self.url;

@@ -14,6 +14,8 @@ pub struct Rows {
     header: Vec<u8>,
     /// URL and length of the manifest of each row.
     manifests: Vec<(String, i64)>,
+    /// The content of the first manifest.
+    manifest: Vec<u8>,
 }
 
 impl Rows {
@@ -35,7 +37,13 @@ impl Rows {
             let (url, length) = line.split_once(' ').expect("a URL and a length");
             (url.to_owned(), length.parse().expect("a length"))
         };
-        Self { header, manifests: lines.map(manifest).collect() }
+        let first = std::fs::read(Path::new(folder).join("0.avro")).expect("there is a row");
+        Self { header, manifests: lines.map(manifest).collect(), manifest: first }
+    }
+
+    /// Returns the content of a manifest with one row.
+    pub fn manifest(&self) -> &[u8] {
+        &self.manifest
     }
 
     /// Returns a manifest list with everything in the list `parent`, if any, and one more row.
@@ -50,25 +58,40 @@ impl Rows {
         snapshot: i64,
         sequence: i64,
     ) -> anyhow::Result<Vec<u8>> {
-        let Some((url, length)) = self.manifests.get(row) else {
+        let Some(manifest) = self.manifests.get(row) else {
             anyhow::bail!("only {} rows were prepared", self.manifests.len());
         };
+        self.list_with(parent, manifest, 1, (snapshot, sequence))
+    }
+
+    /// Works like [`list`](Self::list), for URL and length of any manifest with one file of `rows`.
+    ///
+    /// # Errors
+    /// If a length has more than 63 bits.
+    pub fn list_with(
+        &self,
+        parent: Option<Vec<u8>>,
+        (url, length): &(String, i64),
+        rows: i64,
+        (snapshot, sequence): (i64, i64),
+    ) -> anyhow::Result<Vec<u8>> {
         // The fields of `manifest_file` in version 2, section "Manifest Lists" of the table
         // specification. The last two are null.
         let mut entry = Vec::new();
         long(&mut entry, i64::try_from(url.len())?);
         entry.extend(url.as_bytes());
-        let (spec, content, files, rows) = (0, 0, [1, 0, 0], [1, 0, 0]);
+        let (spec, content, files, rows) = (0, 0, [1, 0, 0], [rows, 0, 0]);
         for value in [*length, spec, content, sequence, sequence, snapshot] {
             long(&mut entry, value);
         }
         files.into_iter().chain(rows).chain([0, 0]).for_each(|value| long(&mut entry, value));
 
         let mut list = parent.unwrap_or_else(|| self.header.clone());
+        let marker = list.len() - MARKER_BYTES..list.len();
         long(&mut list, 1);
         long(&mut list, i64::try_from(entry.len())?);
         list.extend(entry);
-        list.extend(&self.header[self.header.len() - MARKER_BYTES..]);
+        list.extend_from_within(marker);
         Ok(list)
     }
 }

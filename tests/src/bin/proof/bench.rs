@@ -4,14 +4,14 @@
 //! of clients. Rounds alternate between the systems, so that other load on the machine affects all.
 //!
 //! With `--tables`, it measures statements of the catalog instead. With `--lake`, it compares
-//! Iceberg tables with another catalog, and measures the price of history. With `--secure`, it
+//! Iceberg tables with other catalogs, and measures the price of history. With `--secure`, it
 //! measures the price of TLS and accounts. With `--state`, it measures a cluster with a large state.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use quorate_cli::load::Plan;
 use quorate_tests::bench::compare::Rounds;
 use quorate_tests::bench::peers::{self, Peer};
@@ -19,15 +19,6 @@ use quorate_tests::bench::{lake, secure, state, tables};
 
 /// The load before each measurement.
 const WARM_UP: Duration = Duration::from_secs(1);
-
-/// A part of the measurement of Iceberg tables.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum LakePart {
-    /// Commits and loads beside rustberg
-    Rustberg,
-    /// Commits with history beside those without
-    History,
-}
 
 #[derive(Args)]
 pub struct Arguments {
@@ -53,13 +44,13 @@ pub struct Arguments {
     /// the comparison
     #[arg(long)]
     tables: Option<u64>,
-    /// Compares commits to 1000 Iceberg tables, and loads of them, with rustberg on PostgreSQL
-    /// instead, each with 64 clients. Then compares commits with and without history
+    /// Compares Iceberg tables with rustberg and SeaweedFS instead: many writers on one table, a
+    /// long history, and 64 clients on 1000 tables. Then compares commits with and without history
     #[arg(long)]
     lake: bool,
     /// Measures only this part of --lake
     #[arg(long, requires = "lake")]
-    only: Option<LakePart>,
+    only: Option<lake::Part>,
     /// Compares statements in a cluster with TLS, accounts and grants to the same statements in a
     /// cluster without them instead. Then measures writes while many clients log in
     #[arg(long)]
@@ -89,13 +80,7 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     let rounds = Rounds { count: rounds, plan };
     if lake {
         let options = lake::Options { clients: 64, tables: 1000, snapshots: vec![10, 500], rounds };
-        if only != Some(LakePart::History) {
-            lake::run(dir.path(), &options).await?;
-        }
-        if only != Some(LakePart::Rustberg) {
-            lake::history(dir.path(), &options).await?;
-        }
-        return Ok(());
+        return lake::run(dir.path(), &options, only).await;
     }
     if secure {
         return secure::run(dir.path(), &clients, rounds).await;

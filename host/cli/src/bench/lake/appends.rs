@@ -13,7 +13,7 @@ const FILE_BYTES: i64 = 48_211;
 /// The parts of a table's metadata that its next commit needs.
 ///
 /// Each commit appends files, as the summaries of its snapshots tell. But there are no files: the
-/// snapshots name manifest lists that do not exist, because catalogs do not read them.
+/// snapshots name manifest lists that do not exist, which catalogs accept.
 pub struct Appends {
     uuid: String,
     location: String,

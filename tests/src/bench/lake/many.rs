@@ -1,0 +1,180 @@
+//! Commits to many tables and loads of them, beside rustberg. Commits to a catalog with history,
+//! beside one without.
+
+use std::sync::Arc;
+
+use anyhow::{Result, ensure};
+use bytes::Bytes;
+use futures_util::FutureExt;
+use quorate_cli::load::{self, Plan};
+use serde_json::{Value, json};
+use tokio::sync::Mutex;
+
+use super::site::{Files, Server, Site};
+use super::table::Table;
+use super::{NAMESPACE, Options};
+use crate::bench::load::measure;
+use crate::bench::{Operation, Running, System, report};
+use crate::lake::addresses;
+use crate::lake::appender::create_namespace;
+use crate::lake::http::Client;
+
+/// The catalog that keeps its history.
+const REMEMBERING: &str = "remembering";
+/// Number of snapshots with which the tables begin when the price of history is measured.
+const FIRST_SNAPSHOTS: usize = 10;
+
+/// A catalog that is measured.
+struct Catalog<'a> {
+    name: &'static str,
+    site: &'a Site,
+    server: Server,
+    /// The clients, which keep their connections and tables from run to run.
+    workers: Vec<Arc<Mutex<Worker>>>,
+}
+
+/// A client with its tables, which it uses in turn.
+struct Worker {
+    client: Client,
+    files: Files,
+    tables: Vec<Table>,
+    /// Position of the next table.
+    next: usize,
+    /// Number of snapshots that each table keeps.
+    kept: usize,
+}
+
+/// A worker in one run.
+struct Turn {
+    worker: Arc<Mutex<Worker>>,
+    operation: Operation,
+}
+
+/// Measures Quorate with and without the check of appends, and rustberg. Prints the results.
+pub async fn run(site: &Site, options: &Options) -> Result<()> {
+    println!("{}", report::header());
+    for snapshots in &options.snapshots {
+        let filled = async |name, server, properties| {
+            let mut catalog = Catalog { name, site, server, workers: Vec::new() };
+            let client = |number| site.client(server, number);
+            catalog.fill(client, options, &properties, (*snapshots, *snapshots)).await?;
+            anyhow::Ok(catalog)
+        };
+        let ours = filled("quorate", Server::Quorate, json!({})).await?;
+        let switch = json!({ "commit.check-appends": "false" });
+        let unchecked = filled("unchecked", Server::Quorate, switch).await?;
+        let theirs = filled("rustberg", Server::Rustberg, json!({})).await?;
+        let (name, load) = (format!("commit/{snapshots}"), (Operation::Put, options.clients));
+        options.rounds.compare(&name, load, &[&ours, &unchecked], &[&theirs]).await?;
+        let (name, load) = (format!("load/{snapshots}"), (Operation::Get, options.clients));
+        options.rounds.compare(&name, load, &[&ours], &[&theirs]).await?;
+    }
+    Ok(())
+}
+
+/// Measures commits to two catalogs of one cluster, of which one keeps its history, and prints the
+/// results.
+///
+/// These commits remove no snapshot. History would keep it, and the metadata files of the two
+/// catalogs would no longer have the same size.
+pub async fn history(site: &Site, options: &Options) -> Result<()> {
+    let warehouse = site.dir.join(REMEMBERING);
+    std::fs::create_dir_all(&warehouse)?;
+    site.cluster.frontends[0].mariadb().ok(&format!(
+        "CREATE EXTERNAL CATALOG {REMEMBERING} PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}'); \
+         ALTER CATALOG {REMEMBERING} SET ('history.retention' = '7d')",
+        warehouse.display()
+    ));
+    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{REMEMBERING}"));
+    let client = |number| Client::with_prefix(&prefix, addresses.clone(), number);
+    create_namespace(&mut client(0), NAMESPACE).await?;
+    let [mut with, mut without] = ["history", "no history"].map(|name| Catalog {
+        name,
+        site,
+        server: Server::Quorate,
+        workers: Vec::new(),
+    });
+    let (none, sizes) = (json!({}), (FIRST_SNAPSHOTS, usize::MAX));
+    with.fill(client, options, &none, sizes).await?;
+    without.fill(|number| site.client(Server::Quorate, number), options, &none, sizes).await?;
+    println!("{}", report::header());
+    let load = (Operation::Put, options.clients);
+    options.rounds.compare("append", load, &[&with], &[&without]).await?;
+    Ok(())
+}
+
+impl Catalog<'_> {
+    /// Creates the tables, and gives each client an equal part of them. They begin with `snapshots`,
+    /// and keep at most `kept`.
+    async fn fill(
+        &mut self,
+        client: impl Fn(usize) -> Client,
+        options: &Options,
+        properties: &Value,
+        (snapshots, kept): (usize, usize),
+    ) -> Result<()> {
+        eprintln!("{}: {} tables with {snapshots} snapshots", self.name, options.tables);
+        let prefix = format!("{}_{snapshots}", self.name.replace(' ', "_"));
+        let tasks = (0..options.clients).map(|number| {
+            let (mut client, mut files) = (client(number), self.site.files());
+            let (rows, properties) = (Arc::clone(&self.site.rows), properties.clone());
+            let numbers = (number..options.tables).step_by(options.clients);
+            let names: Vec<_> = numbers.map(|table| format!("{prefix}_t{table}")).collect();
+            tokio::spawn(async move {
+                let mut tables = Vec::new();
+                for name in &names {
+                    let (connections, table) = ((&mut client, &mut files), (&**name, &properties));
+                    tables.push(Table::create(connections, &rows, table, snapshots).await?);
+                }
+                anyhow::Ok(Worker { client, files, tables, next: 0, kept })
+            })
+        });
+        for task in tasks.collect::<Vec<_>>() {
+            self.workers.push(Arc::new(Mutex::new(task.await??)));
+        }
+        Ok(())
+    }
+}
+
+impl System for Catalog<'_> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn processes(&self) -> Vec<u32> {
+        match self.server {
+            Server::Rustberg => self.site.rustberg.processes(),
+            _ => self.site.cluster.processes(),
+        }
+    }
+
+    /// A put adds a snapshot to a table, and removes the oldest one if there are too many. A get
+    /// reads the whole metadata of a table. There are always as many clients as workers.
+    fn run(&self, operation: Operation, _: usize, plan: Plan) -> Running<'_> {
+        async move {
+            let turn = |worker: &Arc<_>| Turn { worker: Arc::clone(worker), operation };
+            let measured = measure(self, plan, self.workers.iter().map(turn).collect()).await?;
+            // After a failed commit, a worker does not know its table any more.
+            let error = measured.report.first_error.as_deref().unwrap_or_default();
+            ensure!(measured.report.failed == 0, "a request failed: {error}");
+            Ok(measured)
+        }
+        .boxed_local()
+    }
+}
+
+impl load::Client for Turn {
+    async fn request(&mut self, _: u64) -> Result<()> {
+        let mut worker = self.worker.lock().await;
+        let Worker { client, files, tables, next, kept } = &mut *worker;
+        let at = *next % tables.len();
+        *next = at + 1;
+        let table = &mut tables[at];
+        let (method, body) = match self.operation {
+            Operation::Put => ("POST", table.prepare(files, 1, *kept).await?),
+            Operation::Get | Operation::StaleGet => ("GET", Bytes::new()),
+        };
+        table.send(client, method, body).await.map(drop)
+    }
+}
