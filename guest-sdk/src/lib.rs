@@ -96,6 +96,7 @@ mod key;
 mod machine;
 pub mod requests;
 mod result_set;
+pub mod rules;
 pub mod store;
 mod table;
 #[cfg(not(target_family = "wasm"))]

@@ -82,6 +82,18 @@ pub trait ReadStore {
         panic!("only `evaluate` can name documents to delete, on a `testing::EvaluationStore`");
     }
 
+    /// Stands for the host in [`judge`](crate::rules::judge).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_judge(
+        &self,
+        _rule: &str,
+        _change: &str,
+        _: &[(String, String)],
+    ) -> crate::rules::Verdict {
+        panic!("only a `testing::MemoryStore` has rules");
+    }
+
     /// Stands for the host in [`continue_with`](crate::requests::continue_with).
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]
@@ -133,6 +145,20 @@ pub trait WriteStore: ReadStore {
 
     /// Removes a job, whether it exists or not.
     fn delete_job(&mut self, key: &[u8]);
+
+    /// Stands for the host in [`retain`](crate::rules::retain).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_retain(&mut self, _rule: &str) -> Result<(), String> {
+        panic!("only a `testing::MemoryStore` has rules");
+    }
+
+    /// Stands for the host in [`release`](crate::rules::release).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_release(&mut self, _rule: &str) {
+        panic!("only a `testing::MemoryStore` has rules");
+    }
 }
 
 /// Returns the pairs in `low <= key < high`, lowest key first, fetched page by page.

@@ -17,6 +17,7 @@ mod harness;
 mod memory;
 mod replay;
 mod requests;
+mod rules;
 
 #[cfg(test)]
 mod tests;

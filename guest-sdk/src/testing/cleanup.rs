@@ -10,6 +10,7 @@ use super::requests::History;
 use crate::documents::{DELETIONS_MAX, LOCATION_BYTES_MAX};
 use crate::machine::{Evaluation, Then, Writing};
 use crate::requests::FOLLOW_UP_BYTES_MAX;
+use crate::rules::Verdict;
 use crate::store::{Page, ReadStore};
 
 /// The store for one call of `evaluate` without a [`Harness`](super::Harness). It accepts
@@ -77,6 +78,10 @@ impl ReadStore for EvaluationStore<'_> {
         assert!(named.len() < DELETIONS_MAX, "more than {DELETIONS_MAX} documents to delete");
         assert!(location.len() <= LOCATION_BYTES_MAX, "a location of {} bytes", location.len());
         named.push(location.to_owned());
+    }
+
+    fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
+        self.store.native_judge(rule, change, settings)
     }
 
     fn native_continue_with(&self, statement: &str) {

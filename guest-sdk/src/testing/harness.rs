@@ -59,7 +59,7 @@ pub struct Harness<M> {
     schema: u32,
     /// The schema of the rows that are not migrated yet, and the cursor of the next step.
     migrating: Option<(u32, Option<Vec<u8>>)>,
-    log: Log,
+    pub(super) log: Log,
     /// The number of calls of `evaluate` so far. Each has another seed.
     evaluations: Cell<u64>,
     cleanups: Cleanups,

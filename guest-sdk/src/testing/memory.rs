@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use quorate_wire::codec;
 
+use super::rules::MemoryRules;
+use crate::rules::Verdict;
 use crate::store::{
     Deletion, JOB_CHANGES_MAX, JOB_KEY_BYTES_MAX, JOB_PAYLOAD_BYTES_MAX, Job, KEY_BYTES_MAX,
     PAGE_BYTES, PAGE_ROWS_MAX, Page, Pair, ReadStore, VALUE_BYTES_MAX, WriteStore,
@@ -41,6 +43,7 @@ pub struct MemoryStore {
     undo: Vec<(Vec<u8>, Option<Vec<u8>>)>,
     /// The previous values of the jobs changed since the last savepoint, oldest first.
     jobs_undo: Vec<(Vec<u8>, Option<Job>)>,
+    pub(super) rules: MemoryRules,
 }
 
 /// The effects of one call on a store.
@@ -77,12 +80,14 @@ impl MemoryStore {
     pub(super) fn savepoint(&mut self) -> Vec<Event> {
         self.undo.clear();
         self.jobs_undo.clear();
+        self.rules.savepoint();
         std::mem::take(&mut self.events)
     }
 
     /// Drops all writes, job changes and events since the last savepoint.
     pub(super) fn roll_back(&mut self) {
         self.events.clear();
+        self.rules.roll_back();
         for (key, old) in std::mem::take(&mut self.undo).into_iter().rev() {
             match old {
                 Some(value) => self.pairs.insert(key, value),
@@ -151,6 +156,10 @@ fn check_ends(low: &[u8], high: &[u8]) {
 }
 
 impl ReadStore for MemoryStore {
+    fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
+        self.rules.judge(rule, change, settings)
+    }
+
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
         check_key(key);
         self.pairs.get(key).cloned()
@@ -190,6 +199,14 @@ impl ReadStore for MemoryStore {
 }
 
 impl WriteStore for MemoryStore {
+    fn native_retain(&mut self, rule: &str) -> Result<(), String> {
+        self.rules.retain(rule)
+    }
+
+    fn native_release(&mut self, rule: &str) {
+        self.rules.release(rule);
+    }
+
     fn put(&mut self, key: &[u8], value: &[u8]) {
         assert!(
             value.len() <= VALUE_BYTES_MAX,

@@ -102,6 +102,10 @@ pub struct Limits {
 }
 codec!(struct Limits { fuel, memory_bytes });
 
+impl Limits {
+    const NONE: Self = Self { fuel: 0, memory_bytes: 0 };
+}
+
 impl Default for Limits {
     /// Returns 100 million units of fuel (some tens of milliseconds) and 64 MiB.
     fn default() -> Self {
@@ -198,6 +202,17 @@ impl Description {
             limits: Limits::default(),
             guarded: false,
         }
+    }
+
+    /// Creates the description under which the host installs a commit rule. The limits of a rule
+    /// are constants of the host, so it has none here. No module can have such limits.
+    pub fn rule(name: &str, version: &str) -> Self {
+        Self { limits: Limits::NONE, ..Self::new(name, version, 0) }
+    }
+
+    /// Returns whether this describes a commit rule instead of a module.
+    pub fn is_rule(&self) -> bool {
+        self.limits == Limits::NONE
     }
 }
 
