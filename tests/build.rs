@@ -17,7 +17,7 @@ fn main() -> anyhow::Result<()> {
     for module in MODULES {
         let path = xtask::build_module(&module, Path::new(&out))?;
         let variant = module.variant.map(|version| format!("_{}", version.replace('.', "_")));
-        let name = format!("{}{}", module.name, variant.unwrap_or_default());
+        let name = format!("{}{}", module.name.replace('-', "_"), variant.unwrap_or_default());
         println!("cargo:rustc-env=MODULE_{}={}", name.to_uppercase(), path.display());
     }
     // Frontends share compiled modules in this folder beside the program. It is emptied, because

@@ -87,7 +87,8 @@ fn files() -> Vec<(String, String)> {
     let folders = ["host", "sql", "guest-sdk", "modules", "tests", "xtask"];
     let mut found: Vec<_> = folders.iter().flat_map(|name| sources(&root.join(name))).collect();
     let fixtures = root.join("tests/fixtures");
-    found.retain(|path| *path != xtask::bindings::path() && !path.starts_with(&fixtures));
+    let generated = [xtask::bindings::path(), xtask::bindings::rule_path()];
+    found.retain(|path| !generated.contains(path) && !path.starts_with(&fixtures));
     found.sort();
     let read = |path: PathBuf| {
         let text = fs::read_to_string(&path).expect("sources can be read");

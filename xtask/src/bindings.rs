@@ -16,6 +16,11 @@ pub fn path() -> PathBuf {
     workspace().join("guest-sdk/src/glue/bindings.rs")
 }
 
+/// Returns the path of the generated file of the crate for rules.
+pub fn rule_path() -> PathBuf {
+    workspace().join("guest-sdk/rule/src/glue/bindings.rs")
+}
+
 /// Returns the lines with which the file begins if it was generated from the present `wit/`.
 ///
 /// # Errors
@@ -25,6 +30,18 @@ pub fn head() -> Result<String> {
     for package in list(&workspace().join("wit/deps"))? {
         files.extend(list(&package)?);
     }
+    head_of(files)
+}
+
+/// Returns the same for the file of [`rule_path`], which depends on one package only.
+///
+/// # Errors
+/// Fails if `wit/` cannot be read.
+pub fn rule_head() -> Result<String> {
+    head_of(list(&workspace().join("wit/deps/rule"))?)
+}
+
+fn head_of(mut files: Vec<PathBuf>) -> Result<String> {
     files.retain(|file| file.extension().is_some_and(|extension| extension == "wit"));
     files.sort();
     let mut digest = Sha256::new();
@@ -41,14 +58,13 @@ fn list(folder: &Path) -> Result<Vec<PathBuf>> {
     entries.map(|entry| Ok(entry?.path())).collect()
 }
 
-/// Generates the file.
+/// Generates both files.
 ///
 /// # Errors
 /// Fails if `wit/` is invalid, or if the file cannot be written.
 #[cfg(feature = "bindings")]
 pub fn generate() -> Result<()> {
     use wit_bindgen_core::wit_parser::Resolve;
-    use wit_bindgen_core::{Files, WorldGenerator};
 
     /// All packages of `wit/` in one world. A module imports only the functions that it calls.
     const WORLD: &str = "package quorate:sdk;
@@ -65,15 +81,35 @@ pub fn generate() -> Result<()> {
     resolve.push_dir(workspace().join("wit"))?;
     let package = resolve.push_str("sdk.wit", WORLD)?;
     let world = resolve.select_world(&[package], Some("state-machine"))?;
+    write(resolve, world, "quorate_guest::glue::bindings", &path(), &head()?)?;
+
+    let mut resolve = Resolve::default();
+    let (package, _) = resolve.push_dir(workspace().join("wit/deps/rule"))?;
+    let world = resolve.select_world(&[package], Some("rule-with-panics"))?;
+    write(resolve, world, "quorate_rule::glue::bindings", &rule_path(), &rule_head()?)
+}
+
+#[cfg(feature = "bindings")]
+fn write(
+    mut resolve: wit_bindgen_core::wit_parser::Resolve,
+    world: wit_bindgen_core::wit_parser::WorldId,
+    module: &str,
+    path: &Path,
+    head: &str,
+) -> Result<()> {
+    use wit_bindgen_core::{Files, WorldGenerator};
+
     let options = wit_bindgen_rust::Opts {
         format: true,
         generate_all: true,
+        // Generated code would free the buffer of panics after it has returned it.
+        skip: vec!["buffer".to_owned()],
         pub_export_macro: true,
-        default_bindings_module: Some("quorate_guest::glue::bindings".to_owned()),
+        default_bindings_module: Some(module.to_owned()),
         ..Default::default()
     };
     let mut files = Files::default();
     options.build().generate(&mut resolve, world, &mut files)?;
     let (_, code) = files.iter().next().context("the generator has written no file")?;
-    crate::write_if_changed(&path(), &[head()?.as_bytes(), code].concat())
+    crate::write_if_changed(path, &[head.as_bytes(), code].concat())
 }

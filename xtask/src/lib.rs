@@ -49,8 +49,8 @@ pub struct Module {
 /// The catalog that a released program contains.
 pub const CATALOG: Module = Module { name: "catalog", variant: None, features: &["shipped"] };
 
-/// The Rust modules of this repository, including the other versions that tests activate.
-pub const MODULES: [Module; 8] = [
+/// The Rust modules and rules of this repository, including the other versions that tests activate.
+pub const MODULES: [Module; 10] = [
     CATALOG,
     Module { name: "catalog", variant: Some("2.0.0"), features: &["v2"] },
     Module { name: "kv", variant: None, features: &[] },
@@ -59,6 +59,8 @@ pub const MODULES: [Module; 8] = [
     Module { name: "faulty", variant: None, features: &[] },
     Module { name: "faulty", variant: Some("2.0.0"), features: &["schema2"] },
     Module { name: "faulty", variant: Some("2.0.1"), features: &["stepped"] },
+    Module { name: "needs-owner", variant: None, features: &[] },
+    Module { name: "faulty-rule", variant: None, features: &[] },
 ];
 
 /// The sources of the modules, relative to the workspace. A build script must run again when they
@@ -171,7 +173,8 @@ fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
         compile(&complete)?;
     }
 
-    let core = target_dir.join(TARGET).join(profile).join(module.name).with_extension("wasm");
+    let library = module.name.replace('-', "_");
+    let core = target_dir.join(TARGET).join(profile).join(library).with_extension("wasm");
     let component = componentise(&core)?;
     drop(lock);
     let path = out_dir.join(module.file_name());

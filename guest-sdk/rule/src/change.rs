@@ -1,0 +1,283 @@
+//! The change that a rule judges.
+
+use std::collections::BTreeMap;
+
+use crate::json::{object, word};
+
+/// A change of one table or view. Each `omitted_` field counts items that did not fit; a rule that
+/// must see all of them can refuse if it is not 0.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Change {
+    /// What is done.
+    pub operation: Operation,
+    /// Whether the object is a table or a view.
+    pub kind: Kind,
+    /// The name of the user who makes the change.
+    pub user: String,
+    /// The names of the user's active roles.
+    pub roles: Vec<String>,
+    /// The name of the catalog.
+    pub catalog: String,
+    /// The names of the database and of those around it, the outermost first.
+    pub database: Vec<String>,
+    /// The name of the table or view.
+    pub name: String,
+    /// The definition before the change. `None` for a new, recovered or checked object.
+    pub before: Option<Definition>,
+    /// The definition after the change. `None` for a drop or an erasure.
+    pub after: Option<Definition>,
+    /// The columns and nested fields that the change drops.
+    pub dropped_columns: Vec<String>,
+    /// The columns and nested fields that the change renames.
+    pub renamed_columns: Vec<Renamed>,
+    /// True if a branch moves to a snapshot that is not its new child.
+    pub rollback: bool,
+    /// The snapshots that the change adds, the oldest first.
+    pub snapshots: Vec<Snapshot>,
+    /// The number of older snapshots that are left out.
+    pub omitted_snapshots: u64,
+}
+object!(Change {
+    "operation": operation, "kind": kind, "user": user, "roles": roles, "catalog": catalog,
+    "database": database, "name": name, "before": before, "after": after,
+    "dropped-columns": dropped_columns, "renamed-columns": renamed_columns, "rollback": rollback,
+    "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
+});
+
+/// What a change does.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Operation {
+    /// Creates or stages the object.
+    Create,
+    /// Changes its definition or its data.
+    Commit,
+    /// Gives it another name or database.
+    Rename,
+    /// Drops it.
+    Drop,
+    /// Erases a dropped table for good.
+    Erase,
+    /// Registers an existing metadata file.
+    Register,
+    /// Restores the content of an earlier moment.
+    Restore,
+    /// Brings a dropped object back.
+    Recover,
+    /// Changes nothing: `CHECK COMMIT RULE` asks about the object as it is.
+    Check,
+    /// An operation of a later release.
+    #[default]
+    Other,
+}
+word!(Operation {
+    "create": Create, "commit": Commit, "rename": Rename, "drop": Drop, "erase": Erase,
+    "register": Register, "restore": Restore, "recover": Recover, "check": Check,
+});
+
+/// The kind of the changed object.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Kind {
+    /// A table.
+    Table,
+    /// A view.
+    View,
+    /// A kind of a later release.
+    #[default]
+    Other,
+}
+word!(Kind { "table": Table, "view": View, });
+
+/// A table or view, before or after a change.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Definition {
+    /// The names of the database and of those around it, the outermost first.
+    pub database: Vec<String>,
+    /// The name of the table or view.
+    pub name: String,
+    /// The version of Iceberg's format.
+    pub format_version: u32,
+    /// The folder of the files.
+    pub location: String,
+    /// The properties. Long values are cut.
+    pub properties: BTreeMap<String, String>,
+    /// The top-level columns.
+    pub columns: Vec<Column>,
+    /// The number of unchanged properties that are left out.
+    pub omitted_properties: u64,
+    /// The number of last columns that are left out.
+    pub omitted_columns: u64,
+}
+object!(Definition {
+    "database": database, "name": name, "format-version": format_version, "location": location,
+    "properties": properties, "columns": columns, "omitted-properties": omitted_properties,
+    "omitted-columns": omitted_columns,
+});
+
+/// A top-level column.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Column {
+    /// The name.
+    pub name: String,
+    /// The type as `DESC` shows it, for example `bigint`.
+    pub column_type: String,
+    /// True if the column cannot be null.
+    pub required: bool,
+    /// The comment.
+    pub doc: Option<String>,
+}
+object!(Column { "name": name, "type": column_type, "required": required, "doc": doc, });
+
+/// A column or nested field with a new name.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Renamed {
+    /// The old name.
+    pub from: String,
+    /// The new name.
+    pub to: String,
+}
+object!(Renamed { "from": from, "to": to, });
+
+/// A new snapshot, as its writer describes it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Snapshot {
+    /// `append`, `replace`, `overwrite` or `delete`.
+    pub operation: String,
+    /// Numbers such as `added-records` and `deleted-records`, as text.
+    pub summary: BTreeMap<String, String>,
+}
+object!(Snapshot { "operation": operation, "summary": summary, });
+
+impl Change {
+    /// Reads a change from the JSON that a rule gets. Ignores members of later releases.
+    ///
+    /// # Errors
+    /// Returns the reason if the text is no such JSON.
+    pub fn parse(json: &str) -> Result<Self, String> {
+        serde_json::from_str(json).map_err(|error| format!("cannot read the change: {error}"))
+    }
+
+    /// Returns a change for tests: the user `jack` creates the table `lake.shop.orders`, with the
+    /// column `id` and without properties. Set its fields, or call the `with_` methods.
+    pub fn example() -> Self {
+        let (database, name) = (vec!["shop".to_owned()], "orders".to_owned());
+        let after = Definition {
+            database: database.clone(),
+            name: name.clone(),
+            format_version: 2,
+            location: "s3://bucket/lake/shop/orders".to_owned(),
+            ..Definition::default()
+        };
+        let change = Self {
+            operation: Operation::Create,
+            kind: Kind::Table,
+            user: "jack".to_owned(),
+            catalog: "lake".to_owned(),
+            database,
+            name,
+            after: Some(after),
+            ..Self::default()
+        };
+        change.with_column("id", "bigint")
+    }
+
+    /// Returns the change that follows this one: it begins with the definition after this one, and
+    /// keeps it unless it is a drop or an erasure.
+    #[must_use]
+    pub fn then(self, operation: Operation) -> Self {
+        let Self { kind, user, roles, catalog, database, name, after: before, .. } = self;
+        let ends = matches!(operation, Operation::Drop | Operation::Erase);
+        let after = before.clone().filter(|_| !ends);
+        let rest = Self { operation, before, after, ..Self::default() };
+        Self { kind, user, roles, catalog, database, name, ..rest }
+    }
+
+    /// Sets a property in the definition after the change.
+    #[must_use]
+    pub fn with_property(mut self, key: &str, value: &str) -> Self {
+        self.after.get_or_insert_default().properties.insert(key.to_owned(), value.to_owned());
+        self
+    }
+
+    /// Adds an optional column to the definition after the change.
+    #[must_use]
+    pub fn with_column(mut self, name: &str, column_type: &str) -> Self {
+        let (name, column_type) = (name.to_owned(), column_type.to_owned());
+        let column = Column { name, column_type, ..Column::default() };
+        self.after.get_or_insert_default().columns.push(column);
+        self
+    }
+
+    /// Adds a snapshot with these numbers in its summary.
+    #[must_use]
+    pub fn with_snapshot(mut self, operation: &str, summary: &[(&str, u64)]) -> Self {
+        let summary = summary.iter().map(|(key, count)| ((*key).to_owned(), count.to_string()));
+        let snapshot = Snapshot { operation: operation.to_owned(), summary: summary.collect() };
+        self.snapshots.push(snapshot);
+        self
+    }
+}
+
+impl Definition {
+    /// Returns the value of a property.
+    pub fn property(&self, key: &str) -> Option<&str> {
+        self.properties.get(key).map(String::as_str)
+    }
+
+    /// Returns the column with this name.
+    pub fn column(&self, name: &str) -> Option<&Column> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+}
+
+impl Snapshot {
+    /// Returns a number of the summary, if the writer has given it.
+    pub fn count(&self, key: &str) -> Option<u64> {
+        self.summary.get(key)?.parse().ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_change_is_read_whole_and_members_of_later_releases_are_ignored() {
+        let definition = |properties: &str| {
+            format!(
+                r#"{{ "database": ["shop"], "name": "orders", "format-version": 2,
+                "location": "s3://bucket/lake/shop/orders", "properties": {{ {properties} }},
+                "columns": [{{ "name": "id", "type": "bigint", "required": false, "doc": null,
+                "later": [{{}}] }}], "omitted-columns": 0 }}"#
+            )
+        };
+        let json = format!(
+            r#"{{ "version": 1, "operation": "commit", "kind": "table", "user": "jack",
+            "roles": null, "catalog": "lake", "database": ["shop"], "name": "orders",
+            "before": {}, "after": {}, "rollback": true, "dropped-columns": ["note"],
+            "renamed-columns": [{{ "from": "a", "to": "b" }}], "omitted-snapshots": 4,
+            "snapshots": [{{ "operation": "append", "summary": {{ "added-records": "3" }} }}] }}"#,
+            definition(""),
+            definition(r#""owner": "j\u00fcl""#)
+        );
+        let expected = Change {
+            rollback: true,
+            dropped_columns: vec!["note".into()],
+            renamed_columns: vec![Renamed { from: "a".into(), to: "b".into() }],
+            omitted_snapshots: 4,
+            ..Change::example().then(Operation::Commit).with_property("owner", "jül")
+        };
+        let expected = expected.with_snapshot("append", &[("added-records", 3)]);
+        assert_eq!(Change::parse(&json), Ok(expected.clone()));
+        assert_eq!(expected.snapshots[0].count("added-records"), Some(3));
+        let later = Change::parse(r#"{ "operation": "fold", "kind": "index" }"#).unwrap();
+        assert_eq!((later.operation, later.kind), (Operation::Other, Kind::Other));
+        assert!(Change::parse("[").unwrap_err().starts_with("cannot read the change"));
+    }
+}

@@ -1,0 +1,66 @@
+//! Connects the generated bindings with the function of a rule. Compiled only for wasm.
+
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
+
+use crate::{Change, Judge};
+
+#[allow(unsafe_code, missing_docs, clippy::all)]
+#[rustfmt::skip]
+pub mod bindings;
+
+/// The maximum length of the text of a panic, in bytes. The rest is cut off.
+const PANIC_BYTES_MAX: usize = 1 << 10;
+
+/// The place and the message of a panic. The host reads them after the trap, which has neither.
+static PANIC: [AtomicU8; PANIC_BYTES_MAX] = [const { AtomicU8::new(0) }; PANIC_BYTES_MAX];
+
+/// Implements `buffer` of the interface `panics`: returns the address of a list's address and
+/// length.
+pub fn panic_buffer() -> *const AtomicUsize {
+    static LIST: [AtomicUsize; 2] = [AtomicUsize::new(0), AtomicUsize::new(PANIC_BYTES_MAX)];
+    LIST[0].store(PANIC.as_ptr().expose_provenance(), Relaxed);
+    LIST.as_ptr()
+}
+
+/// Implements `judge` of the interface `judging`.
+pub fn judge(rule: Judge, change: &str, settings: Vec<(String, String)>) -> Option<String> {
+    std::panic::set_hook(Box::new(|panic| {
+        let text = panic.to_string();
+        PANIC.iter().zip(text.bytes()).for_each(|(place, byte)| place.store(byte, Relaxed));
+    }));
+    let change = Change::parse(change).unwrap_or_else(|error| panic!("{error}"));
+    rule(&change, &settings.into_iter().collect()).err()
+}
+
+/// Exports a function of the type [`Judge`] as a rule, with the name and the version in
+/// `Cargo.toml`. Use it once, at the top level of the crate.
+#[macro_export]
+macro_rules! export {
+    ($judge:expr) => {
+        const QUORATE_JUDGE: $crate::Judge = $judge;
+
+        #[allow(unsafe_code)] // generated
+        mod quorate_export {
+            use $crate::glue::bindings::exports::quorate::rule::judging;
+
+            struct Exported;
+
+            impl judging::Guest for Exported {
+                fn describe() -> (String, String) {
+                    (env!("CARGO_PKG_NAME").to_owned(), env!("CARGO_PKG_VERSION").to_owned())
+                }
+
+                fn judge(change: String, settings: Vec<(String, String)>) -> Option<String> {
+                    $crate::glue::judge(super::QUORATE_JUDGE, &change, settings)
+                }
+            }
+
+            #[unsafe(export_name = "quorate:rule/panics@0.2.2#buffer")]
+            extern "C" fn buffer() -> *const std::sync::atomic::AtomicUsize {
+                $crate::glue::panic_buffer()
+            }
+
+            $crate::glue::bindings::export!(Exported with_types_in $crate::glue::bindings);
+        }
+    };
+}
