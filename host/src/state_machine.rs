@@ -41,6 +41,7 @@ mod registry;
 mod requests;
 mod rollback;
 mod rows;
+mod rules;
 mod signature;
 mod summary;
 mod traps;

@@ -20,7 +20,7 @@
 //! Replicated calls ([`EntryRun`]) are bounded by fuel and run on the caller's thread. Read-only
 //! calls ([`Module::evaluate`], [`Module::scan`], [`Module::check`]) are bounded by a deadline and
 //! by slots. They run on a separate engine, so they cannot starve apply. Both need a thread with a
-//! stack of at least 2 MiB.
+//! stack of at least 2 MiB. Either kind can run commit rules ([`commit_rule`]) on its thread.
 
 mod abi;
 mod accounts;
@@ -28,6 +28,7 @@ mod artefact;
 mod attempts;
 mod call;
 mod call_error;
+mod commit_rule;
 mod compiler;
 mod description;
 pub(crate) mod dialect;
@@ -38,6 +39,7 @@ mod exports;
 mod history;
 mod imports;
 mod inspection;
+mod installed_rules;
 mod interfaces;
 mod limiter;
 mod module;
@@ -56,7 +58,7 @@ use std::sync::Arc;
 
 use crate::types::{Level, Levels, ModuleDigest};
 
-pub use abi::{ClientSession, Request};
+pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
 pub use artefact::attach_artefacts;
 pub use call::{Effects, EntryContext, Event, JobChange};
@@ -67,12 +69,14 @@ pub use evaluation::{Document, Evaluation, Then, Writing};
 pub use history::History;
 pub use imports::{KEY_BYTES_MAX, PAGE_ROWS_MAX, VALUE_BYTES_MAX};
 pub use inspection::{Import, Inspection};
+pub use installed_rules::{RuleChange, RuleLookup, RuleUse};
 pub use interfaces::Needs;
 pub use module::{LoadError, MODULE_BYTES_MAX, Module};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
 pub use read::{Page, ReadCall};
+pub use structure::imports_rules;
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
 
 use compiler::start_compiler;
@@ -115,6 +119,8 @@ pub struct Runtime {
 struct Engines {
     apply: Host,
     read: Host,
+    /// The engine of commit rules.
+    rule: wasmtime::Engine,
     limiter: Arc<ReadLimiter>,
 }
 
@@ -127,9 +133,11 @@ impl Engines {
             host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
         };
         let (apply, read) = (host(Purpose::Apply)?, host(Purpose::Read(limiter))?);
+        let rule = engine::engine(Purpose::Rule(limiter), codegen, level)
+            .map_err(|error| Fault(format!("cannot create the engine of rules: {error:#}")))?;
         let limiter = ReadLimiter::new(limiter, read.engine.clone())
             .map_err(|error| Fault(format!("cannot start the deadline thread: {error}")))?;
-        Ok(Self { apply, read, limiter: Arc::new(limiter) })
+        Ok(Self { apply, read, rule, limiter: Arc::new(limiter) })
     }
 }
 
@@ -233,7 +241,7 @@ impl Runtime {
     /// runtime does not have.
     pub fn sweep(&self, installed: &BTreeSet<ModuleDigest>) {
         let engines = self.engines.values();
-        let engines = engines.flat_map(|engines| [&engines.apply.engine, &engines.read.engine]);
+        let engines = engines.flat_map(|all| [&all.apply.engine, &all.read.engine, &all.rule]);
         self.tidy(|directory| artefact::sweep(directory, engines, installed));
     }
 
@@ -321,10 +329,14 @@ impl Runtime {
         let Some(engines) = self.engines.get(&Self::rules_since(level)) else {
             return Err(LoadError::Fault(Fault("this runtime has no engine".to_owned())));
         };
-        let Engines { apply, read, limiter } = &**engines;
+        let Engines { apply, read, rule, limiter } = &**engines;
         let artefacts = self.artefacts.as_deref();
-        let load =
-            || Module::load(apply, read, limiter, bytes, artefacts, self.dialect).map(Arc::new);
+        let load = || {
+            if structure::is_rule(bytes) {
+                return Module::load_rule(rule, bytes, artefacts).map(Arc::new);
+            }
+            Module::load(apply, read, limiter, bytes, artefacts, self.dialect).map(Arc::new)
+        };
         match &self.compiler {
             Some(compiler) if pace == CompilePriority::Background => compiler.install(load),
             _ => load(),

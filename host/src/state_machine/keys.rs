@@ -16,6 +16,8 @@
 //! | `02 04 digest:32`                       | LSN at which a module was retired              |
 //! | `02 05 digest:32`                       | signature of a module's file                   |
 //! | `02 06 digest:32`                       | release whose program contains a module        |
+//! | `02 07 digest:32`                       | mark on a module that imports `rules`          |
+//! | `02 08 digest:32 name`                  | mark on a rule that a module retains           |
 //! | `03 00 lsn:8 number:4`                  | an attempt to activate a module                |
 //! | `03 01`                                 | the active module                              |
 //! | `03 02 name`                            | schema version of the module's store           |
@@ -64,6 +66,8 @@ pub const UPLOADS: &[u8] = &[0x02, 3];
 pub const RETIRED: &[u8] = &[0x02, 4];
 pub const SIGNATURES: &[u8] = &[0x02, 5];
 pub const SHIPPED: &[u8] = &[0x02, 6];
+pub const RULE_ASKERS: &[u8] = &[0x02, 7];
+pub const RETAINED_RULES: &[u8] = &[0x02, 8];
 pub const HISTORY: &[u8] = &[0x03, 0];
 pub const ACTIVE: Bytes = Bytes::from_static(&[0x03, 1]);
 pub const SCHEMAS: &[u8] = &[0x03, 2];
@@ -126,6 +130,14 @@ pub fn retired(module: ModuleDigest) -> Bytes {
 
 pub fn shipped(digest: ModuleDigest) -> Bytes {
     join(SHIPPED, &[&digest.0])
+}
+
+pub fn rule_asker(module: ModuleDigest) -> Bytes {
+    join(RULE_ASKERS, &[&module.0])
+}
+
+pub fn retained_rule(rule: ModuleDigest, module: &str) -> Bytes {
+    join(RETAINED_RULES, &[&rule.0, module.as_bytes()])
 }
 
 pub fn signature(module: ModuleDigest) -> Bytes {
@@ -218,6 +230,8 @@ pub fn name(key: &[u8]) -> String {
         [0x02, 4, ..] => "retirement of a module",
         [0x02, 5, ..] => "signature of a module",
         [0x02, 6, ..] => "release of a module",
+        [0x02, 7, ..] => "module that asks rules",
+        [0x02, 8, ..] => "retained rule",
         [0x03, 0, ..] => "activation",
         [0x03, 1, ..] => "active module",
         [0x03, 2, ..] => "schema of a module",

@@ -22,6 +22,8 @@ use crate::wasm::{CompilePriority, Fault, Module, Runtime};
 /// dropped, and compiled again when it is needed. Modules that [`keep`](Modules::keep) names are
 /// never dropped.
 pub const READY_MAX: usize = 8;
+/// The same for commit rules, which are small. One command may need all that can be installed.
+const RULES_READY_MAX: usize = 2 * super::INSTALLED_MAX;
 
 /// The reason why a module could not be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -218,9 +220,13 @@ impl Ready {
 
     fn insert(&mut self, (level, digest): (Level, ModuleDigest), module: Arc<Module>) {
         self.time += 1;
+        let is_rule = module.description().is_rule();
+        let is_alike = |other: &Module| other.description().is_rule() == is_rule;
+        let most = if is_rule { RULES_READY_MAX } else { READY_MAX };
         self.modules.insert((Runtime::rules_since(level), digest), (self.time, module));
-        while self.modules.len() > READY_MAX {
-            let loose = self.modules.iter().filter(|((_, digest), _)| !self.kept.contains(digest));
+        while self.modules.values().filter(|(_, other)| is_alike(other)).count() > most {
+            let alike = self.modules.iter().filter(|(_, (_, other))| is_alike(other));
+            let loose = alike.filter(|((_, digest), _)| !self.kept.contains(digest));
             let oldest = loose.min_by_key(|(_, (used, _))| *used).map(|(which, _)| *which);
             let Some(oldest) = oldest else { return };
             self.modules.remove(&oldest);

@@ -44,6 +44,21 @@ impl Request {
     }
 }
 
+/// What a commit rule says about a change.
+#[derive(Debug, Clone, PartialEq, Eq, ComponentType, Lower)]
+#[component(variant)]
+pub enum Verdict {
+    /// The rule has no objection.
+    #[component(name = "accepted")]
+    Accepted,
+    /// The rule refuses the change, for this reason.
+    #[component(name = "refused")]
+    Refused(String),
+    /// The rule gave no verdict, for this reason.
+    #[component(name = "failed")]
+    Failed(String),
+}
+
 /// See [`super::Document`].
 #[derive(ComponentType, Lower)]
 #[component(record)]

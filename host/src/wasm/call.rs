@@ -11,6 +11,7 @@ use super::accounts::CallAccounts;
 use super::call_error::{Fault, ImportError, panic_in};
 use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::history::History;
+use super::installed_rules::{RuleChange, RuleLookup};
 use super::overlay::Overlay;
 use super::rules::Prices;
 use super::tracer::Tracer;
@@ -35,6 +36,8 @@ pub struct EntryContext {
     pub caller: Caller,
     /// The users and roles in the state before the command.
     pub accounts: CallAccounts,
+    /// The commit rules in the state before the command. `None` if there can be none.
+    pub rules: Option<Arc<dyn RuleLookup>>,
     /// Random bytes that clients cannot predict and that are equal on all frontends.
     pub seed: [u8; 32],
     /// The generations that led to the state. Only `evaluate`, `relation` and `scan` have them.
@@ -86,6 +89,8 @@ pub struct Effects {
     pub events: Vec<Event>,
     /// The changes of jobs, in order.
     pub jobs: Vec<JobChange>,
+    /// The changes of the rules that the module retains, in order.
+    pub rules: Vec<RuleChange>,
 }
 
 /// The kind of a call, which decides which imports it may use.
@@ -163,7 +168,7 @@ impl Call {
             prefix,
             metered,
             prices: Prices::FIRST,
-            memory: MemoryLimit { bytes: limits.memory_bytes.min(bytes_max), held_bytes: 0 },
+            memory: MemoryLimit::new(limits.memory_bytes.min(bytes_max)),
             module,
             scratch: Vec::new(),
             tracer: None,
@@ -200,6 +205,8 @@ impl Call {
         self.mode = Mode::Describe;
         // It holds a view of the state.
         self.context.history = None;
+        // It holds the compiled modules, which hold their idle instances.
+        self.context.rules = None;
         (std::mem::take(&mut self.space), std::mem::take(&mut self.effects))
     }
 
@@ -244,6 +251,14 @@ pub(super) struct MemoryLimit {
     bytes: u64,
     /// The current size of the memory.
     pub held_bytes: usize,
+    /// True if the memory was not allowed to grow.
+    pub has_refused: bool,
+}
+
+impl MemoryLimit {
+    pub fn new(bytes: u64) -> Self {
+        Self { bytes, held_bytes: 0, has_refused: false }
+    }
 }
 
 impl ResourceLimiter for MemoryLimit {
@@ -260,6 +275,7 @@ impl ResourceLimiter for MemoryLimit {
         if allowed {
             self.held_bytes = desired;
         }
+        self.has_refused |= !allowed;
         Ok(allowed)
     }
 

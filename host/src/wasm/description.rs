@@ -23,17 +23,7 @@ const MEMORY_BYTES_MIN: u64 = 64 << 10;
 /// Checks a description. The error is the reason why it cannot be used.
 pub(super) fn check(description: &Description) -> Result<(), String> {
     let Description { name, version, schema, migrates_from, serves, .. } = description;
-    let letters = |byte: u8| {
-        byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-' || byte == b'_'
-    };
-    if name.is_empty() || name.len() > NAME_BYTES_MAX || !name.bytes().all(letters) {
-        return Err(format!(
-            "name {name:?} is not 1 to {NAME_BYTES_MAX} lower-case letters, digits, '-' and '_'"
-        ));
-    }
-    if version.len() > NAME_BYTES_MAX || !is_semantic(version) {
-        return Err(format!("version {version:?} is not a semantic version such as 1.0.0"));
-    }
+    check_name(name, version)?;
     if migrates_from.contains(schema) {
         return Err(format!(
             "the module lists its own schema {schema} among those that it migrates from"
@@ -45,6 +35,22 @@ pub(super) fn check(description: &Description) -> Result<(), String> {
     check_limits(&description.limits)?;
     check_statements(&description.statements)?;
     check_relations(&description.relations)
+}
+
+/// Checks the name and the version of a module or rule.
+pub(super) fn check_name(name: &str, version: &str) -> Result<(), String> {
+    let letters = |byte: u8| {
+        byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-' || byte == b'_'
+    };
+    if name.is_empty() || name.len() > NAME_BYTES_MAX || !name.bytes().all(letters) {
+        return Err(format!(
+            "name {name:?} is not 1 to {NAME_BYTES_MAX} lower-case letters, digits, '-' and '_'"
+        ));
+    }
+    if version.len() > NAME_BYTES_MAX || !is_semantic(version) {
+        return Err(format!("version {version:?} is not a semantic version such as 1.0.0"));
+    }
+    Ok(())
 }
 
 fn check_statements(statements: &[StatementKind]) -> Result<(), String> {

@@ -7,7 +7,7 @@
 //!
 //! There are two engines. Each has its own pool of instances, so that queries cannot take the
 //! instances that apply needs. A module is compiled for both: the code for apply counts fuel, and
-//! the code for reads checks a deadline.
+//! the code for reads checks a deadline. A third engine runs commit rules, for both kinds of call.
 
 use wasmtime::{
     Config, Enabled, Engine, InstanceAllocationStrategy, OptLevel, PoolingAllocationConfig,
@@ -32,6 +32,12 @@ pub const FUEL_MAX: u64 = 20_000_000_000;
 /// it is therefore many times larger than a module may legally need. The calling thread must have
 /// at least twice this stack; threads of std and tokio have that by default.
 pub const STACK_BYTES: usize = 1 << 20;
+
+/// The linear memory of a commit rule. *Outcome*.
+pub(super) const RULE_MEMORY_BYTES: u64 = 32 << 20;
+/// The native stack of a commit rule. *Outcome*. It lies on top of the stack of the module that
+/// asks the rule, so it must fit into what the thread has beyond [`STACK_BYTES`].
+const RULE_STACK_BYTES: usize = STACK_BYTES / 4;
 
 /// The maximum number of instances on the apply engine. One instance applies; the others check,
 /// migrate on trial and replay. A call beyond this limit ends as a fault and is tried again.
@@ -83,6 +89,8 @@ pub(super) enum Purpose {
     Apply,
     /// Read-only calls, which are bounded by a deadline. The number is how many run at once.
     Read(u32),
+    /// Commit rules, which are bounded by fuel. The number is that of [`Purpose::Read`].
+    Rule(u32),
 }
 
 /// The way in which a module is translated. Voters all use [`Codegen::Native`]. The others serve to
@@ -130,9 +138,10 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     features(&mut config);
 
     // Outcome: the end of the stack, and the fuel for each instruction.
-    config.max_wasm_stack(STACK_BYTES);
+    let is_for_rules = matches!(purpose, Purpose::Rule(_));
+    config.max_wasm_stack(if is_for_rules { RULE_STACK_BYTES } else { STACK_BYTES });
     match purpose {
-        Purpose::Apply => {
+        Purpose::Apply | Purpose::Rule(_) => {
             config.consume_fuel(true);
             config.operator_cost(Rules::of(level).instructions());
             // Time must not decide an outcome.
@@ -152,8 +161,11 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
         Purpose::Apply => pool(APPLY_INSTANCES, MEMORY_BYTES_MAX),
         // Idle instances need slots too.
         Purpose::Read(limiter) => pool(limiter + IDLE_INSTANCES, READ_MEMORY_BYTES_MAX),
+        // Each running call of a module can ask one rule at a time.
+        Purpose::Rule(limiter) => pool(limiter + APPLY_INSTANCES, RULE_MEMORY_BYTES),
     }));
-    config.memory_reservation(RESERVED_BYTES);
+    // Rules run briefly, so they check their bounds instead of taking so much address space.
+    config.memory_reservation(if is_for_rules { RULE_MEMORY_BYTES } else { RESERVED_BYTES });
     config.memory_may_move(false);
     // A new instance maps its initial memory instead of copying it.
     config.memory_init_cow(true);

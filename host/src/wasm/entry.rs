@@ -131,7 +131,7 @@ impl EntryRun {
             Code::Native(module) => native::run(overlay, &self.prefix, |store| {
                 module.apply(store, &context, command).map(|reply| reply.pack())
             })?,
-            Code::Component(_) => self.run(
+            Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Apply,
                 context,
@@ -167,7 +167,7 @@ impl EntryRun {
             Code::Native(module) => native::run(overlay, &self.prefix, |store| {
                 module.run_job(store, &context, key, payload)
             })?,
-            Code::Component(_) => self.run(
+            Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Job,
                 context,
@@ -196,7 +196,7 @@ impl EntryRun {
             Code::Native(module) => native::run(overlay, &self.prefix, |store| {
                 module.migrate(store, from_schema, cursor)
             })?,
-            Code::Component(_) => self.run(
+            Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Migrate,
                 context,

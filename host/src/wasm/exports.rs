@@ -8,7 +8,7 @@ use wasmtime::component::{Component, ComponentExportIndex};
 use super::abi::{self, CheckPage, Evaluated, HostFailure, NextStep, RelationPage};
 use super::call::Named;
 use super::dialect::{Dialect, Guest};
-use super::interfaces::MACHINE;
+use super::interfaces::{JUDGING, MACHINE};
 use super::program::{Answer, EvaluateArguments, RunningInstance};
 
 type Cursor<'a> = Option<&'a [u8]>;
@@ -44,9 +44,11 @@ impl Exports {
         component: &Component,
         dialect: Option<&'static dyn Dialect>,
     ) -> wasmtime::Result<Self> {
-        let machine = component
-            .get_export_index(None, MACHINE)
-            .ok_or_else(|| wasmtime::Error::msg(format!("it does not export {MACHINE}")))?;
+        let machine = component.get_export_index(None, MACHINE).ok_or_else(|| {
+            wasmtime::Error::msg(format!(
+                "it does not export {MACHINE}, or {JUDGING} as a rule does"
+            ))
+        })?;
         let required = |name: &str| {
             find(component, MACHINE, name)
                 .ok_or_else(|| wasmtime::Error::msg(format!("{MACHINE} lacks {name}")))

@@ -9,6 +9,7 @@
 pub(super) mod accounts;
 pub(super) mod cleanup;
 pub(super) mod requests;
+pub(super) mod rules;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};

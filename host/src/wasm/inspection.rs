@@ -4,10 +4,12 @@ use wasmtime::component::Component;
 
 use super::call_error::Fault;
 use super::module::{LoadError, check_preamble};
-use super::{Runtime, interfaces};
+use super::{Runtime, interfaces, structure};
 
 /// The name of the interface of modules, without its version.
 const MACHINE: &str = "quorate:machine/machine@";
+/// The same for commit rules.
+const JUDGING: &str = "quorate:rule/judging@";
 
 /// An import of a component.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +25,8 @@ pub struct Import {
 pub struct Inspection {
     /// All imports.
     pub imports: Vec<Import>,
-    /// The version of the state machine interface that it exports, or `None` if it exports none.
+    /// The version of the interface of modules or rules that it exports, or `None` if it exports
+    /// none.
     pub interface: Option<String>,
 }
 
@@ -43,10 +46,12 @@ impl Runtime {
         let imports = interfaces::imported(&component).into_iter();
         let types = component.component_type();
         let mut exports = types.exports(engine);
-        let interface = exports.find_map(|(name, _)| name.strip_prefix(MACHINE).map(str::to_owned));
+        let is_rule = structure::is_rule(bytes);
+        let start = if is_rule { JUDGING } else { MACHINE };
+        let interface = exports.find_map(|(name, _)| name.strip_prefix(start).map(str::to_owned));
         Ok(Inspection {
             imports: imports
-                .map(|item| Import { name: item.name, allowed: item.is_known })
+                .map(|item| Import { name: item.name, allowed: item.is_known && !is_rule })
                 .collect(),
             interface,
         })

@@ -17,6 +17,9 @@ use crate::types::Level;
 
 /// The interface that every module exports.
 pub(super) const MACHINE: &str = "quorate:machine/machine@0.1.0";
+/// The interface that every commit rule exports, and the one that it may export, too.
+pub(super) const JUDGING: &str = "quorate:rule/judging@0.2.2";
+pub(super) const PANICS: &str = "quorate:rule/panics@0.2.2";
 /// The beginning of the names of all interfaces of Quorate.
 const NAMESPACE: &str = "quorate:";
 /// The first level and release that accept an import with another, compatible version.
@@ -83,6 +86,19 @@ const INTERFACES: &[Interface] = &[
         functions: &["continue-with", "generation", "lsn-of"],
         link: Some(imports::requests::link),
     },
+    Interface {
+        name: "quorate:rules/rules@0.2.2",
+        level: Level::FOURTH,
+        functions: &["judge", "retain", "release"],
+        link: Some(imports::rules::link),
+    },
+    Interface {
+        name: JUDGING,
+        level: Level::FOURTH,
+        functions: &["describe", "judge"],
+        link: None,
+    },
+    Interface { name: PANICS, level: Level::FOURTH, functions: &["buffer"], link: None },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

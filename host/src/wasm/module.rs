@@ -13,6 +13,7 @@ use wasmtime::component::Linker;
 use super::artefact;
 use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, Fault};
+use super::commit_rule::CommitRule;
 use super::dialect::Dialect;
 use super::engine::MEMORY_BYTES_MAX;
 use super::interfaces::{self, Needs};
@@ -55,6 +56,12 @@ pub enum LoadError {
     /// An import or export is missing, or its type differs from the interface.
     #[error("it does not fit the interface of modules: {0}")]
     Interface(String),
+    /// The component is a commit rule, and imports something.
+    #[error("a rule cannot have imports, and this one imports {}", .0.join(", "))]
+    RuleImports(Vec<String>),
+    /// An export of a commit rule is missing, or its type differs from the interface.
+    #[error("it does not fit the interface of rules: {0}")]
+    RuleInterface(String),
     /// The module has an interface or a function of a later release.
     #[error(
         "it needs {release} of Quorate, for {interface}; upgrade the cluster, or build the module \
@@ -103,7 +110,7 @@ pub enum LoadError {
     Fault(#[from] Fault),
 }
 
-/// A loaded module. It can run on any number of threads at once.
+/// A loaded module or commit rule. It can run on any number of threads at once.
 pub struct Module {
     digest: ModuleDigest,
     description: Description,
@@ -117,6 +124,7 @@ pub struct Module {
 pub(super) enum Code {
     Component(Box<Compiled>),
     Native(Arc<dyn Native>),
+    Rule(Box<CommitRule>),
 }
 
 /// A component, compiled for the apply engine and for the read engine.
@@ -198,7 +206,26 @@ impl Module {
         match &self.code {
             Code::Component(compiled) => Ok(compiled),
             Code::Native(_) => Err(Fault("native modules do not support this call".to_owned())),
+            Code::Rule(_) => Err(Fault(format!("'{}' is a rule, not a module", self.name))),
         }
+    }
+
+    /// Checks and compiles a commit rule.
+    pub(super) fn load_rule(
+        engine: &Engine,
+        bytes: &[u8],
+        artefacts: Option<&Path>,
+    ) -> Result<Self, LoadError> {
+        check_preamble(bytes)?;
+        let imports: Vec<_> = structure::names(bytes).0.into_iter().map(str::to_owned).collect();
+        if !imports.is_empty() {
+            return Err(LoadError::RuleImports(imports));
+        }
+        structure::check(bytes)?;
+        let (rule, description, needs) = CommitRule::load(engine, bytes, artefacts)?;
+        let (packed, name) = (description.pack().into(), full_name(&description));
+        let (digest, code) = (ModuleDigest::of(bytes), Code::Rule(Box::new(rule)));
+        Ok(Self { digest, description, packed, needs, name, code })
     }
 
     /// Checks and compiles a component. Each step below can refuse it.

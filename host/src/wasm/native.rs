@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_wire::{Description, Failure, Finding, HttpAnswer, Reply, errors};
 
-use super::abi::{ClientSession, Request};
+use super::abi::{ClientSession, Request, Verdict};
 use super::call::{Effects, EntryContext, Event, JobChange};
 use super::call_error::{Fault, ReadError};
 use super::evaluation::{Document, Evaluation};
@@ -92,6 +92,11 @@ pub trait Native: Send + Sync + 'static {
         space: &mut NativeStore<'_>,
         cursor: Option<&[u8]>,
     ) -> Result<Page<Finding>, Failure>;
+
+    /// Judges a change, if the description is [that of a rule](Description::rule).
+    fn judge(&self, _change: &str, _settings: &[(String, String)]) -> Verdict {
+        Verdict::Accepted
+    }
 }
 
 /// The store as a native module sees it. If a read fails, the call ends as a fault of this
@@ -169,6 +174,33 @@ impl<'a> NativeStore<'a> {
     /// Changes the module's jobs.
     pub fn change_job(&mut self, change: JobChange) {
         self.effects.jobs.push(change);
+    }
+
+    /// Runs a commit rule.
+    pub fn judge(
+        &self,
+        context: &EntryContext,
+        rule: &str,
+        change: &str,
+        settings: &[(String, String)],
+    ) -> Verdict {
+        match context.judge(self.overlay, rule, change, settings) {
+            Ok((verdict, _)) => verdict,
+            Err(fault) => Verdict::Failed(self.fault.lock().get_or_insert(fault).to_string()),
+        }
+    }
+
+    /// Keeps a commit rule installed.
+    ///
+    /// # Errors
+    /// Returns the reason why the rule cannot be used.
+    pub fn retain(&mut self, context: &EntryContext, rule: &str) -> Result<(), String> {
+        context.retain(rule).map(|change| self.effects.rules.push(change))
+    }
+
+    /// Allows to uninstall a commit rule.
+    pub fn release(&mut self, context: &EntryContext, rule: &str) {
+        self.effects.rules.extend(context.release(rule));
     }
 
     /// Names the statement that follows this request. Has an effect only in `evaluate`.

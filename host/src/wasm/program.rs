@@ -29,7 +29,7 @@ pub(super) const START_FUEL_USED_MAX: u64 = START_FUEL / 64;
 
 /// The maximum bytes that a guest may pass to one import. No call can reach it, because its error
 /// has no type of its own: the imports check their own limits before they copy anything.
-const HANDED_BYTES_MAX: usize = 8 * MEMORY_BYTES_MAX as usize;
+pub(super) const HANDED_BYTES_MAX: usize = 8 * MEMORY_BYTES_MAX as usize;
 
 /// The result of an export: a value, or the module's refusal.
 pub(crate) type Answer<T> = Result<T, Refusal>;

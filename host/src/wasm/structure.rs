@@ -96,6 +96,38 @@ pub(super) fn check(component: &[u8]) -> Result<(), LoadError> {
     }
 }
 
+/// Returns the names of a component's own imports and exports, as far as the file can be read.
+pub(super) fn names(component: &[u8]) -> (Vec<&str>, Vec<&str>) {
+    let (mut imports, mut exports, mut depth) = (Vec::new(), Vec::new(), 0_u32);
+    for payload in Parser::new(0).parse_all(component).map_while(Result::ok) {
+        match payload {
+            Payload::Version { .. } => depth += 1,
+            Payload::End(_) => depth -= 1,
+            Payload::ComponentImportSection(all) if depth == 1 => {
+                imports.extend(all.into_iter().map_while(Result::ok).map(|one| one.name.name));
+            }
+            Payload::ComponentExportSection(all) if depth == 1 => {
+                exports.extend(all.into_iter().map_while(Result::ok).map(|one| one.name.name));
+            }
+            _ => {}
+        }
+    }
+    (imports, exports)
+}
+
+/// Returns whether a file is meant as a commit rule: it exports their interface, and not that of
+/// modules.
+pub(super) fn is_rule(component: &[u8]) -> bool {
+    let (_, exports) = names(component);
+    let has = |start: &str| exports.iter().any(|name| name.starts_with(start));
+    has("quorate:rule/judging@") && !has("quorate:machine/machine@")
+}
+
+/// Returns whether a file is a component that imports the interface `rules`.
+pub fn imports_rules(component: &[u8]) -> bool {
+    names(component).0.iter().any(|name| name.starts_with("quorate:rules/rules@"))
+}
+
 /// Describes the first type that no toolchain for modules writes, if the section has one.
 fn foreign_type(
     types: SectionLimited<'_, ComponentType<'_>>,
