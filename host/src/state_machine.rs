@@ -19,8 +19,8 @@
 //!   whole run and tries it again.
 //!
 //! The module `keys` describes the key layout. Each command is first checked for repetition. Then
-//! it runs in the host, or in the module that is active at that point of the entry. An activation
-//! takes effect from the next command on.
+//! it runs in the host, or in the module that made it, if that is active at that point of the
+//! entry. An activation takes effect from the next command on.
 
 mod accounts;
 mod activation_check;
@@ -33,6 +33,7 @@ mod jobs;
 mod keys;
 mod mark;
 mod modules;
+mod place;
 mod position;
 pub mod privileges;
 mod quarantine;
@@ -93,11 +94,12 @@ pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
 pub use mark::read_mark;
 pub use modules::{LoadError, READY_MAX};
+pub use place::{Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, Place, limits_at};
 pub use position::DIGESTS_KEPT;
 pub use quarantine::Quarantine;
 pub use recovery::Recovery;
 pub(crate) use registry::Registry;
-pub use registry::{Activation, Active, Migration, Purge, SCHEDULED_INDEX, Scheduled};
+pub use registry::{Activation, Migration, Purge, SCHEDULED_INDEX, Scheduled};
 pub use requests::{
     CLIENTS_MAX, OUTCOMES_MAX, OUTCOMES_PER_CLIENT_MAX, REPLY_BYTES_KEPT_MAX, kept as remembered,
 };
@@ -218,12 +220,18 @@ impl Machine {
         self.shared.published.load().position.lsn()
     }
 
-    /// Returns the LSN of the newest view, and the digest of the module that is active in it.
+    /// Returns the LSN of the newest view, and the digest of the default module in it.
     /// Returns `None` if no module is active.
     pub fn active(&self) -> Option<(Lsn, ModuleDigest)> {
         let published = self.shared.published.load();
-        let active = published.registry.active.as_ref()?;
-        Some((published.position.lsn(), active.digest))
+        Some((published.position.lsn(), published.registry.default.digest()?))
+    }
+
+    /// Works as [`active`](Self::active), for all active modules.
+    pub fn active_digests(&self) -> Option<(Lsn, Vec<ModuleDigest>)> {
+        let published = self.shared.published.load();
+        let all: Vec<_> = published.registry.active_modules().map(|it| it.digest).collect();
+        (!all.is_empty()).then(|| (published.position.lsn(), all))
     }
 
     /// Returns the last applied entry that readers can see, with membership and state digest.
@@ -363,16 +371,20 @@ impl Machine {
     }
 
     /// Keeps those modules in memory, once loaded, that may be needed at once: the active, the
-    /// previous and the scheduled one. Returns their digests.
+    /// previous and the scheduled one of each place. Returns their digests.
     ///
     /// # Errors
     /// Fails if the activation history cannot be read.
     pub fn keep_ready(&self) -> Result<BTreeSet<ModuleDigest>, ViewError> {
         let view = self.view();
-        let active = view.active().map(|active| active.digest);
-        let scheduled = view.scheduled().map(|scheduled| scheduled.order.to);
-        let kept = [active, view.previous()?, scheduled].into_iter().flatten();
-        let kept: BTreeSet<_> = kept.collect();
+        let mut kept = BTreeSet::new();
+        for (at, place) in view.places() {
+            kept.extend(place.scheduled.as_ref().map(|scheduled| scheduled.order.to));
+            if let Some(active) = place.digest() {
+                kept.insert(active);
+                kept.extend(view.previous_at(at)?);
+            }
+        }
         self.shared.modules.keep(kept.clone());
         Ok(kept)
     }
@@ -414,7 +426,7 @@ impl Published {
     /// Returns the processor priority for compiling a module. Without an active module, compiling
     /// disturbs nothing.
     fn priority(&self) -> CompilePriority {
-        if self.registry.active.is_some() {
+        if self.registry.default.active.is_some() {
             CompilePriority::Background
         } else {
             CompilePriority::Normal

@@ -49,6 +49,7 @@ pub use log_position::{LogPosition, LogPositionError};
 pub use membership_change::{FRONTENDS_PER_CHANGE_MAX, MembershipChange, MoveSource};
 pub use module_command::{
     AckPolicy, ActivationRequest, ActivationTime, BreakToken, BreakingApproval, ModuleCommand,
+    PlaceCommand,
 };
 pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;

@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::Cluster;
 use crate::cluster::changes::Changes;
-use crate::state_machine::MachineView;
-use crate::types::HostCommand;
+use crate::state_machine::{MachineView, Place};
+use crate::types::{HostCommand, PlaceCommand};
 
 /// Maximum pause between two readings of the clock. A command can be late by this time if the clock
 /// is set forward.
@@ -31,6 +32,58 @@ pub(in crate::cluster) struct Due {
     pub command: HostCommand,
     /// Due time in microseconds since 1970; 0 means now.
     pub at_us: u64,
+}
+
+/// Works as [`propose_due`] for each place of a module. `next` returns the command of a place and
+/// its due time. The default module has a loop of its own. Those beside it take turns in a second
+/// one, so that none holds up another, and together they rest as one does.
+pub(in crate::cluster) async fn propose_in_places(
+    cluster: &Cluster,
+    next: fn(&Place) -> Option<(PlaceCommand, u64)>,
+    applied: fn(&Place),
+) {
+    let of_default = |view: &MachineView| {
+        let (command, at_us) = next(view.place(None))?;
+        Some(Due { command: command.at(None), at_us })
+    };
+    let turns = Mutex::new(Turns::default());
+    let of_beside = |view: &MachineView| {
+        let waiting = view.places().filter_map(|(at, place)| Some((at?, next(place)?)));
+        turns.lock().choose(waiting.collect(), || now_us(cluster, view))
+    };
+    let served = |view: &MachineView| {
+        let mut turns = turns.lock();
+        turns.served = std::mem::take(&mut turns.chosen);
+        applied(view.place(Some(turns.served.as_str())));
+    };
+    tokio::join!(
+        propose_due(cluster, of_default, |view| applied(view.place(None))),
+        propose_due(cluster, of_beside, served),
+    );
+}
+
+/// The names of the module whose command ran last, and of the one whose command was chosen since.
+#[derive(Default)]
+struct Turns {
+    served: String,
+    chosen: String,
+}
+
+impl Turns {
+    /// Chooses among commands in the order of their modules' names. Of those that are due, it takes
+    /// the one after the module that was served last. If none is due, it takes the earliest.
+    fn choose(
+        &mut self,
+        waiting: Vec<(&str, (PlaceCommand, u64))>,
+        now_us: impl Fn() -> u64,
+    ) -> Option<Due> {
+        let now_us = waiting.first().map(|_| now_us())?;
+        let (name, (command, at_us)) = waiting
+            .into_iter()
+            .min_by_key(|(name, (_, at_us))| (now_us.max(*at_us), *name <= self.served.as_str()))?;
+        name.clone_into(&mut self.chosen);
+        Some(Due { command: command.at(Some(name)), at_us })
+    }
 }
 
 /// Proposes the commands that `next` returns, one at a time, while this frontend leads. Calls
@@ -84,7 +137,29 @@ fn remaining(
     if !cluster.node().status().is_leader {
         return None;
     }
+    Some((command, Duration::from_micros(at_us.saturating_sub(now_us(cluster, &view)))))
+}
+
+fn now_us(cluster: &Cluster, view: &MachineView) -> u64 {
     // The clock of the state never runs backwards, but the clock of this machine may.
-    let now_us = cluster.environment().now_us().max(view.time_us());
-    Some((command, Duration::from_micros(at_us.saturating_sub(now_us))))
+    cluster.environment().now_us().max(view.time_us())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn modules_whose_work_is_due_take_turns_however_old_it_is() {
+        let waiting = [("a", 1), ("b", 500), ("c", 90), ("d", 2)]
+            .map(|(name, at_us)| (name, (PlaceCommand::CancelScheduled, at_us)));
+        let (mut turns, mut order) = (Turns::default(), String::new());
+        for _ in 0..5 {
+            assert!(turns.choose(waiting.to_vec(), || 100).is_some());
+            turns.served = turns.chosen.clone();
+            order += &turns.served;
+        }
+        assert_eq!(order, "acdac");
+        assert_eq!(turns.choose(waiting[1..3].to_vec(), || 0).map(|due| due.at_us), Some(90));
+    }
 }

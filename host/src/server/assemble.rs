@@ -181,7 +181,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     options.snapshot_rate = config.snapshots.bytes_per_second;
     options.confirmed = Some(cluster::confirmation(&machine));
     let asked = machine.clone();
-    options.active = Some(Arc::new(move || asked.active()));
+    options.active = Some(Arc::new(move || asked.active_digests()));
     let registry = machine.clone();
     options.address_of =
         Arc::new(move |node| registry.view().frontend(node).map(Frontend::address));

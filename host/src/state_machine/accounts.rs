@@ -11,6 +11,7 @@
 mod builtin;
 mod hosts;
 mod lookup;
+mod modules;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ pub struct Accounts {
     role_names: BTreeMap<String, u64>,
     /// The numbers of tokens by the SHA-256 of the secret.
     token_hashes: BTreeMap<[u8; 32], u64>,
+    /// The modules that users and roles may use, each with whether they may grant that to others.
+    modules: BTreeMap<u64, BTreeMap<String, bool>>,
     /// The number that was given last. Numbers are never reused.
     newest: u64,
 }
@@ -62,6 +65,7 @@ impl Default for Accounts {
             user_names: BTreeMap::new(),
             role_names: BTreeMap::new(),
             token_hashes: BTreeMap::new(),
+            modules: BTreeMap::new(),
             newest: FIRST_NUMBER - 1,
         };
         accounts.put_user(ROOT_USER, builtin::root());
@@ -97,6 +101,7 @@ impl Accounts {
         for (id, token) in rows::map(view, keys::TOKENS, rows::number)? {
             accounts.put_token(id, token);
         }
+        accounts.modules = rows::map(view, keys::MODULE_GRANTS, rows::number)?;
         Ok(accounts)
     }
 

@@ -2,9 +2,10 @@
 //! they agree when an activation is ordered, when it takes effect, and when a client only asks for
 //! the plan.
 
-use quorate_wire::{Description, Failure, errors};
+use quorate_wire::{Description, Failure, RelationName, errors};
 
 use crate::state_machine::breaking::noticed;
+use crate::state_machine::place::BESIDE_MAX;
 use crate::state_machine::registry::{Installed, Registry};
 use crate::types::{
     AckPolicy, ActivationRequest, BreakToken, BreakingApproval, ModuleDigest, NodeId,
@@ -13,18 +14,27 @@ use crate::types::{
 /// Maximum number of breaking changes that are listed. Further ones are only counted.
 const BREAKS_MAX: usize = 100;
 
+/// Databases of the host and of MySQL, to which any module may add relations.
+const SHARED_DATABASES: [&str; 5] =
+    ["information_schema", "mysql", "performance_schema", "quorate", "sys"];
+
 impl Registry {
-    /// Returns the module that `order` would activate.
+    /// Returns the module that `order` would activate in a place.
     ///
     /// # Errors
     /// Returns the reason why the activation is not allowed.
-    pub fn check_activation(&self, order: &ActivationRequest) -> Result<&Installed, Failure> {
+    pub fn check_activation(
+        &self,
+        place: Option<&str>,
+        order: &ActivationRequest,
+    ) -> Result<&Installed, Failure> {
         let target = self.installed(order.to)?;
-        self.check_expected(order)?;
+        self.check_place(place, &target.description)?;
+        self.check_expected(place, order)?;
         self.check_signed(target)?;
         self.check_acknowledged(target, order.ack_policy)?;
-        self.check_rows(target)?;
-        self.check_consent(target, order)?;
+        self.check_rows(place, target)?;
+        self.check_consent(place, target, order)?;
         Ok(target)
     }
 
@@ -52,8 +62,8 @@ impl Registry {
     }
 
     /// Lists what clients of the active module lose if `target` replaces it.
-    pub fn breaks(&self, target: &Installed) -> Vec<String> {
-        let Some(active) = &self.active else { return Vec::new() };
+    pub fn breaks(&self, place: Option<&str>, target: &Installed) -> Vec<String> {
+        let Some(active) = &self.place(place).active else { return Vec::new() };
         let found = noticed(active.module.description(), &target.description, None);
         let mut breaks: Vec<String> =
             found.into_iter().filter(|one| one.breaks).map(|one| one.text).collect();
@@ -67,16 +77,66 @@ impl Registry {
 
     /// Returns the token that approves the breaking changes of the step from the active module to
     /// `to`. Returns `None` if no module is active.
-    pub fn break_token(&self, to: ModuleDigest) -> Option<BreakToken> {
+    pub fn break_token(&self, place: Option<&str>, to: ModuleDigest) -> Option<BreakToken> {
         let (cluster, _) = self.cluster?;
-        Some(BreakToken::new(cluster, self.active.as_ref()?.digest, to))
+        Some(BreakToken::new(cluster, self.place(place).digest()?, to))
     }
 
-    fn check_expected(&self, order: &ActivationRequest) -> Result<(), Failure> {
+    /// Checks that a module fits to those in the other places.
+    fn check_place(&self, place: Option<&str>, target: &Description) -> Result<(), Failure> {
+        let name = &target.name;
+        if let Some(wanted) = place {
+            if wanted != name.as_str() {
+                return Err(refused(format!("module '{name}' cannot replace module '{wanted}'")));
+            }
+            if self.default.active.is_none() {
+                let message = "there is no default module yet; activate one without BESIDE first";
+                return Err(refused(message.to_owned()));
+            }
+            let others = self.active_modules().filter(|it| it.is_beside && it.name() != wanted);
+            if others.count() >= BESIDE_MAX {
+                return Err(refused(format!(
+                    "{BESIDE_MAX} modules are active beside the default one, which is the maximum; \
+                     remove one with DEACTIVATE MODULE first"
+                )));
+            }
+        }
+        for other in self.active_modules().filter(|other| other.place() != place) {
+            if other.name() == name.as_str() {
+                return Err(refused(match other.is_beside {
+                    true => format!(
+                        "module '{name}' is active beside the default one; run DEACTIVATE MODULE \
+                         '{name}' before it becomes the default one"
+                    ),
+                    false => format!("module '{name}' is the default one; leave out BESIDE"),
+                }));
+            }
+            if let Some(database) = common_database(target, other.module.description()) {
+                return Err(refused(format!(
+                    "the active {} has relations in the database '{database}' too, and a database \
+                     belongs to one module; build one of them with another name for it",
+                    self.module_name(other.digest)
+                )));
+            }
+        }
+        if place.is_none() && self.place(Some(name.as_str())).paused.is_some() {
+            return Err(refused(format!(
+                "module '{name}' was deactivated during a migration; activate it with BESIDE until \
+                 that is complete"
+            )));
+        }
+        Ok(())
+    }
+
+    fn check_expected(
+        &self,
+        place: Option<&str>,
+        order: &ActivationRequest,
+    ) -> Result<(), Failure> {
         let name = |module: Option<ModuleDigest>| {
             module.map_or("no module".to_owned(), |digest| self.module_name(digest))
         };
-        let active = self.active.as_ref().map(|active| active.digest);
+        let active = self.place(place).digest();
         if active != order.expected {
             let message = format!("{} is active, not {}", name(active), name(order.expected));
             return Err(refused(message));
@@ -120,7 +180,7 @@ impl Registry {
     ///
     /// # Errors
     /// Returns the reason why it cannot.
-    pub fn check_rows(&self, target: &Installed) -> Result<(), Failure> {
+    pub fn check_rows(&self, place: Option<&str>, target: &Installed) -> Result<(), Failure> {
         let description = &target.description;
         if self.purge.as_ref().is_some_and(|purge| purge.name == description.name) {
             return Err(refused(format!(
@@ -128,7 +188,7 @@ impl Registry {
                 description.name
             )));
         }
-        self.check_under_way(description)?;
+        self.check_under_way(place, description)?;
         match self.schemas.get(&description.name) {
             Some(stored)
                 if *stored != description.schema && !description.migrates_from.contains(stored) =>
@@ -142,12 +202,13 @@ impl Registry {
     }
 
     /// Refuses a module that could not continue the migration under way.
-    fn check_under_way(&self, description: &Description) -> Result<(), Failure> {
-        let (Some(migration), Some(active)) = (&self.migration, &self.active) else {
-            return Ok(());
-        };
-        let goes_on = description.name == active.module.description().name
-            && description.schema == active.schema
+    fn check_under_way(&self, at: Option<&str>, description: &Description) -> Result<(), Failure> {
+        let place = self.place(at);
+        let active = place.active.as_ref();
+        let to = active.map(|active| active.schema).or(place.paused);
+        let (Some(migration), Some(to)) = (&place.migration, to) else { return Ok(()) };
+        let goes_on = active.is_none_or(|active| description.name == active.name())
+            && description.schema == to
             && description.serves.contains(&migration.from);
         if goes_on {
             return Ok(());
@@ -157,13 +218,17 @@ impl Registry {
              that is complete, only a version of the module can be activated that has schema {to} \
              and also serves schema {from}",
             from = migration.from,
-            to = active.schema,
             steps = migration.steps,
         )))
     }
 
-    fn check_consent(&self, target: &Installed, order: &ActivationRequest) -> Result<(), Failure> {
-        let token = self.break_token(order.to);
+    fn check_consent(
+        &self,
+        place: Option<&str>,
+        target: &Installed,
+        order: &ActivationRequest,
+    ) -> Result<(), Failure> {
+        let token = self.break_token(place, order.to);
         let given = match order.approval {
             BreakingApproval::Waived => return Ok(()),
             BreakingApproval::Token(given) => Some(given),
@@ -172,7 +237,7 @@ impl Registry {
         if given.is_some() && given == token {
             return Ok(());
         }
-        let breaks = self.breaks(target);
+        let breaks = self.breaks(place, target);
         if breaks.is_empty() {
             return Ok(());
         }
@@ -188,6 +253,20 @@ impl Registry {
             ),
         }))
     }
+}
+
+/// Returns a database in which both modules have relations, unless all modules share it.
+fn common_database<'a>(one: &'a Description, other: &Description) -> Option<&'a str> {
+    let database = |name: &RelationName| RelationName { name: String::new(), ..name.clone() };
+    let is_shared = |name: &RelationName| {
+        SHARED_DATABASES.iter().any(|it| name.schema.eq_ignore_ascii_case(it))
+    };
+    let others: Vec<_> = other.relations.iter().map(|it| database(&it.name)).collect();
+    let common = one.relations.iter().find(|relation| {
+        let own = database(&relation.name);
+        !is_shared(&own) && others.iter().any(|it| it.matches(&own))
+    });
+    common.map(|relation| relation.name.schema.as_str())
 }
 
 pub(in crate::state_machine) fn refused(message: String) -> Failure {

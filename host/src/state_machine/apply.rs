@@ -78,7 +78,7 @@ pub struct Applier {
     is_broken: bool,
 }
 
-/// Instances of the active module that can be made or freed while no entry waits.
+/// Instances of the default module that can be made or freed while no entry waits.
 #[derive(Default)]
 struct Guests {
     /// Has a new instance for the next entry.
@@ -122,7 +122,7 @@ impl Applier {
     pub fn prepare(&mut self) {
         drop(self.guests.last.take());
         let published = self.machine.shared.published.load_full();
-        let active = published.registry.active.as_ref().map(|active| &active.module);
+        let active = published.registry.default.active.as_ref().map(|active| &active.module);
         let next = self.guests.next.take().filter(|next| active.is_some_and(|it| next.is_of(it)));
         self.guests.next = next.or_else(|| Some(entry_run(active?, None).started()));
     }

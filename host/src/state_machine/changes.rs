@@ -87,7 +87,12 @@ pub enum ChangeBody {
         /// The details of the change as a JSON object, for people and tools.
         details: String,
     },
+    /// A key or an event of a module that is or was active beside the default one.
+    Beside(Box<Self>),
 }
+
+/// The tag before the encoding of a change of a module beside the default one.
+const BESIDE: u8 = 3;
 
 impl Codec for ChangeBody {
     fn encode(&self, out: &mut Writer) {
@@ -108,11 +113,24 @@ impl Codec for ChangeBody {
                 caller.encode(out);
                 details.encode(out);
             }
+            Self::Beside(change) => {
+                out.byte(BESIDE);
+                Self::encode(change, out);
+            }
         }
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match input.byte()? {
+            BESIDE => Ok(Self::Beside(Box::new(Self::decode_plain(input.byte()?, input)?))),
+            tag => Self::decode_plain(tag, input),
+        }
+    }
+}
+
+impl ChangeBody {
+    fn decode_plain(tag: u8, input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        match tag {
             0 => {
                 let (module, key, before) = Codec::decode(input)?;
                 let after = edit::decode_after(&before, input)?;

@@ -24,6 +24,9 @@
 //! | `03 03`                                 | the migration that is under way                |
 //! | `03 04`                                 | the activation that is scheduled               |
 //! | `03 05`                                 | the removal of a module's rows, under way      |
+//! | `03 06 length name 00,01,03,04…`        | the same as `03 00` and so on, for a module    |
+//! |                                         | beside the default one                         |
+//! | `03 06 length name 07`                  | schema of its migration, while it is inactive  |
 //! | `04 name`                               | a setting                                      |
 //! | `05 client:8 lsn:8`                     | outcomes of a client's requests in one entry   |
 //! | `06 slot:4`                             | LSN and state digest, in a ring buffer         |
@@ -36,6 +39,7 @@
 //! | `0b 01 id:8`                            | a user                                         |
 //! | `0b 02 id:8`                            | a role                                         |
 //! | `0b 03 id:8`                            | a token                                        |
+//! | `0b 04 id:8`                            | the modules that a user or role may use        |
 //! | `0c 00`                                 | LSN from which the change feed has no gaps     |
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
@@ -74,6 +78,7 @@ pub const SCHEMAS: &[u8] = &[0x03, 2];
 pub const MIGRATION: Bytes = Bytes::from_static(&[0x03, 3]);
 pub const SCHEDULED: Bytes = Bytes::from_static(&[0x03, 4]);
 pub const PURGE: Bytes = Bytes::from_static(&[0x03, 5]);
+pub const PAUSED: Bytes = Bytes::from_static(&[0x03, 7]);
 pub const SETTINGS: &[u8] = &[0x04];
 pub const REQUESTS: &[u8] = &[0x05];
 pub const DIGESTS: &[u8] = &[0x06];
@@ -86,10 +91,12 @@ pub const NEWEST_ACCOUNT: Bytes = Bytes::from_static(&[0x0b, 0]);
 pub const USERS: &[u8] = &[0x0b, 1];
 pub const ROLES: &[u8] = &[0x0b, 2];
 pub const TOKENS: &[u8] = &[0x0b, 3];
+pub const MODULE_GRANTS: &[u8] = &[0x0b, 4];
 pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
 pub const JOIN_TOKENS: &[u8] = &[0x0e];
+const PLACES: &[u8] = &[0x03, 6];
 const SPACES: u8 = 0x10;
 
 pub fn frontend(node: NodeId) -> Bytes {
@@ -152,6 +159,26 @@ pub fn activation(lsn: Lsn, index: u32) -> Bytes {
     join(HISTORY, &[&lsn.0.to_be_bytes(), &index.wrapping_add(1).to_be_bytes()])
 }
 
+/// Returns the key prefix of the place of a module beside the default one.
+pub fn beside(name: &str) -> Bytes {
+    join(PLACES, &[&[length(name)], name.as_bytes()])
+}
+
+/// Returns the key that a row has in a place, from its key in the place of the default module.
+pub fn at(place: Option<&str>, key: &[u8]) -> Bytes {
+    place.map_or_else(|| Bytes::copy_from_slice(key), |name| join(&beside(name), &[&key[1..]]))
+}
+
+/// Returns whether `key` begins with [`at`] of `area` for some place.
+pub fn is_in_a_place(key: &[u8], area: &[u8]) -> bool {
+    match key.strip_prefix(PLACES) {
+        Some([length, rest @ ..]) => {
+            rest.get(usize::from(*length)..).is_some_and(|own| own.starts_with(&area[1..]))
+        }
+        _ => key.starts_with(area),
+    }
+}
+
 pub fn schema(name: &str) -> Bytes {
     join(SCHEMAS, &[name.as_bytes()])
 }
@@ -197,6 +224,10 @@ pub fn token(id: u64) -> Bytes {
     join(TOKENS, &[&id.to_be_bytes()])
 }
 
+pub fn module_grants(id: u64) -> Bytes {
+    join(MODULE_GRANTS, &[&id.to_be_bytes()])
+}
+
 pub fn changes(lsn: Lsn, part: u32) -> Bytes {
     join(CHANGES, &[&lsn.0.to_be_bytes(), &part.to_be_bytes()])
 }
@@ -238,6 +269,7 @@ pub fn name(key: &[u8]) -> String {
         [0x03, 3, ..] => "migration",
         [0x03, 4, ..] => "scheduled activation",
         [0x03, 5, ..] => "removal of a module's rows",
+        [0x03, 6, ..] => "module beside the default one",
         [0x04, ..] => "setting",
         [0x05, ..] => "outcomes of a client",
         [0x06, ..] => "digest",
@@ -249,6 +281,7 @@ pub fn name(key: &[u8]) -> String {
         [0x0b, 1, ..] => "user",
         [0x0b, 2, ..] => "role",
         [0x0b, 3, ..] => "token",
+        [0x0b, 4, ..] => "grants on modules",
         [0x0e, ..] => "join token of a frontend",
         _ => "",
     };

@@ -20,10 +20,13 @@ use crate::wasm::{CompilePriority, Fault, Module, Runtime};
 
 /// Maximum number of compiled modules in memory. If there are more, the least recently used one is
 /// dropped, and compiled again when it is needed. Modules that [`keep`](Modules::keep) names are
-/// never dropped.
+/// never dropped, and at most three of them count.
 pub const READY_MAX: usize = 8;
 /// The same for commit rules, which are small. One command may need all that can be installed.
 const RULES_READY_MAX: usize = 2 * super::INSTALLED_MAX;
+
+/// The kept modules of one place: the active, the previous and the scheduled one.
+const KEPT_COUNTED: usize = 3;
 
 /// The reason why a module could not be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -224,9 +227,8 @@ impl Ready {
         let is_alike = |other: &Module| other.description().is_rule() == is_rule;
         let most = if is_rule { RULES_READY_MAX } else { READY_MAX };
         self.modules.insert((Runtime::rules_since(level), digest), (self.time, module));
-        while self.modules.values().filter(|(_, other)| is_alike(other)).count() > most {
-            let alike = self.modules.iter().filter(|(_, (_, other))| is_alike(other));
-            let loose = alike.filter(|((_, digest), _)| !self.kept.contains(digest));
+        while self.modules.len() > READY_MAX + self.kept.len().saturating_sub(KEPT_COUNTED) {
+            let loose = self.modules.iter().filter(|((_, digest), _)| !self.kept.contains(digest));
             let oldest = loose.min_by_key(|(_, (used, _))| *used).map(|(which, _)| *which);
             let Some(oldest) = oldest else { return };
             self.modules.remove(&oldest);

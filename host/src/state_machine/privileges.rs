@@ -9,8 +9,11 @@ use quorate_sql::SystemPrivilege;
 use quorate_wire::{Description, Failure};
 
 use super::accounts::Accounts;
+use super::place::Active;
 use super::signature;
-use crate::types::{Caller, HostCommand, MembershipChange, ModuleCommand, MoveSource};
+use crate::types::{
+    Caller, HostCommand, MembershipChange, ModuleCommand, MoveSource, PlaceCommand,
+};
 
 /// Settings that protect the cluster.
 const PROTECTING: [&str; 2] = [signature::TRUSTED_KEYS, signature::REQUIRE];
@@ -58,8 +61,13 @@ pub fn needed(command: &HostCommand) -> Access {
             ModuleCommand::Activate(_)
             | ModuleCommand::CancelScheduled
             | ModuleCommand::Retire { .. }
-            | ModuleCommand::Purge { .. },
-        ) => Access::All(&[SystemPrivilege::Plugin]),
+            | ModuleCommand::Purge { .. }
+            | ModuleCommand::Deactivate { .. },
+        )
+        | HostCommand::Beside {
+            command: PlaceCommand::Activate(_) | PlaceCommand::CancelScheduled,
+            ..
+        } => Access::All(&[SystemPrivilege::Plugin]),
         HostCommand::Account(_) => Access::Accounts,
         HostCommand::Found { .. }
         | HostCommand::Recover { .. }
@@ -71,7 +79,14 @@ pub fn needed(command: &HostCommand) -> Access {
             ModuleCommand::RunScheduled { .. } | ModuleCommand::PurgeStep { .. },
         )
         | HostCommand::MigrateStep { .. }
-        | HostCommand::RunJob(_) => Access::Host,
+        | HostCommand::RunJob(_)
+        | HostCommand::Beside {
+            command:
+                PlaceCommand::RunScheduled { .. }
+                | PlaceCommand::MigrateStep { .. }
+                | PlaceCommand::RunJob(_),
+            ..
+        } => Access::Host,
     }
 }
 
@@ -95,16 +110,27 @@ pub fn require(
 /// all users.
 ///
 /// # Errors
-/// 5203 without the privilege `USE MODULE`.
+/// 5203 without the privilege `USE MODULE`, on the cluster or on this module.
 pub fn check_module(
     accounts: &Accounts,
     caller: &Caller,
     module: &Description,
 ) -> Result<(), Failure> {
-    if module.guarded {
+    if module.guarded || accounts.may_use(caller, &module.name) {
         return Ok(());
     }
     require(accounts, caller, &[SystemPrivilege::UseModule])
+}
+
+/// Works as [`check_module`]. The refusal names a module that is active beside the default one.
+///
+/// # Errors
+/// As [`check_module`].
+pub fn check_active(accounts: &Accounts, caller: &Caller, active: &Active) -> Result<(), Failure> {
+    check_module(accounts, caller, active.module.description()).map_err(|refusal| {
+        let Some(name) = active.place() else { return refusal };
+        accounts.denied(caller, SystemPrivilege::UseModule.keyword(), &format!("MODULE {name}"))
+    })
 }
 
 #[cfg(test)]

@@ -9,20 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Description, Reader, codec};
+use quorate_wire::{Description, Reader, codec};
 
 use super::accounts::Accounts;
 use super::jobs;
 use super::keys;
 use super::modules::{LoadError, Modules};
+use super::place::{Active, Place};
 use super::rows;
 use super::signature::Signed;
 use crate::types::{
-    ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, JobId, Level, Levels, Lsn,
+    ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, Level, Levels, Lsn,
     ModuleDigest, ModuleManifest, NodeId, Outcome, RaftType, Range, StoredMembership, View,
     ViewError, format_time,
 };
-use crate::wasm::{CompilePriority, Module};
+use crate::wasm::CompilePriority;
 
 /// The command index of a scheduled activation in the history. It runs before the first command of
 /// its entry.
@@ -49,18 +50,15 @@ pub struct Registry {
     /// The schema version of the rows under each module name. A name has none before its first
     /// activation.
     pub schemas: BTreeMap<String, u32>,
-    pub active: Option<Active>,
+    /// The place of the default module.
+    pub default: Place,
+    /// The places of modules beside it, by name. An empty place means the same as none.
+    pub beside: BTreeMap<String, Place>,
     /// The module with which the cluster was founded, while the history has it. Applying never
     /// reads it.
     pub first_module: Option<ModuleDigest>,
-    /// The migration of the active module's store. `None` if all rows have the module's schema.
-    pub migration: Option<Migration>,
-    /// The scheduled activation.
-    pub scheduled: Option<Scheduled>,
     /// The removal of a module's rows that is under way.
     pub purge: Option<Purge>,
-    /// The id of the active module's job that is due first.
-    pub first_job: Option<JobId>,
     pub settings: BTreeMap<String, String>,
     /// Users, roles and tokens. They change rarely, so all versions of the tables share them.
     pub accounts: Arc<Accounts>,
@@ -125,19 +123,6 @@ pub struct Upload {
 }
 codec!(struct Upload { chunks, size_bytes, touched });
 
-/// The active module.
-#[derive(Clone)]
-pub struct Active {
-    /// The compiled module.
-    pub module: Arc<Module>,
-    /// The digest of the module.
-    pub digest: ModuleDigest,
-    /// The schema version of the module.
-    pub schema: u32,
-    /// The LSN at which the module was activated.
-    pub since: Lsn,
-}
-
 /// A migration in steps: the rows of the active module's store are converted to its schema while
 /// the module already serves clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -199,6 +184,12 @@ impl Activation {
         (self.has_switched() && self.from.is_none()).then_some(self.to)
     }
 
+    /// Returns whether this records a deactivation: the module stays in both `from` and `to`, and
+    /// there is no schema after it.
+    pub fn has_deactivated(&self) -> bool {
+        matches!(self.outcome, Outcome::Applied(_)) && self.schema_to.is_none()
+    }
+
     /// Returns whether the attempt made another module active.
     pub fn has_switched(&self) -> bool {
         matches!(self.outcome, Outcome::Applied(_)) && self.from != Some(self.to)
@@ -206,7 +197,7 @@ impl Activation {
 }
 
 impl Registry {
-    /// Reads the tables of a state and loads its active module.
+    /// Reads the tables of a state and loads its active modules.
     pub fn load(view: &dyn View, modules: &Modules, wait: Wait) -> Result<Self, LoadError> {
         let mut tables = Self {
             cluster: rows::find(view, &keys::CLUSTER)?,
@@ -220,31 +211,49 @@ impl Registry {
             modules: read_modules(view)?,
             uploads: rows::map(view, keys::UPLOADS, rows::module)?,
             schemas: rows::map(view, keys::SCHEMAS, rows::name)?,
-            active: None,
-            first_module: Activation::load_all(view)?.iter().find_map(Activation::first_module),
-            migration: rows::find(view, &keys::MIGRATION)?,
-            scheduled: rows::find(view, &keys::SCHEDULED)?,
+            default: Place::default(),
+            beside: BTreeMap::new(),
+            first_module: Activation::load_all(view, None)?
+                .iter()
+                .find_map(Activation::first_module),
             purge: rows::find(view, &keys::PURGE)?,
-            first_job: None,
             settings: rows::map(view, keys::SETTINGS, rows::name)?,
             accounts: Arc::new(Accounts::load(view)?),
         };
         modules.check_level(tables.level).map_err(crate::wasm::LoadError::Fault)?;
-        if let Some((digest, schema, since)) = rows::find(view, &keys::ACTIVE)? {
-            let installed = tables.modules.get(&digest).ok_or(LoadError::Unknown(digest))?;
+        tables.default = tables.load_place(view, None, modules, wait)?;
+        for name in tables.module_names() {
+            let place = tables.load_place(view, Some(name.as_str()), modules, wait)?;
+            if place.active.is_some() || place.paused.is_some() || place.scheduled.is_some() {
+                tables.beside.insert(name, place);
+            }
+        }
+        Ok(tables)
+    }
+
+    fn load_place(
+        &self,
+        view: &dyn View,
+        at: Option<&str>,
+        modules: &Modules,
+        wait: Wait,
+    ) -> Result<Place, LoadError> {
+        let mut place = Place::load(view, at)?;
+        if let Some((digest, schema, since)) = rows::find(view, &keys::at(at, &keys::ACTIVE))? {
+            let installed = self.modules.get(&digest).ok_or(LoadError::Unknown(digest))?;
             let (manifest, get) = (&installed.manifest, |key: &[u8]| view.get(key));
             let module = match wait {
                 Wait::ForCompiler => {
-                    modules.load(manifest, tables.level, CompilePriority::Normal, get)?
+                    modules.load(manifest, self.level, CompilePriority::Normal, get)?
                 }
-                Wait::Not => modules.load_to_apply(manifest, tables.level, get)?,
+                Wait::Not => modules.load_to_apply(manifest, self.level, get)?,
             };
             let name = &installed.description.name;
             let scan = |range: Range<'_>, rows| view.scan(range, rows, usize::MAX);
-            tables.first_job = jobs::first(name, scan)?;
-            tables.active = Some(Active { module, digest, schema, since });
+            place.first_job = jobs::first(name, scan)?;
+            place.active = Some(Active { module, digest, schema, since, is_beside: at.is_some() });
         }
-        Ok(tables)
+        Ok(place)
     }
 
     /// Names a module for people: by name and version, or by its digest if it is unknown.
@@ -300,23 +309,16 @@ impl Scheduled {
     }
 }
 
-impl Active {
-    /// Returns the value of the row that stores the active module.
-    pub fn pack(&self) -> Vec<u8> {
-        (self.digest, self.schema, self.since).pack()
-    }
-}
-
 impl Activation {
-    /// Returns all attempts, the oldest first.
-    pub fn load_all(view: &dyn View) -> Result<Vec<Self>, ViewError> {
-        let all = rows::map(view, keys::HISTORY, |key| Ok(key.rest().to_vec()))?;
+    /// Returns all attempts in a place, the oldest first.
+    pub fn load_all(view: &dyn View, place: Option<&str>) -> Result<Vec<Self>, ViewError> {
+        let all = rows::map(view, &keys::at(place, keys::HISTORY), |key| Ok(key.rest().to_vec()))?;
         Ok(all.into_values().collect())
     }
 
-    /// Returns the newest attempt that made another module active.
-    pub fn newest_switch(view: &dyn View) -> Result<Option<Self>, ViewError> {
-        rows::find_back(view, keys::HISTORY, Self::has_switched)
+    /// Returns the newest attempt that made another module active in a place.
+    pub fn newest_switch(view: &dyn View, place: Option<&str>) -> Result<Option<Self>, ViewError> {
+        rows::find_back(view, &keys::at(place, keys::HISTORY), Self::has_switched)
     }
 }
 

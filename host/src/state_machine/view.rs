@@ -11,9 +11,10 @@ use super::accounts::Accounts;
 use super::jobs::{self, Job};
 use super::keys;
 use super::modules::{self, LoadError};
+use super::place::{Active, Place};
 use super::position::{Position, digest_at};
 use super::recovery::Recovery;
-use super::registry::{Activation, Active, Installed, Migration, Purge, Registry, Scheduled};
+use super::registry::{Activation, Installed, Migration, Purge, Registry, Scheduled};
 use super::signature::Signed;
 use crate::types::{
     ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level,
@@ -22,7 +23,7 @@ use crate::types::{
 };
 use crate::wasm::{CallAccounts, EntryContext, History, ReadCall};
 
-/// A consistent view of the host's tables and the active module's store. It is cheap to take and to
+/// A consistent view of the host's tables and the stores of modules. It is cheap to take and to
 /// clone, and never changes. Storage keeps the old data while the view exists, so drop it when a
 /// query is done.
 #[derive(Clone)]
@@ -156,7 +157,7 @@ impl MachineView {
 
     fn status(&self, module: &Installed) -> ModuleStatus {
         let Installed { manifest, description, acknowledgements, signed, retired, .. } = module;
-        let active = self.active().filter(|active| active.digest == manifest.digest);
+        let active = self.registry().find_active(manifest.digest);
         let acknowledgements = acknowledgements.iter();
         ModuleStatus {
             manifest: manifest.clone(),
@@ -189,9 +190,30 @@ impl MachineView {
         modules.filter(|(_, one)| one.retired.is_none()).map(|(digest, _)| *digest).collect()
     }
 
-    /// Returns the active module, ready to run.
+    /// Returns the default module, ready to run.
     pub fn active(&self) -> Option<&Active> {
-        self.published.registry.active.as_ref()
+        self.published.registry.default.active.as_ref()
+    }
+
+    /// Returns the active module with this name, or the default module for `None`.
+    pub fn module(&self, name: Option<&str>) -> Option<&Active> {
+        self.active_modules().find(|active| name.is_none_or(|name| active.name() == name))
+    }
+
+    /// Returns the active modules: the default one, then those beside it by name.
+    pub fn active_modules(&self) -> impl Iterator<Item = &Active> {
+        self.published.registry.active_modules()
+    }
+
+    /// Returns the place of the module beside the default one with this name, or that of the
+    /// default module for `None`. It may be empty.
+    pub fn place(&self, place: Option<&str>) -> &Place {
+        self.published.registry.place(place)
+    }
+
+    /// Returns the place of the default module, then the others by name. Some may be empty.
+    pub fn places(&self) -> impl Iterator<Item = (Option<&str>, &Place)> {
+        self.published.registry.places()
     }
 
     /// Returns the join nonce of a frontend: the random number by which a repeated join request is
@@ -200,9 +222,9 @@ impl MachineView {
         self.published.registry.join_nonces.get(&node).copied()
     }
 
-    /// Returns the migration of the active module's store, if one is under way.
+    /// Returns the migration of the default module's store, if one is under way.
     pub fn migration(&self) -> Option<&Migration> {
-        self.published.registry.migration.as_ref()
+        self.published.registry.default.migration.as_ref()
     }
 
     /// Returns the removal of a module's rows that is under way, if there is one.
@@ -210,19 +232,26 @@ impl MachineView {
         self.published.registry.purge.as_ref()
     }
 
-    /// Returns the id of the active module's job that is due first.
+    /// Returns the id of the default module's job that is due first.
     pub fn first_job(&self) -> Option<&JobId> {
-        self.published.registry.first_job.as_ref()
+        self.published.registry.default.first_job.as_ref()
     }
 
-    /// Returns the first `rows_max` jobs of the active module, in the order of their due times.
+    /// Returns the first `rows_max` jobs of the default module, in the order of their due times.
     /// Blocks.
     ///
     /// # Errors
     /// Fails if storage cannot be read.
     pub fn jobs(&self, rows_max: usize) -> Result<Vec<Job>, ViewError> {
-        let Some(active) = self.active() else { return Ok(Vec::new()) };
-        jobs::list(self.store(), &active.module.description().name, rows_max)
+        self.active().map_or(Ok(Vec::new()), |active| self.jobs_of(active, rows_max))
+    }
+
+    /// Works as [`jobs`](Self::jobs), for any active module.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn jobs_of(&self, active: &Active, rows_max: usize) -> Result<Vec<Job>, ViewError> {
+        jobs::list(self.store(), active.name(), rows_max)
     }
 
     /// Returns the level in force.
@@ -256,42 +285,58 @@ impl MachineView {
         self.published.registry.first_module
     }
 
-    /// Returns the scheduled activation, if there is one.
+    /// Returns the scheduled activation of a default module, if there is one.
     pub fn scheduled(&self) -> Option<&Scheduled> {
-        self.published.registry.scheduled.as_ref()
+        self.published.registry.default.scheduled.as_ref()
     }
 
-    /// Returns the module that was active before the current one, if there was one.
+    /// Returns the module that was the default one before the current one, if there was one.
     ///
     /// # Errors
     /// Fails if the history cannot be read.
     pub fn previous(&self) -> Result<Option<ModuleDigest>, ViewError> {
-        let switched = Activation::newest_switch(&*self.published.view)?;
+        self.previous_at(None)
+    }
+
+    /// Works as [`previous`](Self::previous), for any [`place`](Self::place).
+    ///
+    /// # Errors
+    /// Fails if the history cannot be read.
+    pub fn previous_at(&self, place: Option<&str>) -> Result<Option<ModuleDigest>, ViewError> {
+        let switched = Activation::newest_switch(&*self.published.view, place)?;
         Ok(switched.and_then(|activation| activation.from))
     }
 
-    /// Returns what an activation would do if it were ordered now.
+    /// Returns what an activation of a default module would do if it were ordered now.
     ///
     /// # Errors
     /// Fails if the module is not installed.
     pub fn plan(&self, order: &ActivationRequest) -> Result<Plan, Failure> {
+        self.plan_at(None, order)
+    }
+
+    /// Works as [`plan`](Self::plan), for any [`place`](Self::place).
+    ///
+    /// # Errors
+    /// Fails if the module is not installed.
+    pub fn plan_at(&self, place: Option<&str>, order: &ActivationRequest) -> Result<Plan, Failure> {
         let registry = &self.published.registry;
         let target = registry.installed(order.to)?;
-        let active = registry.active.as_ref();
+        let active = registry.place(place).active.as_ref();
         Ok(Plan {
             from: active.map(|active| active.module.description().clone()),
             schema: registry.schemas.get(&target.description.name).copied(),
             missing: registry.missing(target),
-            breaks: registry.breaks(target),
-            token: registry.break_token(order.to),
-            refusal: registry.check_activation(order).err(),
+            breaks: registry.breaks(place, target),
+            token: registry.break_token(place, order.to),
+            refusal: registry.check_activation(place, order).err(),
         })
     }
 
     /// Returns the token with which a caller approves the breaking changes of the step from the
     /// active module to `to`. Returns `None` if no module is active.
     pub fn break_token(&self, to: ModuleDigest) -> Option<BreakToken> {
-        self.published.registry.break_token(to)
+        self.published.registry.break_token(None, to)
     }
 
     /// Returns the number of chunks and the number of bytes that an unfinished upload of a module
@@ -301,15 +346,30 @@ impl MachineView {
         upload.map_or((0, 0), |upload| (upload.chunks, upload.size_bytes))
     }
 
-    /// Returns the latest attempts to activate a module, at most [`HISTORY_MAX`], the oldest first.
-    /// Blocks.
+    /// Returns the latest attempts to activate a default module, at most [`HISTORY_MAX`], the
+    /// oldest first. Blocks.
     ///
     /// [`HISTORY_MAX`]: super::HISTORY_MAX
     ///
     /// # Errors
     /// Fails if storage cannot be read.
     pub fn history(&self) -> Result<Vec<Activation>, ViewError> {
-        Activation::load_all(&*self.published.view)
+        Activation::load_all(self.store(), None)
+    }
+
+    /// Returns the [`history`](Self::history) of all places, the oldest attempt first. The flag is
+    /// true for those beside the default module. Blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    pub fn whole_history(&self) -> Result<Vec<(Activation, bool)>, ViewError> {
+        let (names, mut all) = (self.registry().module_names(), Vec::new());
+        for place in std::iter::once(None).chain(names.iter().map(|name| Some(name.as_str()))) {
+            let attempts = Activation::load_all(self.store(), place)?;
+            all.extend(attempts.into_iter().map(|attempt| (attempt, place.is_some())));
+        }
+        all.sort_by_key(|(attempt, _)| (attempt.lsn, attempt.index.wrapping_add(1)));
+        Ok(all)
     }
 
     /// Returns all recoveries, the oldest first. Each one began a generation. Blocks.
@@ -345,7 +405,7 @@ impl MachineView {
         digest_at(&*self.published.view, lsn)
     }
 
-    /// Returns the context for a read-only call of the active module on this view, on behalf of
+    /// Returns the context for a read-only call of the default module on this view, on behalf of
     /// `caller`, until `deadline` or until it is cancelled. The module sees the roles that the
     /// caller has in this view. Returns `None` if no module is active.
     pub fn read_call(
@@ -354,7 +414,18 @@ impl MachineView {
         deadline: Instant,
         cancel: &Cancel,
     ) -> Option<ReadCall> {
-        let Active { module, schema, .. } = self.active()?;
+        Some(self.read_call_of(self.active()?, caller, deadline, cancel))
+    }
+
+    /// Works as [`read_call`](Self::read_call), for any module that is active in this view.
+    pub fn read_call_of(
+        &self,
+        active: &Active,
+        caller: Caller,
+        deadline: Instant,
+        cancel: &Cancel,
+    ) -> ReadCall {
+        let Active { module, schema, .. } = active;
         let (lsn, time_us) = (self.lsn(), self.time_us());
         let current = self.accounts().current(&caller);
         let caller = current.unwrap_or(Caller { name: caller.name, ..Caller::NOBODY });
@@ -366,7 +437,7 @@ impl MachineView {
         let history: Arc<dyn History> = Arc::<Published>::clone(&self.published);
         let context = EntryContext { accounts, history: Some(history), ..context };
         let cancel = cancel.clone();
-        Some(ReadCall { view, prefix: space, context, deadline, cancel, processor_time: None })
+        ReadCall { view, prefix: space, context, deadline, cancel, processor_time: None }
     }
 
     /// Returns the file of an installed module. Blocks.

@@ -26,10 +26,10 @@ pub fn outcome_without(outcome: &Outcome) -> Outcome {
 /// Returns a row without the words in it. Returns `None` if rows of its kind have no words, or if
 /// it is damaged.
 pub fn row_without(key: &[u8], row: &[u8]) -> Option<Bytes> {
-    let packed = if key.starts_with(keys::HISTORY) {
+    let packed = if keys::is_in_a_place(key, keys::HISTORY) {
         let activation = Activation::unpack(row).ok()?;
         Activation { outcome: outcome_without(&activation.outcome), ..activation }.pack()
-    } else if key == keys::MIGRATION {
+    } else if keys::is_in_a_place(key, &keys::MIGRATION) {
         let mut migration = Migration::unpack(row).ok()?;
         migration.stopped = migration.stopped.map(|_| String::new());
         migration.pack()

@@ -257,6 +257,17 @@ pub enum AccountCommand {
         /// The number of the token.
         id: u64,
     },
+    /// Grants or revokes the privilege `USE MODULE` on one module.
+    GrantModule {
+        /// True to revoke.
+        revoke: bool,
+        /// The name of the module.
+        module: String,
+        /// Lets the grantee grant it to others.
+        grantable: bool,
+        /// The user or role that gets or loses it.
+        grantee: GranteeName,
+    },
 }
 codec!(enum AccountCommand {
     0 = CreateUser { if_not_exists, name, verifier, roles },
@@ -271,6 +282,7 @@ codec!(enum AccountCommand {
     9 = GrantImpersonate { revoke, users, grantee },
     10 = CreateToken { user, sha256, roles, valid_seconds, comment },
     11 = DropToken { id },
+    12 = GrantModule { revoke, module, grantable, grantee },
 });
 
 /// Hides passwords and leaves out the hashes of tokens.
@@ -309,6 +321,9 @@ impl fmt::Debug for AccountCommand {
                 write!(f, "CreateToken{:?}", (user, roles, valid_seconds, comment))
             }
             Self::DropToken { id } => write!(f, "DropToken({id})"),
+            Self::GrantModule { revoke, module, grantable, grantee } => {
+                write!(f, "GrantModule{:?}", (revoke, module, grantable, grantee))
+            }
         }
     }
 }

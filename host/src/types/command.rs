@@ -10,7 +10,7 @@ use super::ids::{ClusterId, Generation, Lsn, ModuleDigest, NodeId, RequestId};
 use super::job::JobId;
 use super::level::{Level, Levels};
 use super::membership_change::MembershipChange;
-use super::module_command::ModuleCommand;
+use super::module_command::{ModuleCommand, PlaceCommand};
 
 /// An instruction to change the replicated state, as a log entry holds it. A client's statement or
 /// a background task of the leader causes it.
@@ -32,7 +32,7 @@ versioned!(struct Command { 1 = { request, floor, caller, action } });
 /// that runs the modules.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// An operation of the module with this digest. Rejected if another module is active.
+    /// An operation of the module with this digest. Rejected if that module is not active.
     Module {
         /// The module whose `evaluate` created the payload.
         digest: ModuleDigest,
@@ -55,7 +55,13 @@ impl Action {
 
     /// Returns whether the operation activates a module, at once or later.
     pub fn activates(&self) -> bool {
-        matches!(self, Self::Host(HostCommand::ModuleCommand(ModuleCommand::Activate(_))))
+        matches!(
+            self,
+            Self::Host(
+                HostCommand::ModuleCommand(ModuleCommand::Activate(_))
+                    | HostCommand::Beside { command: PlaceCommand::Activate(_), .. }
+            )
+        )
     }
 }
 
@@ -160,6 +166,13 @@ pub enum HostCommand {
         /// The version of the program.
         release: String,
     },
+    /// A command for a module beside the default one.
+    Beside {
+        /// The name of the module.
+        name: String,
+        /// The command.
+        command: PlaceCommand,
+    },
 }
 codec!(enum HostCommand {
     0 = Found { cluster, generation, frontend },
@@ -177,6 +190,7 @@ codec!(enum HostCommand {
     12 = RunJob(job),
     13 = Account(command),
     14 = MarkShipped { digest, release },
+    15 = Beside { name, command },
 });
 
 impl HostCommand {
@@ -188,6 +202,9 @@ impl HostCommand {
     pub fn check_level(&self, in_force: Level) -> Result<(), Failure> {
         let needed = match self {
             Self::MarkShipped { .. } => Level::SECOND,
+            Self::Beside { .. }
+            | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
+            | Self::Account(AccountCommand::GrantModule { .. }) => Level::FOURTH,
             _ => Level::FIRST,
         };
         if needed <= in_force {

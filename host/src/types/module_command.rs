@@ -6,7 +6,9 @@ use std::fmt;
 use quorate_wire::codec;
 use sha2::{Digest, Sha256};
 
+use crate::types::command::HostCommand;
 use crate::types::ids::{ClusterId, Lsn, ModuleDigest};
+use crate::types::job::JobId;
 
 /// A command about a module.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,11 +37,60 @@ pub enum ModuleCommand {
         /// The LSN of the command that began the removal.
         since: Lsn,
     },
+    /// Ends the service of a module beside the default one. Its rows and jobs stay.
+    Deactivate {
+        /// The name of the module.
+        name: String,
+    },
 }
 codec!(enum ModuleCommand {
     0 = Activate(request), 1 = RunScheduled { since }, 2 = CancelScheduled, 3 = Retire { digest },
-    4 = Purge { name }, 5 = PurgeStep { since },
+    4 = Purge { name }, 5 = PurgeStep { since }, 6 = Deactivate { name },
 });
+
+/// A command that exists for the default module and for each module beside it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PlaceCommand {
+    /// See [`ModuleCommand::Activate`].
+    Activate(ActivationRequest),
+    /// See [`ModuleCommand::RunScheduled`].
+    RunScheduled {
+        /// The LSN at which the activation was scheduled.
+        since: Lsn,
+    },
+    /// See [`ModuleCommand::CancelScheduled`].
+    CancelScheduled,
+    /// See [`HostCommand::MigrateStep`].
+    MigrateStep {
+        /// The LSN of the activation that began the migration.
+        since: Lsn,
+        /// The number of steps taken before this one.
+        step: u64,
+    },
+    /// See [`HostCommand::RunJob`].
+    RunJob(JobId),
+}
+codec!(enum PlaceCommand {
+    0 = Activate(request), 1 = RunScheduled { since }, 2 = CancelScheduled,
+    3 = MigrateStep { since, step }, 4 = RunJob(job),
+});
+
+impl PlaceCommand {
+    /// Returns the command for the module with this name beside the default one, or for the default
+    /// module if `place` is `None`.
+    pub fn at(self, place: Option<&str>) -> HostCommand {
+        if let Some(name) = place {
+            return HostCommand::Beside { name: name.to_owned(), command: self };
+        }
+        HostCommand::ModuleCommand(match self {
+            Self::Activate(order) => ModuleCommand::Activate(order),
+            Self::RunScheduled { since } => ModuleCommand::RunScheduled { since },
+            Self::CancelScheduled => ModuleCommand::CancelScheduled,
+            Self::MigrateStep { since, step } => return HostCommand::MigrateStep { since, step },
+            Self::RunJob(id) => return HostCommand::RunJob(id),
+        })
+    }
+}
 
 /// A request to activate a module.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -188,11 +239,19 @@ mod tests {
             (ModuleCommand::Retire { digest: to }, [b"\x03", digest].concat()),
             (ModuleCommand::Purge { name: "kv".into() }, b"\x04\x02kv".to_vec()),
             (ModuleCommand::PurgeStep { since: Lsn(300) }, b"\x05\xac\x02".to_vec()),
+            (ModuleCommand::Deactivate { name: "kv".into() }, b"\x06\x02kv".to_vec()),
         ];
         for (command, expected) in commands {
             assert_eq!(command.pack(), expected);
             assert_eq!(ModuleCommand::unpack(&expected), Ok(command));
         }
+    }
+
+    #[test]
+    fn the_bytes_of_a_command_for_a_module_beside_are_fixed() {
+        let step = PlaceCommand::MigrateStep { since: Lsn(300), step: 7 };
+        assert_eq!(step.clone().at(Some("kv")).pack(), b"\x0f\x02kv\x03\xac\x02\x07");
+        assert_eq!(step.at(None).pack(), b"\x0b\xac\x02\x07");
     }
 
     #[test]

@@ -97,6 +97,11 @@ impl EntryRun {
         self
     }
 
+    /// Frees the instance. The next command gets a new one; the limits of the entry go on.
+    pub fn drop_instance(&mut self) {
+        self.live = None;
+    }
+
     /// Returns whether this runs the commands of `module`.
     pub fn is_of(&self, module: &Arc<Module>) -> bool {
         Arc::ptr_eq(&self.module, module)

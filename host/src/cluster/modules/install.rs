@@ -254,10 +254,15 @@ impl ModuleCheck {
     /// at once, and makes the state machine keep those in memory.
     async fn keep_ready(&mut self) {
         let (machine, view) = (self.cluster.machine().clone(), self.cluster.machine().view());
-        let scheduled = view.scheduled().map(|scheduled| scheduled.since);
-        let since = (view.active().map(|active| active.since), scheduled);
+        let since: Vec<_> = view
+            .places()
+            .flat_map(|(_, place)| {
+                let scheduled = place.scheduled.as_ref().map(|scheduled| scheduled.since);
+                [place.active.as_ref().map(|active| active.since), scheduled]
+            })
+            .collect();
         drop(view);
-        if self.tried.found == Some(since) {
+        if self.tried.found.as_ref() == Some(&since) {
             return;
         }
         match self.cluster.blocking(move || machine.keep_ready()).await {

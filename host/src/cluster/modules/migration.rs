@@ -2,28 +2,30 @@
 //! proposes one step after the other.
 
 use crate::cluster::Cluster;
-use crate::cluster::due::{Due, propose_due};
-use crate::state_machine::MachineView;
-use crate::types::HostCommand;
+use crate::cluster::due::propose_in_places;
+use crate::state_machine::Place;
+use crate::types::PlaceCommand;
 
 /// Proposes the steps of a migration while this frontend leads. Never returns.
 pub async fn migrate(cluster: Cluster) {
-    propose_due(&cluster, next_step, log_end).await;
+    propose_in_places(&cluster, next_step, log_end).await;
 }
 
-fn next_step(view: &MachineView) -> Option<Due> {
-    let migration = view.migration().filter(|migration| migration.stopped.is_none())?;
-    let (since, step) = (migration.since, migration.steps);
-    Some(Due { command: HostCommand::MigrateStep { since, step }, at_us: 0 })
+fn next_step(place: &Place) -> Option<(PlaceCommand, u64)> {
+    let migration = place.migration.as_ref()?;
+    let step = PlaceCommand::MigrateStep { since: migration.since, step: migration.steps };
+    (place.active.is_some() && migration.stopped.is_none()).then_some((step, 0))
 }
 
 /// Logs that the migration has ended, if it has.
-fn log_end(view: &MachineView) {
-    match view.migration() {
-        None => tracing::info!("the migration of the module's rows is complete"),
+fn log_end(place: &Place) {
+    let Some(module) = place.active.as_ref().map(|active| active.name()) else { return };
+    match &place.migration {
+        None => tracing::info!(module, "the migration of the module's rows is complete"),
         Some(migration) => {
             if let Some(reason) = &migration.stopped {
                 tracing::error!(
+                    module,
                     "the migration of the module's rows stopped after {} steps: {reason}",
                     migration.steps
                 );

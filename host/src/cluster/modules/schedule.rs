@@ -2,18 +2,16 @@
 //! LSN needs no background task: it takes effect when the entry at that LSN is applied.
 
 use crate::cluster::Cluster;
-use crate::cluster::due::{Due, propose_due};
-use crate::state_machine::MachineView;
-use crate::types::{HostCommand, ModuleCommand};
+use crate::cluster::due::propose_in_places;
+use crate::state_machine::Place;
+use crate::types::PlaceCommand;
 
-/// Proposes the scheduled activation when it is due, while this frontend leads. Never returns.
+/// Proposes scheduled activations when they are due, while this frontend leads. Never returns.
 pub async fn run_schedule(cluster: Cluster) {
-    propose_due(&cluster, scheduled, |_| {}).await;
+    propose_in_places(&cluster, scheduled, |_| {}).await;
 }
 
-fn scheduled(view: &MachineView) -> Option<Due> {
-    let scheduled = view.scheduled()?;
-    let command =
-        HostCommand::ModuleCommand(ModuleCommand::RunScheduled { since: scheduled.since });
-    Some(Due { command, at_us: scheduled.time_us? })
+fn scheduled(place: &Place) -> Option<(PlaceCommand, u64)> {
+    let scheduled = place.scheduled.as_ref()?;
+    Some((PlaceCommand::RunScheduled { since: scheduled.since }, scheduled.time_us?))
 }

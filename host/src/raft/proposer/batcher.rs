@@ -33,8 +33,8 @@ use crate::raft::proposer::queue::{Answer, Expected, Origin, ProposalBatch, Queu
 use crate::raft::proposer::returning::{FollowerWait, LeaderWait, returning};
 use crate::types::{Batch, EntryResponder, Lsn, ModuleDigest, NodeId, TypeConfig};
 
-/// Returns the active module, and an LSN at which it is active.
-pub type Active = Arc<dyn Fn() -> Option<(Lsn, ModuleDigest)> + Send + Sync>;
+/// Returns the active modules, and an LSN at which they are active.
+pub type Active = Arc<dyn Fn() -> Option<(Lsn, Vec<ModuleDigest>)> + Send + Sync>;
 
 /// Maximum number of log entries that the leader has in flight: written, but not applied yet. With
 /// two, entries would be half as large, and the processor time for each entry would limit the

@@ -5,7 +5,7 @@
 //! one of them happens. If the reply channel of a taken command closes without an answer, the
 //! command's outcome is unknown.
 //!
-//! A command names the module that created it. If another module is active now, all frontends would
+//! A command names the module that created it. If that module is not active now, all frontends would
 //! reject the command when they apply it. The leader therefore rejects such commands before they
 //! are logged, which saves log entries after an activation. It does so only with commands that were
 //! never sent before: an earlier copy of a repeated command may have run.
@@ -50,7 +50,7 @@ pub(in crate::raft) enum Answer {
 
 impl Answer {
     /// Returns the answer for commands that are rejected without being logged, because they were
-    /// created by another module than the one that is active at `lsn`.
+    /// created by a module that is not active at `lsn`.
     fn turned_away(commands: usize, lsn: Lsn) -> Self {
         let outcome = (lsn, Outcome::Rejected(Rejection::ModuleChanged));
         Self::Outcomes { all: vec![outcome; commands].into(), first: 0 }
@@ -85,8 +85,8 @@ impl ProposalClass {
         }
     }
 
-    fn is_stale(self, active: ModuleDigest) -> bool {
-        self.first_attempt && self.module.is_some_and(|module| module != active)
+    fn is_stale(self, active: &[ModuleDigest]) -> bool {
+        self.first_attempt && self.module.is_some_and(|module| !active.contains(&module))
     }
 }
 
@@ -203,12 +203,12 @@ impl ProposalBatch {
 }
 
 /// The queued commands that may enter a batch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Origin {
     /// Commands of all frontends: this frontend leads and writes them to its log. Contains the
-    /// active module and an LSN at which it is active, if known. Commands of other modules are then
-    /// rejected.
-    Anywhere(Option<(Lsn, ModuleDigest)>),
+    /// active modules and an LSN at which they are active, if known. Commands of other modules are
+    /// then rejected.
+    Anywhere(Option<(Lsn, Vec<ModuleDigest>)>),
     /// Commands of this frontend: it forwards them to the leader. Commands that other frontends
     /// have forwarded to this one are refused, because they may be forwarded only once. Commands of
     /// the host and of modules are not mixed: a leader whose disk is nearly full refuses groups
@@ -353,10 +353,10 @@ impl Queue {
                 }
                 Some(_) | None => {}
             }
-            if let Origin::Anywhere(Some((lsn, active))) = origin
+            if let Origin::Anywhere(Some((lsn, active))) = &origin
                 && group.class.is_stale(active)
             {
-                let _ = group.reply.send(Answer::turned_away(group.commands.len(), lsn));
+                let _ = group.reply.send(Answer::turned_away(group.commands.len(), *lsn));
                 continue;
             }
             self.stages.queue.record(now.saturating_duration_since(group.since));

@@ -80,6 +80,9 @@ impl Host<'_> {
                 self.create_token(&user, sha256, roles, valid_seconds, comment)
             }
             AccountCommand::DropToken { id } => self.drop_token(id),
+            AccountCommand::GrantModule { revoke, module, grantable, grantee } => {
+                self.grant_module(revoke, module, grantable, &grantee)
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Commands that activate another module, at once or later.
+//! Commands that activate another module in a place, at once or later, or deactivate one.
 //!
 //! [`Registry::check_activation`] decides whether an activation is allowed. It uses only replicated
 //! tables, and counts the acknowledgements of the voters in the current membership. A scheduled
@@ -25,13 +25,14 @@ use quorate_wire::Codec;
 use super::host::{Halt, Host, outcome, refuse};
 use super::jobs;
 use crate::state_machine::keys;
-use crate::state_machine::registry::{Activation, Active, Installed, Scheduled};
+use crate::state_machine::place::Active;
+use crate::state_machine::registry::{Activation, Installed, Scheduled};
 use crate::state_machine::rows;
 use crate::types::{ActivationRequest, ActivationTime, Lsn, ModuleDigest, Outcome, Range};
 use crate::wasm::{CompilePriority, EntryContext, Fault, Module};
 
-/// Maximum number of attempts to activate a module that the history has. A further one replaces the
-/// oldest.
+/// Maximum number of attempts to activate a module that the history of a place has. A further one
+/// replaces the oldest.
 pub const HISTORY_MAX: usize = 256;
 
 impl Host<'_> {
@@ -54,7 +55,7 @@ impl Host<'_> {
     /// then no longer scheduled, even if it is refused.
     pub fn run_scheduled(&mut self, since: Lsn) -> Result<Outcome, Fault> {
         let (lsn, time_us) = (self.context.lsn, self.context.time_us);
-        let scheduled = self.registry.scheduled.clone();
+        let scheduled = self.place().scheduled.clone();
         let due = scheduled.filter(|one| one.since == since && one.is_due(lsn, time_us));
         let Some(Scheduled { order, caller, .. }) = due else { return outcome(Ok(0)) };
         self.keep_scheduled(None);
@@ -68,7 +69,7 @@ impl Host<'_> {
     fn in_force(&self, to: ModuleDigest) -> (Option<ModuleDigest>, Option<u32>) {
         let target = self.registry.modules.get(&to);
         let schema = target.and_then(|it| self.registry.schemas.get(&it.description.name));
-        (self.registry.active.as_ref().map(|active| active.digest), schema.copied())
+        (self.place().digest(), schema.copied())
     }
 
     /// Records an attempt to activate module `to` in the history. `before` is what
@@ -85,15 +86,66 @@ impl Host<'_> {
         let schema_to = self.registry.modules.get(&to).map(|target| target.description.schema);
         let activation =
             Activation { lsn, index, time_us, caller, from, to, schema_from, schema_to, outcome };
-        self.put(keys::activation(lsn, index), activation.pack());
-        self.registry.first_module = self.registry.first_module.or(activation.first_module());
+        if self.beside.is_none() {
+            self.registry.first_module = self.registry.first_module.or(activation.first_module());
+        }
+        self.add_to_history(&activation)
+    }
+
+    fn add_to_history(&mut self, activation: &Activation) -> Result<(), Fault> {
+        self.keep_row(&keys::activation(activation.lsn, activation.index), Some(activation.pack()));
         self.shorten_history()
+    }
+
+    /// Ends the service of a module beside the default one, and cancels its scheduled activation.
+    /// Its rows and jobs stay. A migration begins again when the module is activated again.
+    pub fn deactivate(&mut self, name: String) -> Result<u64, Halt> {
+        let found = self.registry.active_modules().find(|active| active.name() == name);
+        let Some(Active { digest, schema, is_beside, .. }) = found.cloned() else {
+            return Err(refuse(format!("module '{name}' is not active; SHOW MODULES lists them")));
+        };
+        if !is_beside {
+            return Err(refuse(format!(
+                "module '{name}' is the default one, which only the activation of another module \
+                 can replace"
+            )));
+        }
+        self.beside = Some(name);
+        let (from, schema_from) = self.in_force(digest);
+        if self.place().scheduled.is_some() {
+            self.keep_scheduled(None);
+        }
+        if self.place().migration.is_some() {
+            self.keep_paused(Some(schema));
+        }
+        self.keep_row(&keys::ACTIVE, None);
+        let place = self.place_mut();
+        (place.active, place.first_job) = (None, None);
+        let EntryContext { lsn, index, time_us, .. } = *self.context;
+        self.add_to_history(&Activation {
+            lsn,
+            index,
+            time_us,
+            caller: self.context.caller.name.clone(),
+            from,
+            to: digest,
+            schema_from,
+            schema_to: None,
+            outcome: outcome(Ok(1))?,
+        })?;
+        Ok(1)
+    }
+
+    fn keep_paused(&mut self, schema: Option<u32>) {
+        self.keep_row(&keys::PAUSED, schema.map(|schema| schema.pack()));
+        self.place_mut().paused = schema;
     }
 
     /// Removes the oldest attempt if there are too many. Keeps the newest one that made another
     /// module active, because a rollback needs it.
     fn shorten_history(&mut self) -> Result<(), Fault> {
-        let range = Range { low: keys::HISTORY, high: &keys::end(keys::HISTORY), reverse: false };
+        let low = keys::at(self.beside.as_deref(), keys::HISTORY);
+        let range = Range { low: &low, high: &keys::end(&low), reverse: false };
         let attempts = self.overlay.scan(range, HISTORY_MAX + 1, usize::MAX)?.pairs;
         if attempts.len() <= HISTORY_MAX {
             return Ok(());
@@ -111,7 +163,7 @@ impl Host<'_> {
 
     /// Cancels the scheduled activation.
     pub fn cancel_scheduled(&mut self) -> Result<u64, Halt> {
-        if self.registry.scheduled.is_none() {
+        if self.place().scheduled.is_none() {
             return Err(refuse("no activation is scheduled"));
         }
         self.keep_scheduled(None);
@@ -119,10 +171,12 @@ impl Host<'_> {
     }
 
     fn schedule(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
-        self.registry.check_activation(order).map_err(Halt::Refused)?;
-        if let Some(earlier) = &self.registry.scheduled {
+        self.registry.check_activation(self.beside.as_deref(), order).map_err(Halt::Refused)?;
+        if let Some(earlier) = &self.place().scheduled {
+            let of = self.beside.as_ref().map_or_else(String::new, |name| format!(" '{name}'"));
             return Err(refuse(format!(
-                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION first",
+                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION{of} \
+                 first",
                 self.registry.module_name(earlier.order.to),
                 earlier.due()
             )));
@@ -147,20 +201,21 @@ impl Host<'_> {
     }
 
     fn keep_scheduled(&mut self, scheduled: Option<Scheduled>) {
-        match &scheduled {
-            Some(scheduled) => self.put(keys::SCHEDULED, scheduled.pack()),
-            None => self.overlay.delete(keys::SCHEDULED),
-        }
-        self.registry.scheduled = scheduled;
+        self.keep_row(&keys::SCHEDULED, scheduled.as_ref().map(Scheduled::pack));
+        self.place_mut().scheduled = scheduled;
     }
 
     fn carry_out(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
-        let active = self.registry.active.as_ref().map(|active| active.digest);
+        let active = self.place().digest();
         // The module is active, but its migration has stopped. The cause may be repaired by now.
         if active == Some(order.to) && self.has_stopped() {
             return self.resume_migration();
         }
-        let target = self.registry.check_activation(order).map_err(Halt::Refused)?.clone();
+        let target = self
+            .registry
+            .check_activation(self.beside.as_deref(), order)
+            .map_err(Halt::Refused)?
+            .clone();
         self.switch(&target)
     }
 
@@ -170,7 +225,7 @@ impl Host<'_> {
     fn ready(&self, target: &Installed) -> Result<Arc<Module>, Fault> {
         let (manifest, level) = (&target.manifest, self.registry.level);
         let get = |key: &[u8]| self.overlay.get(key);
-        let module = if self.registry.active.is_some() {
+        let module = if self.registry.default.active.is_some() {
             self.modules.load_to_apply(manifest, level, get)
         } else {
             self.modules.load(manifest, level, CompilePriority::Normal, get)
@@ -194,11 +249,15 @@ impl Host<'_> {
             }
             None => self.set_schema(&description.name, schema),
         }
-        let digest = target.manifest.digest;
-        let active = Active { module, digest, schema, since: self.context.lsn };
-        self.put(keys::ACTIVE, active.pack());
-        self.registry.active = Some(active);
-        jobs::find_first(self.registry, self.overlay)?;
+        if self.place().paused.is_some() {
+            self.keep_paused(None);
+        }
+        let (digest, is_beside) = (target.manifest.digest, self.beside.is_some());
+        let active = Active { module, digest, schema, since: self.context.lsn, is_beside };
+        self.keep_row(&keys::ACTIVE, Some(active.pack()));
+        let place = self.registry.place_mut(self.beside.as_deref());
+        place.active = Some(active);
+        jobs::find_first(place, self.overlay)?;
         Ok(1)
     }
 }

@@ -1,5 +1,6 @@
 //! Applies one entry: its commands in order, then its digest.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -10,20 +11,29 @@ use super::observer::CommandResult;
 use super::{Run, jobs};
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::keys;
+use crate::state_machine::place::{BESIDE_ENTRY_FUEL_MAX, Place, limits_at};
 use crate::state_machine::position::{Author, DigestInput, Position, seed};
-use crate::state_machine::privileges::check_module;
+use crate::state_machine::privileges::check_active;
 use crate::state_machine::registry::SCHEDULED_INDEX;
 use crate::state_machine::requests::Admission;
 use crate::state_machine::traps::TrapSite;
 use crate::types::{
     Action, BatchHeader, BatchReply, Caller, Command, Entry, EntryPayload, HostCommand, LogId, Lsn,
-    ModuleCommand, ModuleDigest, NodeId, Outcome, RaftType, Rejection, StoredMembership,
+    ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
-/// The running instance of the active module. A command of the host ends it, because it may
-/// activate another module.
-type Guest = Option<EntryRun>;
+/// The runs of the modules that an entry has used so far. A command of the host ends them, because
+/// it may activate another module.
+#[derive(Default)]
+struct Guest {
+    default: Option<EntryRun>,
+    /// Only the run that was used last has an instance, which bounds the memory of an entry.
+    beside: BTreeMap<ModuleDigest, EntryRun>,
+}
+
+/// The LSN of the latest activation in a place, and whether all rows have that module's schema.
+type InForce = Option<(Lsn, bool)>;
 
 /// The end of a command.
 struct Ended {
@@ -87,14 +97,14 @@ impl Run<'_> {
         Ok(BatchReply { outcomes: outcomes.into() })
     }
 
-    /// Returns the LSN of the latest activation, and whether all rows have the active module's
-    /// schema.
-    fn module_in_force(&self) -> (Option<Lsn>, bool) {
-        let since = self.registry.active.as_ref().map(|active| active.since);
-        (since, self.registry.migration.is_none())
+    /// Returns what is in force in the default place, and beside it.
+    fn module_in_force(&self) -> (InForce, Vec<InForce>) {
+        let of = |place: &Place| Some((place.active.as_ref()?.since, place.migration.is_none()));
+        let beside = self.registry.beside.values().map(of).filter(Option::is_some);
+        (of(&self.registry.default), beside.collect())
     }
 
-    /// Runs the commands of an entry, after a scheduled activation that is due.
+    /// Runs the commands of an entry, after the scheduled activations that are due.
     fn batch(
         &mut self,
         log_id: LogId,
@@ -102,9 +112,8 @@ impl Run<'_> {
         commands: &[Bytes],
         trail: &mut DigestInput,
     ) -> Result<Vec<(Lsn, Outcome)>, Fault> {
-        let (lsn, mut guest) = (Lsn(log_id.index), None);
-        if let Some(since) = self.due(lsn) {
-            let command = HostCommand::ModuleCommand(ModuleCommand::RunScheduled { since });
+        let (lsn, mut guest) = (Lsn(log_id.index), Guest::default());
+        for command in self.due(lsn) {
             let context = self.context(header, lsn, SCHEDULED_INDEX, Caller::HOST);
             self.dispatch(log_id.leader_id.node_id, context, Action::Host(command), &mut guest)?;
         }
@@ -114,7 +123,7 @@ impl Run<'_> {
             trail.command(at, &ended.outcome, ended.author, &ended.events);
             outcomes.push((at, ended.outcome));
         }
-        self.guests.last = guest;
+        self.guests.last = guest.default;
         Ok(outcomes)
     }
 
@@ -171,7 +180,7 @@ impl Run<'_> {
             Action::Module { digest, payload } => self.module(context, digest, &payload, guest)?,
             Action::Host(command) => {
                 // This command may activate another module.
-                *guest = None;
+                *guest = Guest::default();
                 self.host(leader, &context, command)?
             }
         };
@@ -185,12 +194,15 @@ impl Run<'_> {
         Ok(ended)
     }
 
-    /// Returns the LSN of the entry that scheduled an activation, if the activation takes effect
-    /// before the commands of entry `lsn`.
-    fn due(&self, lsn: Lsn) -> Option<Lsn> {
-        let scheduled = self.registry.scheduled.as_ref()?;
-        let at_lsn = scheduled.time_us.is_none();
-        (at_lsn && scheduled.is_due(lsn, 0)).then_some(scheduled.since)
+    /// Returns the commands that run the scheduled activations which take effect before the
+    /// commands of entry `lsn`.
+    fn due(&self, lsn: Lsn) -> Vec<HostCommand> {
+        let due = self.registry.places().filter_map(|(at, place)| {
+            let scheduled = place.scheduled.as_ref()?;
+            let is_due = scheduled.time_us.is_none() && scheduled.is_due(lsn, 0);
+            is_due.then(|| PlaceCommand::RunScheduled { since: scheduled.since }.at(at))
+        });
+        due.collect()
     }
 
     fn context(&self, header: &BatchHeader, lsn: Lsn, index: u32, caller: Caller) -> EntryContext {
@@ -199,7 +211,7 @@ impl Run<'_> {
             lsn,
             index,
             time_us: self.position.clock_us,
-            schema: self.registry.active.as_ref().map_or(0, |active| active.schema),
+            schema: self.registry.default.active.as_ref().map_or(0, |active| active.schema),
             caller,
             accounts: CallAccounts::new(&self.registry.accounts),
             seed: seed(cluster, lsn, index, &header.entropy),
@@ -221,10 +233,11 @@ impl Run<'_> {
             context,
             leader,
             tracer: self.tracer.clone().or_else(|| Some(calls.clone())),
+            beside: None,
             events: Vec::new(),
         };
         let outcome = host.run(command)?;
-        let migration = host.registry.migration.as_ref();
+        let migration = host.place().migration.as_ref();
         host.modules.traps.note_migration(context.lsn, migration, calls.take());
         Ok(Ended { outcome, author: Author::Host, events: host.events })
     }
@@ -237,33 +250,50 @@ impl Run<'_> {
         guest: &mut Guest,
     ) -> Result<Ended, Fault> {
         let rejected = |rejection| Ok(Ended::unrun(Outcome::Rejected(rejection)));
-        let Some(active) = &self.registry.active else { return rejected(Rejection::NoModule) };
-        if active.digest != digest {
-            return rejected(Rejection::ModuleChanged);
+        if self.registry.default.active.is_none() {
+            return rejected(Rejection::NoModule);
         }
-        let (accounts, description) = (&self.registry.accounts, active.module.description());
-        if let Err(refusal) = check_module(accounts, &context.caller, description) {
+        let Some(active) = self.registry.find_active(digest) else {
+            return rejected(Rejection::ModuleChanged);
+        };
+        if let Err(refusal) = check_active(&self.registry.accounts, &context.caller, active) {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
-        let run = guest.get_or_insert_with(|| {
-            let ready = self.guests.next.take().filter(|_| self.tracer.is_none());
-            let ready = ready.filter(|ready| ready.is_of(&active.module));
-            ready.unwrap_or_else(|| entry_run(&active.module, self.tracer.clone()))
-        });
+        let context = EntryContext { schema: active.schema, ..context };
+        let begin = || command_run(&active.module, active.place(), self.tracer.clone());
+        let run = if active.is_beside {
+            let others = guest.beside.iter_mut().filter(|(other, _)| **other != digest);
+            others.for_each(|(_, run)| run.drop_instance());
+            guest.beside.entry(digest).or_insert_with(begin)
+        } else {
+            guest.default.get_or_insert_with(|| {
+                let ready = self.guests.next.take().filter(|_| self.tracer.is_none());
+                ready.filter(|ready| ready.is_of(&active.module)).unwrap_or_else(begin)
+            })
+        };
         let at = (context.lsn, context.time_us);
         let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
         if let Some(reason) = run.take_trap() {
             self.machine.shared.modules.traps.note(TrapSite::command(at.0, payload), reason);
         }
         if !effects.jobs.is_empty() {
-            let registry = Arc::make_mut(&mut self.registry);
-            jobs::change(registry, &mut self.overlay, effects.jobs, at)?;
+            let name = active.place().map(str::to_owned);
+            let place = Arc::make_mut(&mut self.registry).place_mut(name.as_deref());
+            jobs::change(place, &mut self.overlay, effects.jobs, at)?;
         }
         Ok(Ended { outcome, author: Author::Module, events: effects.events })
     }
 }
 
-/// Prepares to run commands of a module on its store, within the limits of its description.
+/// Prepares to run commands or a job of a module, within the limits of its place.
+pub fn command_run(module: &Arc<Module>, place: Option<&str>, tracer: Option<Tracer>) -> EntryRun {
+    let description = module.description();
+    let (limits, space) = (limits_at(place, description.limits), keys::space(&description.name));
+    let run = EntryRun::new(module, limits, space).traced_by(tracer);
+    if place.is_some() { run.with_fuel(BESIDE_ENTRY_FUEL_MAX) } else { run }
+}
+
+/// Prepares to run calls of a module on its store, within the limits of its description.
 pub fn entry_run(module: &Arc<Module>, tracer: Option<Tracer>) -> EntryRun {
     let description = module.description();
     let space = keys::space(&description.name);

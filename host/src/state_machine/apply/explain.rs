@@ -16,8 +16,8 @@ use crate::state_machine::Published;
 use crate::state_machine::changes::{CommandDescription, describe_command, describe_membership};
 use crate::state_machine::registry::{Registry, SCHEDULED_INDEX};
 use crate::types::{
-    Action, Command, Entry, EntryPayload, LogId, Lsn, ModuleDigest, Outcome, RequestId,
-    StateDigest, Writes,
+    Action, Command, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest, Outcome,
+    RequestId, StateDigest, Writes,
 };
 use crate::wasm::{EntryContext, Event, Fault, Overlay, TracedCall, Tracer};
 
@@ -30,8 +30,8 @@ pub struct Explained {
     pub time_us: Option<u64>,
     /// The membership that the entry set, as JSON. `None` if it set none.
     pub membership: Option<String>,
-    /// The effects of the scheduled activation that was due, if there was one, and then those of
-    /// the commands, in order.
+    /// The effects of the scheduled activations that were due, and then those of the commands,
+    /// in order.
     pub commands: Vec<ExplainedCommand>,
     /// All writes that the digest covers, in key order.
     pub writes: Writes,
@@ -78,8 +78,8 @@ struct Explainer {
     description: Option<CommandDescription>,
     /// The user who scheduled an activation, if one is scheduled.
     scheduled_by: String,
-    /// The scheduled activation that ran before the commands of the entry.
-    activation: Option<ExplainedCommand>,
+    /// The scheduled activations that ran before the commands of the entry.
+    activations: Vec<ExplainedCommand>,
     /// The effects of each command, by its position in the entry.
     effects: BTreeMap<u32, CommandEffects>,
     /// All writes of the entry that the digest covers.
@@ -105,7 +105,11 @@ impl Observer for Explainer {
             Action::Host(command) => Some(describe_command(command, context.lsn, registry)),
             Action::Module { .. } => None,
         };
-        let scheduled = registry.scheduled.as_ref();
+        let place = match action {
+            Action::Host(HostCommand::Beside { name, .. }) => Some(name.as_str()),
+            _ => None,
+        };
+        let scheduled = registry.place(place).scheduled.as_ref();
         self.scheduled_by = scheduled.map(|it| it.caller.clone()).unwrap_or_default();
     }
 
@@ -120,7 +124,7 @@ impl Observer for Explainer {
             return Ok(());
         }
         let (kind, details) = description.unzip();
-        self.activation = Some(ExplainedCommand {
+        self.activations.push(ExplainedCommand {
             index: None,
             request: None,
             caller: std::mem::take(&mut self.scheduled_by),
@@ -205,7 +209,7 @@ impl Applier {
         let time_us = batch.as_ref().map(|_| after.position.clock_us);
         let packed = batch.map(|(_, commands)| commands).unwrap_or_default();
         let ended = replies.iter().flat_map(|reply| reply.outcomes.iter());
-        let mut commands = Vec::from_iter(explainer.activation.take());
+        let mut commands = std::mem::take(&mut explainer.activations);
         commands.extend(
             (0..)
                 .zip(packed.iter().zip(ended))

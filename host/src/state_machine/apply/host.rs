@@ -4,7 +4,9 @@
 use bytes::Bytes;
 use quorate_wire::{Codec, ErrorCode, Failure, Reply, errors};
 
+use crate::state_machine::keys;
 use crate::state_machine::modules::Modules;
+use crate::state_machine::place::Place;
 use crate::state_machine::registry::Registry;
 use crate::types::{HostCommand, ModuleCommand, NodeId, Outcome, ViewError};
 use crate::wasm::{EntryContext, Event, Fault, Overlay, Tracer};
@@ -20,6 +22,8 @@ pub struct Host<'a> {
     pub leader: NodeId,
     /// Records the calls of module functions, if the caller asked for it.
     pub tracer: Option<Tracer>,
+    /// The place that the command is for: the name of a module beside the default one, or `None`.
+    pub beside: Option<String>,
     /// The events that the active module emitted during the command.
     pub events: Vec<Event>,
 }
@@ -40,6 +44,10 @@ impl Host<'_> {
         if let Err(refused) = exists.and_then(|()| self.check_caller(&command)) {
             return Ok(Outcome::Refused(refused));
         }
+        self.carry(command)
+    }
+
+    fn carry(&mut self, command: HostCommand) -> Result<Outcome, Fault> {
         let ended = match command {
             HostCommand::Found { cluster, generation, frontend } => {
                 self.found(cluster, generation, frontend)
@@ -68,6 +76,14 @@ impl Host<'_> {
             HostCommand::RunJob(id) => return self.run_job(&id),
             HostCommand::Account(command) => self.change_accounts(command),
             HostCommand::MarkShipped { digest, release } => self.mark_shipped(digest, release),
+            // The name becomes part of keys, so it must be one that an installation has checked.
+            HostCommand::Beside { name, .. } if !self.is_known(&name) => {
+                Err(refuse(format!("module '{name}' is not installed; SHOW MODULES lists them")))
+            }
+            HostCommand::Beside { name, command } => {
+                self.beside = Some(name);
+                return self.carry(command.at(None));
+            }
         };
         outcome(ended)
     }
@@ -80,7 +96,30 @@ impl Host<'_> {
             ModuleCommand::Retire { digest } => self.retire(digest),
             ModuleCommand::Purge { name } => self.purge(name),
             ModuleCommand::PurgeStep { since } => self.purge_step(since),
+            ModuleCommand::Deactivate { name } => self.deactivate(name),
         })
+    }
+
+    fn is_known(&self, name: &str) -> bool {
+        self.registry.modules.values().any(|module| module.description.name == name)
+    }
+
+    /// Returns the place that the command is for.
+    pub fn place(&self) -> &Place {
+        self.registry.place(self.beside.as_deref())
+    }
+
+    pub fn place_mut(&mut self) -> &mut Place {
+        self.registry.place_mut(self.beside.as_deref())
+    }
+
+    /// Writes or deletes a row of that place. `key` is the one that it has in the default place.
+    pub fn keep_row(&mut self, key: &[u8], row: Option<Vec<u8>>) {
+        let key = keys::at(self.beside.as_deref(), key);
+        match row {
+            Some(row) => self.put(key, row),
+            None => self.overlay.delete(key),
+        }
     }
 
     pub fn put(&mut self, key: Bytes, row: impl Into<Bytes>) {

@@ -1,9 +1,9 @@
-//! Runs the jobs of the active module. See [`crate::state_machine::jobs`].
+//! Runs the jobs of active modules. See [`crate::state_machine::jobs`].
 
-use super::entry::entry_run;
+use super::entry::command_run;
 use super::host::{Host, outcome};
 use crate::state_machine::jobs;
-use crate::state_machine::registry::Registry;
+use crate::state_machine::place::Place;
 use crate::types::{Caller, JobId, Lsn, Outcome, Range};
 use crate::wasm::{EntryContext, Fault, JobChange, Overlay};
 
@@ -11,7 +11,7 @@ impl Host<'_> {
     /// Runs a job if it still exists and is due. If the job fails, its writes are dropped, and it
     /// is put again with a later due time.
     pub fn run_job(&mut self, id: &JobId) -> Result<Outcome, Fault> {
-        let Some(active) = self.registry.active.clone() else { return outcome(Ok(0)) };
+        let Some(active) = self.place().active.clone() else { return outcome(Ok(0)) };
         let description = active.module.description();
         let (lsn, now_us) = (self.context.lsn, self.context.time_us);
         if now_us < id.due_us {
@@ -20,12 +20,17 @@ impl Host<'_> {
         let Some(job) = jobs::take(self.overlay, &description.name, id)? else {
             return outcome(Ok(0));
         };
-        let mut run = entry_run(&active.module, self.tracer.clone());
+        let mut run = command_run(&active.module, active.place(), self.tracer.clone());
         let context = EntryContext { caller: Caller::HOST, ..self.context.clone() };
         match run.run_job(self.overlay, context, &id.key, &job.payload)? {
             Ok(effects) => {
                 self.events = effects.events;
-                change(self.registry, self.overlay, effects.jobs, (lsn, now_us))?;
+                change(
+                    self.registry.place_mut(active.place()),
+                    self.overlay,
+                    effects.jobs,
+                    (lsn, now_us),
+                )?;
             }
             Err(ended) => {
                 let error = match ended {
@@ -35,7 +40,7 @@ impl Host<'_> {
                 };
                 let job = job.failed(error, lsn, now_us);
                 jobs::put(self.overlay, &description.name, &job);
-                find_first(self.registry, self.overlay)?;
+                find_first(self.registry.place_mut(active.place()), self.overlay)?;
             }
         }
         outcome(Ok(1))
@@ -44,20 +49,20 @@ impl Host<'_> {
 
 /// Applies the job changes that a call of the active module requested, at the given LSN and time.
 pub fn change(
-    registry: &mut Registry,
+    place: &mut Place,
     overlay: &mut Overlay,
     changes: Vec<JobChange>,
     (lsn, now_us): (Lsn, u64),
 ) -> Result<(), Fault> {
-    let Some(active) = &registry.active else { return Ok(()) };
+    let Some(active) = &place.active else { return Ok(()) };
     jobs::change(overlay, &active.module.description().name, changes, lsn, now_us)?;
-    find_first(registry, overlay)
+    find_first(place, overlay)
 }
 
-/// Updates the registry's copy of the job that is due first.
-pub fn find_first(registry: &mut Registry, overlay: &Overlay) -> Result<(), Fault> {
-    let Some(active) = &registry.active else { return Ok(()) };
+/// Updates a place's copy of the job that is due first.
+pub fn find_first(place: &mut Place, overlay: &Overlay) -> Result<(), Fault> {
+    let Some(active) = &place.active else { return Ok(()) };
     let scan = |range: Range<'_>, rows| overlay.scan(range, rows, usize::MAX);
-    registry.first_job = jobs::first(&active.module.description().name, scan)?;
+    place.first_job = jobs::first(&active.module.description().name, scan)?;
     Ok(())
 }

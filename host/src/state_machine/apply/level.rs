@@ -8,7 +8,7 @@ use quorate_wire::Codec;
 
 use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
-use crate::state_machine::registry::Active;
+use crate::state_machine::place::Active;
 use crate::types::{Level, Levels, NodeId};
 use crate::wasm::Fault;
 
@@ -57,12 +57,17 @@ impl Host<'_> {
             )));
         }
         self.modules.check_level(to)?;
-        if let Some(active) = self.registry.active.clone() {
+        let mut loaded = Vec::new();
+        for active in self.registry.active_modules() {
             let target = self.registry.installed(active.digest).map_err(Halt::Refused)?;
             let module =
                 self.modules.load_to_apply(&target.manifest, to, |key| self.overlay.get(key));
             let module = module.map_err(|error| Fault(error.to_string()))?;
-            self.registry.active = Some(Active { module, ..active });
+            loaded.push(Active { module, ..active.clone() });
+        }
+        for active in loaded {
+            let place = self.registry.place_mut(active.place());
+            place.active = Some(active);
         }
         // Acknowledgements were given for the old level only. The active module already runs at the
         // new one.

@@ -49,12 +49,12 @@ impl Host<'_> {
 
     /// Returns whether a stepped migration has stopped because of a failed step.
     pub fn has_stopped(&self) -> bool {
-        self.registry.migration.as_ref().is_some_and(|migration| migration.stopped.is_some())
+        self.place().migration.as_ref().is_some_and(|migration| migration.stopped.is_some())
     }
 
     /// Lets a stopped migration continue with the step that failed.
     pub fn resume_migration(&mut self) -> Result<u64, Halt> {
-        let migration = self.registry.migration.clone();
+        let migration = self.place().migration.clone();
         self.keep(migration.map(|migration| Migration { stopped: None, ..migration }));
         Ok(1)
     }
@@ -65,7 +65,7 @@ impl Host<'_> {
     }
 
     fn step(&mut self, since: Lsn, step: u64) -> Result<u64, Halt> {
-        let under_way = (self.registry.migration.clone(), self.registry.active.clone());
+        let under_way = (self.place().migration.clone(), self.place().active.clone());
         let (Some(migration), Some(active)) = under_way else { return Ok(0) };
         if (migration.since, migration.steps) != (since, step) || migration.stopped.is_some() {
             return Ok(0);
@@ -93,11 +93,8 @@ impl Host<'_> {
     }
 
     fn keep(&mut self, migration: Option<Migration>) {
-        match &migration {
-            Some(migration) => self.put(keys::MIGRATION, migration.pack()),
-            None => self.overlay.delete(keys::MIGRATION),
-        }
-        self.registry.migration = migration;
+        self.keep_row(&keys::MIGRATION, migration.as_ref().map(Migration::pack));
+        self.place_mut().migration = migration;
     }
 
     /// Records that all rows under a module's name have the given schema.

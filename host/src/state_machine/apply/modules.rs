@@ -138,11 +138,17 @@ impl Host<'_> {
         let module = self.registry.installed(digest).map_err(Halt::Refused)?.clone();
         let name = self.registry.module_name(digest);
         let used = |by: &str| Err(refuse(format!("{name} is {by}")));
-        if self.registry.active.as_ref().is_some_and(|active| active.digest == digest) {
-            return used("active");
+        if let Some(active) = self.registry.find_active(digest) {
+            let advice = active.place().map(|it| format!("; run DEACTIVATE MODULE '{it}' first"));
+            return used(&format!("active{}", advice.unwrap_or_default()));
         }
-        if self.registry.scheduled.as_ref().is_some_and(|one| one.order.to == digest) {
-            return used("scheduled to be activated; run CANCEL MODULE ACTIVATION first");
+        for (at, place) in self.registry.places() {
+            if place.scheduled.as_ref().is_some_and(|one| one.order.to == digest) {
+                let of = at.map_or_else(String::new, |name| format!(" '{name}'"));
+                return used(&format!(
+                    "scheduled to be activated; run CANCEL MODULE ACTIVATION{of} first"
+                ));
+            }
         }
         let (_, chunks) = read_chunks(&module.manifest, |key| self.overlay.get(key))?;
         chunks.into_iter().for_each(|key| self.overlay.delete(key));

@@ -1,4 +1,5 @@
-//! Removes the rows of a module that is no longer installed: its store and its jobs.
+//! Removes the rows of a module that is no longer installed: its store and its jobs, and at the end
+//! its history beside the default module and the grants on it.
 //!
 //! The rows belong to the name of the module. They stay when the last version is retired, so that a
 //! later version finds them. A client removes them with `PURGE MODULE`. That command and each
@@ -61,6 +62,11 @@ impl Host<'_> {
                 return Ok(());
             }
         }
+        // One step is enough: a place has few rows besides its history.
+        let place = keys::beside(name);
+        self.overlay.delete_step(&place, &keys::end(&place), PURGE_STEP_ROWS)?;
+        self.registry.beside.remove(name);
+        self.revoke_module(name);
         self.overlay.delete(keys::schema(name));
         self.registry.schemas.remove(name);
         self.keep_purge(None);

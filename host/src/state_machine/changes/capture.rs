@@ -3,11 +3,11 @@
 use quorate_wire::{Codec, Writer};
 
 use super::describe::{self, CommandDescription, describe_command};
-use super::{Before, Change, ChangeBody, PartHeader, encode_key, is_on};
+use super::{BESIDE, Before, Change, ChangeBody, PartHeader, encode_key, is_on};
 use crate::state_machine::keys;
 use crate::state_machine::registry::Registry;
-use crate::state_machine::{CommandResult, Observer};
-use crate::types::{Action, Entry, EntryPayload, Lsn, ViewError};
+use crate::state_machine::{Active, CommandResult, Observer};
+use crate::types::{Action, Entry, EntryPayload, HostCommand, Lsn, Range, ViewError};
 use crate::wasm::{EntryContext, Event, Fault, Overlay};
 
 /// Maximum size of the previous values that are recorded for one entry, in bytes. Further values
@@ -38,12 +38,14 @@ pub struct Recorder {
     entry: Option<EntryRecord>,
     /// The caller and the description of the current command, if it is one of the host.
     command: Option<(String, CommandDescription)>,
+    /// The name of the module that the current command is for, unless that is the default one.
+    beside: Option<String>,
 }
 
 impl Recorder {
     /// Begins a run. `recorded` is the value after the previous run.
     pub fn new(recorded: bool) -> Self {
-        Self { recorded, entry: None, command: None }
+        Self { recorded, entry: None, command: None, beside: None }
     }
 }
 
@@ -58,6 +60,13 @@ impl Observer for Recorder {
     }
 
     fn begin_command(&mut self, context: &EntryContext, action: &Action, registry: &Registry) {
+        self.beside = match action {
+            Action::Module { digest, .. } => {
+                registry.find_active(*digest).and_then(|active| active.place()).map(str::to_owned)
+            }
+            Action::Host(HostCommand::Beside { name, .. }) => Some(name.clone()),
+            Action::Host(_) => None,
+        };
         self.command = match action {
             Action::Host(command) if self.entry.is_some() => {
                 let description = describe_command(command, context.lsn, registry);
@@ -84,9 +93,10 @@ impl Observer for Recorder {
             }
             None => writes.keys().filter(|key| keys::in_space(key).is_some()).count(),
         };
-        record.written(index, overlay, rows <= BEFORE_KEYS_MAX)?;
-        if let Some(active) = &registry.active {
-            record.emitted(index, &active.module.description().name, events);
+        let is_beside = self.beside.is_some() || purges_beside(registry, overlay)?;
+        record.written(index, overlay, rows <= BEFORE_KEYS_MAX, is_beside)?;
+        if let Some(active) = &registry.place(self.beside.as_deref()).active {
+            record.emitted(index, active, events);
         }
         Ok(())
     }
@@ -102,6 +112,16 @@ impl Observer for Recorder {
         }
         Ok(())
     }
+}
+
+/// Returns whether a command was a step in the removal of a module that has a history beside the
+/// default one.
+fn purges_beside(registry: &Registry, overlay: &Overlay) -> Result<bool, ViewError> {
+    let purge = registry.purge.as_ref().filter(|_| overlay.top().contains_key(&keys::PURGE[..]));
+    let Some(purge) = purge else { return Ok(false) };
+    let low = keys::beside(&purge.name);
+    let range = Range { low: &low, high: &keys::end(&low), reverse: false };
+    Ok(!overlay.scan(range, 1, usize::MAX)?.pairs.is_empty())
 }
 
 /// The recorded changes of one entry.
@@ -126,6 +146,7 @@ impl EntryRecord {
         index: u32,
         overlay: &Overlay,
         keeps_before: bool,
+        is_beside: bool,
     ) -> Result<(), ViewError> {
         for (key, after) in overlay.top() {
             let Some((module, own)) = keys::in_space(key) else { continue };
@@ -145,6 +166,9 @@ impl EntryRecord {
             }
             self.rows.add(|out| {
                 index.encode(out);
+                if is_beside {
+                    out.byte(BESIDE);
+                }
                 encode_key(&String::from_utf8_lossy(module), own, &before, after.as_ref(), out);
             });
         }
@@ -152,10 +176,13 @@ impl EntryRecord {
     }
 
     /// Adds the events that a module emitted in command `index`.
-    fn emitted(&mut self, index: u32, module: &str, events: &[Event]) {
+    fn emitted(&mut self, index: u32, active: &Active, events: &[Event]) {
         for Event { topic, key, body } in events.iter().cloned() {
-            let module = module.to_owned();
-            self.add(index, ChangeBody::Event { module, topic, key, body });
+            let event = ChangeBody::Event { module: active.name().to_owned(), topic, key, body };
+            self.add(
+                index,
+                if active.is_beside { ChangeBody::Beside(event.into()) } else { event },
+            );
         }
     }
 

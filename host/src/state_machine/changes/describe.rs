@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 use crate::state_machine::registry::Registry;
 use crate::types::{
     AckPolicy, ActivationRequest, ActivationTime, Frontend, HostCommand, JobId, Lsn, Membership,
-    MembershipChange, ModuleCommand, ModuleManifest, NodeId, Outcome, Ports, format_time,
+    MembershipChange, ModuleCommand, ModuleManifest, NodeId, Outcome, PlaceCommand, Ports,
+    format_time,
 };
 
 /// The description of a command.
@@ -57,7 +58,8 @@ pub fn describe_command(
                 "refusal": refusal,
             }),
         ),
-        HostCommand::ModuleCommand(lifecycle) => about_module(lifecycle, registry),
+        HostCommand::ModuleCommand(lifecycle) => about_module(lifecycle, None, registry),
+        HostCommand::Beside { name, command } => beside(name, command, lsn, registry),
         HostCommand::Alter(
             MembershipChange::Add(frontends) | MembershipChange::AddWithToken { frontends, .. },
         ) => {
@@ -123,7 +125,31 @@ pub fn describe_command(
     CommandDescription { name, details }
 }
 
-fn about_module(command: &ModuleCommand, registry: &Registry) -> (&'static str, Value) {
+/// Describes a command for a module beside the default one. It has a name of its own, so that no
+/// subscriber takes it for a change of the default module.
+fn beside(
+    module: &str,
+    command: &PlaceCommand,
+    lsn: Lsn,
+    registry: &Registry,
+) -> (&'static str, Value) {
+    let (name, mut details) = match command.clone().at(None) {
+        HostCommand::ModuleCommand(command) => about_module(&command, Some(module), registry),
+        other => {
+            let CommandDescription { name, details } = describe_command(&other, lsn, registry);
+            (name, details)
+        }
+    };
+    details["command"] = name.into();
+    details["module"] = module.into();
+    ("beside", details)
+}
+
+fn about_module(
+    command: &ModuleCommand,
+    place: Option<&str>,
+    registry: &Registry,
+) -> (&'static str, Value) {
     let ordered = |order: &ActivationRequest| {
         json!({
             "digest": order.to.to_string(), "from": order.expected.map(|from| from.to_string()),
@@ -134,7 +160,7 @@ fn about_module(command: &ModuleCommand, registry: &Registry) -> (&'static str, 
             },
         })
     };
-    let scheduled = registry.scheduled.as_ref().map(|scheduled| ordered(&scheduled.order));
+    let scheduled = registry.place(place).scheduled.as_ref().map(|it| ordered(&it.order));
     match command {
         ModuleCommand::Activate(order) if order.when == ActivationTime::Now => {
             ("activate_module", ordered(order))
@@ -150,6 +176,7 @@ fn about_module(command: &ModuleCommand, registry: &Registry) -> (&'static str, 
             ("retire_module", json!({ "digest": digest.to_string() }))
         }
         ModuleCommand::Purge { name } => ("purge_module", json!({ "name": name })),
+        ModuleCommand::Deactivate { name } => ("deactivate_module", json!({ "name": name })),
         ModuleCommand::PurgeStep { since } => ("purge_step", json!({ "begun_at_lsn": since.0 })),
     }
 }

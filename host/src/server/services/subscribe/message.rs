@@ -9,25 +9,36 @@ use crate::proto::client::{
 use crate::state_machine::{Before, Change, ChangeBody, EntryChanges};
 use crate::wasm::KEY_BYTES_MAX;
 
+/// The name by which a subscriber asks for the changes of all modules.
+const ALL_MODULES: &str = "*";
+
 /// Selects the changes that a subscriber requested.
 pub struct Filter {
     keys: bool,
     events: bool,
     cluster: bool,
     prefix: Bytes,
+    /// The name of the module. Empty for the default one.
+    module: String,
 }
 
 impl Filter {
     pub fn new(request: &SubscribeRequest) -> Result<Self, Failure> {
-        let prefix = request.prefix.clone();
+        let (prefix, module) = (request.prefix.clone(), request.module.clone());
         if prefix.len() > KEY_BYTES_MAX {
             let message = format!("a prefix can have at most {KEY_BYTES_MAX} bytes, like a key");
             return Err(Failure::of(errors::INVALID_ARGUMENT, message));
         }
         if request.kinds.is_empty() {
-            return Ok(Self { keys: true, events: true, cluster: prefix.is_empty(), prefix });
+            return Ok(Self {
+                keys: true,
+                events: true,
+                cluster: prefix.is_empty(),
+                prefix,
+                module,
+            });
         }
-        let mut filter = Self { keys: false, events: false, cluster: false, prefix };
+        let mut filter = Self { keys: false, events: false, cluster: false, prefix, module };
         for kind in &request.kinds {
             match ChangeKind::try_from(*kind) {
                 Ok(ChangeKind::Keys) => filter.keys = true,
@@ -43,10 +54,15 @@ impl Filter {
     }
 
     fn wants(&self, what: &ChangeBody) -> bool {
+        let matches = |module: &str, key: &[u8]| {
+            ["", ALL_MODULES, module].contains(&self.module.as_str())
+                && key.starts_with(&self.prefix)
+        };
         match what {
-            ChangeBody::Key { key, .. } => self.keys && key.starts_with(&self.prefix),
-            ChangeBody::Event { key, .. } => self.events && key.starts_with(&self.prefix),
+            ChangeBody::Key { module, key, .. } => self.keys && matches(module, key),
+            ChangeBody::Event { module, key, .. } => self.events && matches(module, key),
             ChangeBody::Cluster { .. } => self.cluster,
+            ChangeBody::Beside(change) => !self.module.is_empty() && self.wants(change),
         }
     }
 
@@ -81,5 +97,6 @@ fn message(what: ChangeBody) -> change::What {
         ChangeBody::Cluster { command, caller, details } => {
             change::What::Cluster(ClusterChange { command, caller, details })
         }
+        ChangeBody::Beside(change) => message(*change),
     }
 }

@@ -1,14 +1,16 @@
 //! Commands that grant and revoke roles and privileges.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use quorate_wire::errors;
+use quorate_wire::{Codec, errors};
 
 use super::{check_grants, refuse_with, unknown};
 use crate::state_machine::accounts::{
     ALL_USERS, NEVER_GRANTED, PUBLIC, ROOT_ROLE, ROOT_USER, system_bits,
 };
-use crate::state_machine::apply::host::{Halt, Host};
+use crate::state_machine::apply::host::{Halt, Host, refuse};
+use crate::state_machine::keys;
 use crate::types::{AccountName, Granted, GranteeName};
 
 /// Maximum number of roles in a chain in which each inherits the next. A longer one is refused.
@@ -80,6 +82,55 @@ impl Host<'_> {
             granted.system_grantable |= if grantable { privileges } else { 0 };
         }
         Ok(self.set_granted(grantee, granted))
+    }
+
+    pub(super) fn grant_module(
+        &mut self,
+        revoke: bool,
+        module: String,
+        grantable: bool,
+        grantee: &GranteeName,
+    ) -> Result<u64, Halt> {
+        let (accounts, caller) = (&self.registry.accounts, &self.context.caller);
+        if !accounts.may_grant_use(caller, &module) {
+            return Err(Halt::Refused(accounts.denied(caller, "GRANT", "SYSTEM")));
+        }
+        let (Grantee::User(id) | Grantee::Role(id)) = self.find_grantee(grantee)?;
+        let mut modules = accounts.modules_of(id);
+        if !modules.contains_key(&module) && !self.registry.module_names().contains(&module) {
+            let message = format!("module '{module}' is not installed; SHOW MODULES lists them");
+            return Err(refuse(message));
+        }
+        if revoke {
+            modules.remove(&module);
+        } else {
+            *modules.entry(module).or_default() |= grantable;
+        }
+        check_grants("grants on modules", modules.len())?;
+        Ok(self.set_module_grants(id, modules))
+    }
+
+    /// Revokes all grants on a module, so that another one with its name does not inherit them.
+    pub fn revoke_module(&mut self, module: &str) {
+        for id in self.registry.accounts.users_of(module) {
+            let mut modules = self.registry.accounts.modules_of(id);
+            modules.remove(module);
+            self.set_module_grants(id, modules);
+        }
+    }
+
+    /// Sets the modules that a user or role may use. Returns 1, or 0 if nothing changes.
+    pub(super) fn set_module_grants(&mut self, id: u64, modules: BTreeMap<String, bool>) -> u64 {
+        if self.registry.accounts.modules_of(id) == modules {
+            return 0;
+        }
+        if modules.is_empty() {
+            self.overlay.delete(keys::module_grants(id));
+        } else {
+            self.put(keys::module_grants(id), modules.pack());
+        }
+        Arc::make_mut(&mut self.registry.accounts).set_modules(id, modules);
+        1
     }
 
     pub(super) fn grant_impersonate(

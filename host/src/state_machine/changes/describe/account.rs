@@ -54,6 +54,10 @@ pub fn describe(command: &AccountCommand) -> (&'static str, Value) {
             }),
         ),
         AccountCommand::DropToken { id } => ("drop_token", json!({ "token": id })),
+        AccountCommand::GrantModule { revoke, module, grantable, grantee } => (
+            verb(*revoke),
+            json!({ "module": module, "grantable": grantable, "to": told(grantee) }),
+        ),
     }
 }
 
