@@ -29,6 +29,7 @@ impl Registry {
         order: &ActivationRequest,
     ) -> Result<&Installed, Failure> {
         let target = self.installed(order.to)?;
+        self.check_kind(target)?;
         self.check_place(place, &target.description)?;
         self.check_expected(place, order)?;
         self.check_signed(target)?;
@@ -65,8 +66,8 @@ impl Registry {
     pub fn breaks(&self, place: Option<&str>, target: &Installed) -> Vec<String> {
         let Some(active) = &self.place(place).active else { return Vec::new() };
         let found = noticed(active.module.description(), &target.description, None);
-        let mut breaks: Vec<String> =
-            found.into_iter().filter(|one| one.breaks).map(|one| one.text).collect();
+        let mut breaks = self.lost_rules(target);
+        breaks.extend(found.into_iter().filter(|one| one.breaks).map(|one| one.text));
         if breaks.len() > BREAKS_MAX {
             let more = breaks.len() - BREAKS_MAX;
             breaks.truncate(BREAKS_MAX);
@@ -80,6 +81,18 @@ impl Registry {
     pub fn break_token(&self, place: Option<&str>, to: ModuleDigest) -> Option<BreakToken> {
         let (cluster, _) = self.cluster?;
         Some(BreakToken::new(cluster, self.place(place).digest()?, to))
+    }
+
+    /// Refuses a rule.
+    fn check_kind(&self, target: &Installed) -> Result<(), Failure> {
+        let Description { name, version, .. } = &*target.description;
+        if !self.is_rule(&target.description) {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "'{name}@{version}' is a rule, not a module; bind it with CREATE COMMIT RULE instead \
+             of activating it"
+        )))
     }
 
     /// Checks that a module fits to those in the other places.
@@ -181,6 +194,7 @@ impl Registry {
     /// # Errors
     /// Returns the reason why it cannot.
     pub fn check_rows(&self, place: Option<&str>, target: &Installed) -> Result<(), Failure> {
+        self.check_kind(target)?;
         let description = &target.description;
         if self.purge.as_ref().is_some_and(|purge| purge.name == description.name) {
             return Err(refused(format!(
@@ -230,9 +244,10 @@ impl Registry {
     ) -> Result<(), Failure> {
         let token = self.break_token(place, order.to);
         let given = match order.approval {
-            BreakingApproval::Waived => return Ok(()),
+            // Clients know the earlier version, but it must not end their rules unnoticed.
+            BreakingApproval::Waived if self.lost_rules(target).is_empty() => return Ok(()),
             BreakingApproval::Token(given) => Some(given),
-            BreakingApproval::None => None,
+            BreakingApproval::Waived | BreakingApproval::None => None,
         };
         if given.is_some() && given == token {
             return Ok(());

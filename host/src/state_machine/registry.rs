@@ -17,6 +17,7 @@ use super::keys;
 use super::modules::{LoadError, Modules};
 use super::place::{Active, Place};
 use super::rows;
+use super::rules::Rules;
 use super::signature::Signed;
 use crate::types::{
     ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, Level, Levels, Lsn,
@@ -47,6 +48,7 @@ pub struct Registry {
     pub newest_node: NodeId,
     pub modules: BTreeMap<ModuleDigest, Installed>,
     pub uploads: BTreeMap<ModuleDigest, Upload>,
+    pub rules: Rules,
     /// The schema version of the rows under each module name. A name has none before its first
     /// activation.
     pub schemas: BTreeMap<String, u32>,
@@ -210,6 +212,7 @@ impl Registry {
             newest_node: rows::find(view, &keys::NEWEST_NODE)?.unwrap_or_default(),
             modules: read_modules(view)?,
             uploads: rows::map(view, keys::UPLOADS, rows::module)?,
+            rules: Rules::load(view, modules)?,
             schemas: rows::map(view, keys::SCHEMAS, rows::name)?,
             default: Place::default(),
             beside: BTreeMap::new(),
@@ -229,6 +232,19 @@ impl Registry {
             }
         }
         Ok(tables)
+    }
+
+    /// Reads only the tables that decide which rules are installed and can be used.
+    pub fn load_for_rules(view: &dyn View, modules: &Modules) -> Result<Self, ViewError> {
+        Ok(Self {
+            membership: read_membership(view)?,
+            frontends: rows::map(view, keys::FRONTENDS, rows::node)?,
+            modules: read_modules(view)?,
+            uploads: rows::map(view, keys::UPLOADS, rows::module)?,
+            rules: Rules::load(view, modules)?,
+            settings: rows::map(view, keys::SETTINGS, rows::name)?,
+            ..Self::default()
+        })
     }
 
     fn load_place(
@@ -261,7 +277,8 @@ impl Registry {
         self.modules.get(&digest).map_or_else(
             || format!("module {}", digest.short()),
             |Installed { description, .. }| {
-                format!("module '{}@{}'", description.name, description.version)
+                let kind = if self.is_rule(description) { "rule" } else { "module" };
+                format!("{kind} '{}@{}'", description.name, description.version)
             },
         )
     }

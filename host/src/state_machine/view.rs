@@ -14,7 +14,7 @@ use super::modules::{self, LoadError};
 use super::place::{Active, Place};
 use super::position::{Position, digest_at};
 use super::recovery::Recovery;
-use super::registry::{Activation, Installed, Migration, Purge, Registry, Scheduled};
+use super::registry::{Activation, Installed, Migration, Purge, Registry, Scheduled, Wait};
 use super::signature::Signed;
 use crate::types::{
     ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level,
@@ -435,7 +435,8 @@ impl MachineView {
         let view = Arc::clone(&self.published.view);
         let accounts = CallAccounts::new(&self.published.registry.accounts);
         let history: Arc<dyn History> = Arc::<Published>::clone(&self.published);
-        let context = EntryContext { accounts, history: Some(history), ..context };
+        let rules = self.registry().call_rules(Wait::ForCompiler);
+        let context = EntryContext { accounts, rules, history: Some(history), ..context };
         let cancel = cancel.clone();
         ReadCall { view, prefix: space, context, deadline, cancel, processor_time: None }
     }

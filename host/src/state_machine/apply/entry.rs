@@ -14,7 +14,7 @@ use crate::state_machine::keys;
 use crate::state_machine::place::{BESIDE_ENTRY_FUEL_MAX, Place, limits_at};
 use crate::state_machine::position::{Author, DigestInput, Position, seed};
 use crate::state_machine::privileges::check_active;
-use crate::state_machine::registry::SCHEDULED_INDEX;
+use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
 use crate::state_machine::requests::Admission;
 use crate::state_machine::traps::TrapSite;
 use crate::types::{
@@ -214,6 +214,7 @@ impl Run<'_> {
             schema: self.registry.default.active.as_ref().map_or(0, |active| active.schema),
             caller,
             accounts: CallAccounts::new(&self.registry.accounts),
+            rules: self.registry.call_rules(Wait::Not),
             seed: seed(cluster, lsn, index, &header.entropy),
             history: None,
         }
@@ -276,10 +277,11 @@ impl Run<'_> {
         if let Some(reason) = run.take_trap() {
             self.machine.shared.modules.traps.note(TrapSite::command(at.0, payload), reason);
         }
-        if !effects.jobs.is_empty() {
-            let name = active.place().map(str::to_owned);
-            let place = Arc::make_mut(&mut self.registry).place_mut(name.as_deref());
-            jobs::change(place, &mut self.overlay, effects.jobs, at)?;
+        if !effects.jobs.is_empty() || !effects.rules.is_empty() {
+            let active = active.clone();
+            let registry = Arc::make_mut(&mut self.registry);
+            registry.rules.change(&mut self.overlay, active.name(), &effects.rules);
+            jobs::change(registry.place_mut(active.place()), &mut self.overlay, effects.jobs, at)?;
         }
         Ok(Ended { outcome, author: Author::Module, events: effects.events })
     }

@@ -25,6 +25,7 @@ impl Host<'_> {
         match run.run_job(self.overlay, context, &id.key, &job.payload)? {
             Ok(effects) => {
                 self.events = effects.events;
+                self.registry.rules.change(self.overlay, &description.name, &effects.rules);
                 change(
                     self.registry.place_mut(active.place()),
                     self.overlay,

@@ -11,6 +11,7 @@ use crate::state_machine::keys;
 use crate::state_machine::modules::read_chunks;
 use crate::state_machine::registry::{Installed, Upload};
 use crate::types::{ModuleDigest, ModuleManifest, NodeId};
+use crate::wasm::imports_rules;
 
 /// Largest chunk, in bytes. A larger one is refused.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -111,6 +112,7 @@ impl Host<'_> {
             );
             return Err(refuse_with(errors::ALREADY_EXISTS, message));
         }
+        self.check_kind_of_name(&description)?;
         let file = self.check_file(&manifest)?;
         let signed = self.registry.verify(&file, signature).map_err(Halt::Refused)?;
         self.registry.uploads.remove(&digest);
@@ -125,11 +127,32 @@ impl Host<'_> {
         if let Some(signed) = &signed {
             self.put(keys::signature(digest), signed.pack());
         }
+        if imports_rules(&file) {
+            self.put(keys::rule_asker(digest), true.pack());
+            self.registry.rules.askers.insert(digest);
+        }
         let shipped = self.registry.modules.get(&digest).and_then(|known| known.shipped.clone());
         let installed =
             Installed { signed, shipped, ..Installed::new(manifest, Arc::new(description)) };
         self.registry.modules.insert(digest, installed);
         Ok(1)
+    }
+
+    /// Refuses a rule with the name of a module, and a module with the name of a rule.
+    fn check_kind_of_name(&self, description: &Description) -> Result<(), Halt> {
+        let (name, is_rule) = (&description.name, self.registry.is_rule(description));
+        let is_other_kind = |other: &Installed| {
+            other.retired.is_none()
+                && other.description.name == *name
+                && self.registry.is_rule(&other.description) != is_rule
+        };
+        let has_rows = is_rule && self.registry.schemas.contains_key(name);
+        if !has_rows && !self.registry.modules.values().any(is_other_kind) {
+            return Ok(());
+        }
+        let (new, old) = if is_rule { ("rule", "module") } else { ("module", "rule") };
+        let message = format!("'{name}' is the name of a {old}; give the {new} another name");
+        Err(refuse_with(errors::ALREADY_EXISTS, message))
     }
 
     /// Removes a module's file. The manifest stays until [`RETIRED_MAX`] other modules were retired
@@ -149,6 +172,15 @@ impl Host<'_> {
                     "scheduled to be activated; run CANCEL MODULE ACTIVATION{of} first"
                 ));
             }
+        }
+        if let Some(user) = self.registry.rules.users(digest).next() {
+            return used(&format!(
+                "used by module '{user}'; remove its bindings first: the catalog lists them in \
+                 SHOW COMMIT RULES"
+            ));
+        }
+        if self.registry.rules.askers.remove(&digest) {
+            self.overlay.delete(keys::rule_asker(digest));
         }
         let (_, chunks) = read_chunks(&module.manifest, |key| self.overlay.get(key))?;
         chunks.into_iter().for_each(|key| self.overlay.delete(key));

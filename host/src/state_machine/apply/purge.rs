@@ -1,5 +1,5 @@
 //! Removes the rows of a module that is no longer installed: its store and its jobs, and at the end
-//! its history beside the default module and the grants on it.
+//! its history beside the default module, the grants on it and its hold on rules.
 //!
 //! The rows belong to the name of the module. They stay when the last version is retired, so that a
 //! later version finds them. A client removes them with `PURGE MODULE`. That command and each
@@ -14,6 +14,7 @@ use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::registry::{Installed, Purge};
 use crate::types::Lsn;
+use crate::wasm::RuleChange;
 
 /// Maximum number of rows that one step removes.
 pub const PURGE_STEP_ROWS: usize = 1024;
@@ -67,6 +68,9 @@ impl Host<'_> {
         self.overlay.delete_step(&place, &keys::end(&place), PURGE_STEP_ROWS)?;
         self.registry.beside.remove(name);
         self.revoke_module(name);
+        let retained = self.registry.rules.retained_by(name);
+        let released: Vec<_> = retained.into_iter().map(RuleChange::Release).collect();
+        self.registry.rules.change(self.overlay, name, &released);
         self.overlay.delete(keys::schema(name));
         self.registry.schemas.remove(name);
         self.keep_purge(None);
