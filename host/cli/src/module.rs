@@ -58,7 +58,15 @@ enum Verb {
     /// Activate the previously active module again
     Rollback(activate::RollbackArguments),
     /// Cancel the scheduled activation
-    Cancel,
+    Cancel {
+        /// Name of the module, if it is to be activated beside the default one
+        name: Option<String>,
+    },
+    /// End the service of a module beside the default one; its rows stay
+    Deactivate {
+        /// Name of the module, without a version
+        name: String,
+    },
     /// Remove the file of a module that is neither active nor scheduled
     Retire {
         /// Module, as name@version
@@ -88,7 +96,14 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         Verb::Check(arguments) => return check::run(endpoints, arguments).await,
         Verb::Activate(arguments) => return activate::activate(endpoints, arguments).await,
         Verb::Rollback(arguments) => return activate::rollback(endpoints, arguments).await,
-        Verb::Cancel => return change(endpoints, "CANCEL MODULE ACTIVATION", "cancelled").await,
+        Verb::Cancel { name } => {
+            let statement = activate::naming("CANCEL MODULE ACTIVATION", name.as_deref());
+            return change(endpoints, &statement, "cancelled").await;
+        }
+        Verb::Deactivate { name } => {
+            let statement = format!("DEACTIVATE MODULE {}", quoted(name));
+            return change(endpoints, &statement, "deactivated").await;
+        }
         Verb::Retire { module } => {
             let statement = format!("RETIRE MODULE {}", quoted(module));
             return change(endpoints, &statement, "retired").await;

@@ -143,6 +143,8 @@ impl From<ShadowEnd> for ShadowError {
 pub struct ShadowOptions {
     /// The digest of the installed module to test.
     pub module: ModuleDigest,
+    /// Tests the module beside the default one, instead of in its place.
+    pub beside: bool,
     /// The largest number of entries to replay.
     pub entries: u64,
     /// The time at which the run is stopped.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::state_machine::Machine;
+use crate::state_machine::{Machine, MachineView};
 use crate::types::Rejection;
 
 /// Minimum time between two summaries.
@@ -18,8 +18,7 @@ pub(super) async fn log_rejections(machine: Machine) {
     let mut told = BTreeMap::new();
     while rejected.changed().await.is_ok() {
         let counts = rejected.borrow_and_update().clone();
-        let active = machine.view().active().map(|it| it.module.description().clone());
-        let module = active.map_or_else(String::new, |one| format!("{}@{}", one.name, one.version));
+        let module = names(&machine.view());
         tracing::warn!(
             %module,
             "commands were rejected since the last such line: {}. The cause is a defect of the \
@@ -30,6 +29,12 @@ pub(super) async fn log_rejections(machine: Machine) {
         told = counts;
         sleep(WARN_INTERVAL).await;
     }
+}
+
+/// Names the active modules. The line of each rejection names the one that has the defect.
+fn names(view: &MachineView) -> String {
+    let all = view.active_modules().map(|active| active.module.description());
+    all.map(|one| format!("{}@{}", one.name, one.version)).collect::<Vec<_>>().join(" or ")
 }
 
 /// Returns the increase of each count, such as `3 aborted, 1 limit`.

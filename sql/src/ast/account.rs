@@ -86,6 +86,17 @@ pub enum AccountStatement {
         /// `WITH GRANT OPTION`.
         grantable: bool,
     },
+    /// `GRANT USE MODULE ON MODULE name TO grantee [WITH GRANT OPTION]`, or `REVOKE`.
+    GrantModule {
+        /// True for `REVOKE`.
+        revoke: bool,
+        /// The name of the module.
+        module: String,
+        /// The user or role that gets or loses the privilege.
+        grantee: Grantee,
+        /// `WITH GRANT OPTION`.
+        grantable: bool,
+    },
     /// `GRANT IMPERSONATE ON USER user, .. | ALL USERS TO grantee [WITH GRANT OPTION]`, or
     /// `REVOKE`.
     GrantImpersonate {

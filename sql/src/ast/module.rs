@@ -19,25 +19,32 @@ pub enum ModuleStatement {
     Show(ModuleVersion),
     /// `SHOW MODULE HISTORY`.
     History,
-    /// `CHECK MODULE 'name@version' [LIMIT n]`.
+    /// `CHECK MODULE 'name@version' [BESIDE] [LIMIT n]`.
     Check {
         /// The installed module.
         module: ModuleVersion,
+        /// `BESIDE`: tests the module within the limits of one beside the default module.
+        beside: bool,
         /// The module is tested with this number of the newest log entries. `None` means the host's
         /// default.
         limit: Option<u64>,
     },
-    /// `ACTIVATE MODULE 'name@version' [FROM 'name@version' | FROM NONE] [FORCE | QUORUM]
+    /// `ACTIVATE MODULE 'name@version' [BESIDE] [FROM 'name@version' | FROM NONE] [FORCE | QUORUM]
     /// [AT LSN n | AFTER n SECONDS] [BREAKING 'token']`.
     Activate(ActivateModule),
-    /// `ROLLBACK MODULE [FROM 'name@version'] [FORCE | QUORUM]`: activates the previous module.
+    /// `ROLLBACK MODULE ['name'] [FROM 'name@version'] [FORCE | QUORUM]`: activates the previous
+    /// module.
     Rollback(RollbackModule),
     /// `EXPLAIN ACTIVATE MODULE ..`: shows what the activation would do.
     ExplainActivate(ActivateModule),
     /// `EXPLAIN ROLLBACK MODULE ..`: shows what the rollback would do.
     ExplainRollback(RollbackModule),
-    /// `CANCEL MODULE ACTIVATION`: cancels the scheduled activation.
+    /// `CANCEL MODULE ACTIVATION`: cancels the scheduled activation of a default module.
     Cancel,
+    /// `CANCEL MODULE ACTIVATION 'name'`: cancels the scheduled activation of this module.
+    CancelOf(String),
+    /// `DEACTIVATE MODULE 'name'`: ends the service of a module beside the default one.
+    Deactivate(String),
     /// `RETIRE MODULE 'name@version'`: removes the module's file.
     Retire(ModuleVersion),
     /// `PURGE MODULE 'name'`: removes the rows of a module whose versions are all retired.
@@ -49,6 +56,8 @@ pub enum ModuleStatement {
 pub struct ActivateModule {
     /// The installed module.
     pub module: ModuleVersion,
+    /// `BESIDE`: the default module stays active.
+    pub beside: bool,
     /// The module that must be active now; `None` allows any.
     pub from: Option<ModuleFrom>,
     /// The frontends that must have reported that they can run the module.
@@ -62,6 +71,8 @@ pub struct ActivateModule {
 /// The request of a rollback.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RollbackModule {
+    /// The name of the active module; `None` means the default one.
+    pub name: Option<String>,
     /// The module that must be active now; `None` allows any.
     pub from: Option<ModuleFrom>,
     /// The frontends that must have reported that they can run the previous module.

@@ -43,6 +43,10 @@ impl Display for AccountStatement {
                 write!(f, "{} {privileges} ON SYSTEM", verb(*revoke))?;
                 write_receiver(f, *revoke, grantee, *grantable)
             }
+            Self::GrantModule { revoke, module, grantee, grantable } => {
+                write!(f, "{} USE MODULE ON MODULE {}", verb(*revoke), plain_or_quoted(module))?;
+                write_receiver(f, *revoke, grantee, *grantable)
+            }
             Self::GrantImpersonate { revoke, users, grantee, grantable } => {
                 let users = match &users[..] {
                     [] => "ALL USERS".to_owned(),

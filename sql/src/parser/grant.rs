@@ -1,7 +1,8 @@
 //! Parses `GRANT` and `REVOKE`.
 //!
-//! The host grants roles, privileges on the cluster, and the right to continue as another user. All
-//! other privileges are on objects of the catalog, so the catalog module grants them.
+//! The host grants roles, privileges on the cluster and on modules, and the right to continue as
+//! another user. All other privileges are on objects of the catalog, so the catalog module grants
+//! them.
 
 use crate::ast::{
     AccountStatement, CatalogStatement, DatabaseName, GrantObject, GrantTarget, Grantee,
@@ -63,6 +64,7 @@ pub(super) fn is_host_grant<'a>(mut tokens: impl Iterator<Item = Token<'a>>) -> 
     // `named` is true after a word, and false at the beginning and after a comma. Roles are single
     // words, a privilege can have several.
     let (mut named, mut only_roles, mut impersonates) = (false, true, false);
+    let mut uses_module = false;
     loop {
         let Some(token) = tokens.next() else { return false };
         if token.is_word("ON") && named {
@@ -75,6 +77,7 @@ pub(super) fn is_host_grant<'a>(mut tokens: impl Iterator<Item = Token<'a>>) -> 
             named = false;
         } else if is_word(token.kind) {
             impersonates |= token.is_word(IMPERSONATE);
+            uses_module |= named && token.is_word("MODULE");
             only_roles &= !named;
             named = true;
         } else {
@@ -87,12 +90,14 @@ pub(super) fn is_host_grant<'a>(mut tokens: impl Iterator<Item = Token<'a>>) -> 
     let is_followed = next.is_some_and(|next| is_word(next.kind) && !next.is_any(&["TO", "FROM"]));
     impersonates
         || object.is_word("SYSTEM") && is_type
+        || uses_module && object.is_word("MODULE") && is_type
         || object.is_word("USER") && is_followed
         || object.is_word("ALL") && next.is_some_and(|next| next.is_word("USERS"))
 }
 
 impl Parser<'_> {
-    /// Parses `GRANT` or `REVOKE` of roles, of privileges on the cluster, or of `IMPERSONATE`.
+    /// Parses `GRANT` or `REVOKE` of roles, of privileges on the cluster or a module, or of
+    /// `IMPERSONATE`.
     pub(super) fn grant_on_accounts(&mut self) -> Result<AccountStatement> {
         let revoke = self.expect_any(&["GRANT", "REVOKE"])? == "REVOKE";
         let mut rest = self.tokens[self.at..].iter();
@@ -113,6 +118,13 @@ impl Parser<'_> {
             )?;
             let (grantee, grantable) = self.receiver(revoke, true)?;
             return Ok(AccountStatement::GrantSystem { revoke, privileges, grantee, grantable });
+        }
+        if !written.iter().any(|(_, name)| name == IMPERSONATE) && self.accept("MODULE") {
+            let all = [SystemPrivilege::UseModule];
+            self.privileges(&written, &all, SystemPrivilege::keyword, "MODULE")?;
+            let module = self.any_name("the name of a module", OBJECT_CHARS_MAX)?;
+            let (grantee, grantable) = self.receiver(revoke, true)?;
+            return Ok(AccountStatement::GrantModule { revoke, module, grantee, grantable });
         }
         self.privileges(&written, &[IMPERSONATE], |word| word, "USER")?;
         let users = match self.accept_words(&["ALL", "USERS"]) {

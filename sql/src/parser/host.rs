@@ -60,6 +60,7 @@ fn is_host_owned(leading: &[&str]) -> bool {
         ["ALTER", "SYSTEM", ..] => true,
         ["ADMIN", "SHOW" | "SET", "FRONTEND", ..] => true,
         ["INSTALL" | "CHECK" | "ACTIVATE" | "CANCEL" | "RETIRE" | "PURGE", "MODULE", ..] => true,
+        ["DEACTIVATE", "MODULE", ..] => true,
         ["EXPLAIN", "ACTIVATE" | "ROLLBACK", "MODULE"] => true,
         _ => false,
     }

@@ -5,6 +5,7 @@ use crate::ast::{
     RollbackModule,
 };
 use crate::parser::{Parser, Result};
+use crate::token::TokenKind;
 
 /// The maximum delay of an activation.
 const AFTER_SECONDS_MAX: u64 = 366 * 24 * 3600;
@@ -12,7 +13,8 @@ const AFTER_SECONDS_MAX: u64 = 366 * 24 * 3600;
 impl Parser<'_> {
     /// Parses a statement whose second word is `MODULE`, except `SHOW`.
     pub(super) fn module(&mut self) -> Result<ModuleStatement> {
-        let verbs = ["INSTALL", "CHECK", "ACTIVATE", "ROLLBACK", "CANCEL", "RETIRE", "PURGE"];
+        let verbs =
+            ["INSTALL", "CHECK", "ACTIVATE", "ROLLBACK", "CANCEL", "RETIRE", "PURGE", "DEACTIVATE"];
         let verb = self.expect_any(&verbs)?;
         self.expect("MODULE")?;
         Ok(match verb {
@@ -27,15 +29,17 @@ impl Parser<'_> {
             }
             "CHECK" => {
                 let module = self.module_version()?;
+                let beside = self.accept("BESIDE");
                 let limit = self.optional("LIMIT", |p| p.integer("a number"))?;
-                ModuleStatement::Check { module, limit }
+                ModuleStatement::Check { module, beside, limit }
             }
             "ACTIVATE" => ModuleStatement::Activate(self.activate_module()?),
             "ROLLBACK" => ModuleStatement::Rollback(self.rollback_module()?),
             "CANCEL" => {
                 self.expect("ACTIVATION")?;
-                ModuleStatement::Cancel
+                self.module_name()?.map_or(ModuleStatement::Cancel, ModuleStatement::CancelOf)
             }
+            "DEACTIVATE" => ModuleStatement::Deactivate(self.string("the name of a module")?),
             "RETIRE" => ModuleStatement::Retire(self.module_version()?),
             _ => ModuleStatement::Purge(self.string("the name of a module")?),
         })
@@ -64,6 +68,7 @@ impl Parser<'_> {
 
     fn activate_module(&mut self) -> Result<ActivateModule> {
         let module = self.module_version()?;
+        let beside = self.accept("BESIDE");
         let (from, gate) = (self.module_from()?, self.module_gate());
         let time = if self.accept_words(&["AT", "LSN"]) {
             ModuleTime::AtLsn(self.integer("an LSN")?)
@@ -86,11 +91,18 @@ impl Parser<'_> {
             ModuleTime::Now
         };
         let breaking = self.optional("BREAKING", |p| p.string("a token"))?;
-        Ok(ActivateModule { module, from, gate, time, breaking })
+        Ok(ActivateModule { module, beside, from, gate, time, breaking })
     }
 
     fn rollback_module(&mut self) -> Result<RollbackModule> {
-        Ok(RollbackModule { from: self.module_from()?, gate: self.module_gate() })
+        let name = self.module_name()?;
+        Ok(RollbackModule { name, from: self.module_from()?, gate: self.module_gate() })
+    }
+
+    /// Parses the name of a module, if a string follows.
+    fn module_name(&mut self) -> Result<Option<String>> {
+        let is_named = self.peek(0).kind == TokenKind::String;
+        is_named.then(|| self.string("the name of a module")).transpose()
     }
 
     fn module_from(&mut self) -> Result<Option<ModuleFrom>> {

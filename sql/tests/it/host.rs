@@ -379,19 +379,20 @@ fn life_of_modules() {
     assert_eq!(module("PURGE MODULE 'catalog'"), ModuleStatement::Purge("catalog".into()));
     assert_eq!(module("CANCEL MODULE ACTIVATION"), ModuleStatement::Cancel);
     assert_eq!(module("ROLLBACK MODULE;"), ModuleStatement::Rollback(RollbackModule::default()));
-    let check = |limit| ModuleStatement::Check { module: version.clone(), limit };
+    let check = |limit| ModuleStatement::Check { module: version.clone(), beside: false, limit };
     assert_eq!(module("CHECK MODULE 'catalog@2.0.0'"), check(None));
     assert_eq!(module("check module 'catalog@2.0.0' limit 500"), check(Some(500)));
     let (from, gate) = (Some(ModuleFrom::Module(version)), ModuleGate::Force);
     assert_eq!(
         module("explain rollback module from 'catalog@2.0.0' force"),
-        ModuleStatement::ExplainRollback(RollbackModule { from, gate })
+        ModuleStatement::ExplainRollback(RollbackModule { name: None, from, gate })
     );
 }
 
 #[test]
 fn activations_at_once_and_later() {
     let plain = ActivateModule {
+        beside: false,
         module: ModuleVersion { name: "m".into(), version: "2".into() },
         from: None,
         gate: ModuleGate::All,

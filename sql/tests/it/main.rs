@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod account;
+mod beside;
 mod catalog;
 mod generator;
 mod host;

@@ -16,7 +16,11 @@ use crate::{Exit, interval, table};
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Advice of the cluster that names SQL, and the same advice for the command line.
-const ADVICE: [(&str, &str); 6] = [
+const ADVICE: [(&str, &str); 10] = [
+    ("add BESIDE", "add --beside"),
+    ("leave out BESIDE", "leave out --beside"),
+    ("with BESIDE", "with --beside"),
+    ("DEACTIVATE MODULE", "`quorate module deactivate`"),
     (
         "add BREAKING and the token that EXPLAIN ACTIVATE MODULE shows",
         "add --breaking and the plan's token",
@@ -46,6 +50,9 @@ pub struct GateArguments {
 pub struct Arguments {
     /// Module, as name@version
     module: String,
+    /// Keep the default module active, and add this one beside it
+    #[arg(long)]
+    beside: bool,
     #[command(flatten)]
     gate: GateArguments,
     /// Schedule the activation for this LSN
@@ -63,6 +70,8 @@ pub struct Arguments {
 
 #[derive(Args)]
 pub struct RollbackArguments {
+    /// Name of the active module (default: the default module)
+    name: Option<String>,
     #[command(flatten)]
     gate: GateArguments,
     #[command(flatten)]
@@ -77,8 +86,9 @@ pub struct ShowArguments {
 }
 
 pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
-    let Arguments { module, gate, at_lsn, after, breaking, show } = arguments;
-    let statement = format!("ACTIVATE MODULE {}", quorate_sql::quote_string(module));
+    let Arguments { module, beside, gate, at_lsn, after, breaking, show } = arguments;
+    let beside = if *beside { " BESIDE" } else { "" };
+    let statement = format!("ACTIVATE MODULE {}{beside}", quorate_sql::quote_string(module));
     let mut how = gate.words().to_owned();
     if let Some(lsn) = at_lsn {
         let _ = write!(how, " AT LSN {lsn}");
@@ -95,8 +105,13 @@ pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<()
 }
 
 pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> Result<(), Exit> {
-    let statement = ("ROLLBACK MODULE", arguments.gate.words());
-    run(endpoints, statement, &arguments.show, false).await
+    let statement = naming("ROLLBACK MODULE", arguments.name.as_deref());
+    run(endpoints, (&statement, arguments.gate.words()), &arguments.show, false).await
+}
+
+/// Appends the name of a module to the beginning of a statement, if there is one.
+pub(super) fn naming(words: &str, name: Option<&str>) -> String {
+    name.map_or_else(|| words.to_owned(), |it| format!("{words} {}", quorate_sql::quote_string(it)))
 }
 
 /// Prints the plan of a statement, then runs the statement. `what` is its beginning, and `how` has
@@ -123,14 +138,17 @@ async fn run(
     }
     let statement = format!("{what} FROM {}{how}", from(&plan));
     let lsn = execute(&mut client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
+    let to = property(&plan, "To").filter(|_| property(&plan, "Place").is_some());
+    let beside = to.as_deref().and_then(|to| to.split_once('@')).map(|(name, _)| name);
     if later {
+        let name = beside.map_or_else(String::new, |name| format!(" {name}"));
         table::print(&format!(
-            "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel"
+            "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel{name}"
         ))?;
         return Ok(());
     }
     table::print(&format!("activated at LSN {lsn}"))?;
-    watch_migration(&mut client).await
+    watch_migration_at(&mut client, beside).await
 }
 
 fn reworded(text: &str) -> String {
@@ -152,12 +170,17 @@ fn from(plan: &Rows) -> String {
     module.map_or_else(|| "NONE".to_owned(), |(module, _)| quorate_sql::quote_string(module))
 }
 
-/// Prints the progress of a stepped migration until it ends.
+/// Prints the progress of a stepped migration of the default module until it ends.
 pub async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
+    watch_migration_at(client, None).await
+}
+
+/// Works as [`watch_migration`], or for the module with the name `beside`.
+pub async fn watch_migration_at(client: &mut Client, beside: Option<&str>) -> Result<(), Exit> {
     let mut shown = None;
     loop {
         let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;
-        match (migration(&modules), &shown) {
+        match (migration(&modules, beside), &shown) {
             (None, None) => return Ok(()),
             (None, Some(_)) => {
                 table::print("the migration is complete")?;
@@ -177,8 +200,12 @@ pub async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
 }
 
 /// Returns the text of the `Migration` column if a migration is in progress.
-fn migration(modules: &Rows) -> Option<String> {
-    modules.rows.iter().find_map(|row| table::cell(modules, row, "Migration"))
+fn migration(modules: &Rows, beside: Option<&str>) -> Option<String> {
+    modules.rows.iter().find_map(|row| {
+        let cell = |column| table::cell(modules, row, column);
+        let place = cell("Name").filter(|_| cell("Kind").as_deref() == Some("beside"));
+        cell("Migration").filter(|_| place.as_deref() == beside)
+    })
 }
 
 impl GateArguments {

@@ -183,7 +183,7 @@ impl Active {
         let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await?;
         let module = modules.rows.iter().find_map(|row| {
             let cell = |column| table::cell(&modules, row, column);
-            cell("ActiveSinceLsn")?;
+            cell("ActiveSinceLsn").filter(|_| cell("Kind").as_deref() != Some("beside"))?;
             Some(format!("{}@{}", cell("Name")?, cell("Version")?))
         });
         let module = module.context("no module is active: the cluster is still being founded")?;

@@ -59,8 +59,8 @@ struct Tried {
     reported: BTreeMap<ModuleDigest, Option<String>>,
     /// Modules that may be needed at once: the active, the previous and the scheduled one.
     wanted: BTreeSet<ModuleDigest>,
-    /// LSNs of the activation and of the schedule for which `wanted` was determined.
-    found: Option<(Option<Lsn>, Option<Lsn>)>,
+    /// LSNs of the activations and of the schedules for which `wanted` was determined.
+    found: Option<Vec<Option<Lsn>>>,
 }
 
 impl Tried {

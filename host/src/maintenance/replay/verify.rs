@@ -243,7 +243,11 @@ fn unlike(stored: &[Change], replayed: &[Change]) -> Vec<String> {
 }
 
 fn tell(Change { index, what }: &Change) -> String {
-    let what = match what {
+    format!("command {index}: {}", cut(&tell_body(what)))
+}
+
+fn tell_body(what: &ChangeBody) -> String {
+    match what {
         ChangeBody::Key { module, key, after, .. } => {
             let key = key.escape_ascii();
             match after {
@@ -256,8 +260,8 @@ fn tell(Change { index, what }: &Change) -> String {
             format!("{module} emitted {topic} {key} = {body}")
         }
         ChangeBody::Cluster { command, details, .. } => format!("{command} {details}"),
-    };
-    format!("command {index}: {}", cut(&what))
+        ChangeBody::Beside(change) => tell_body(change),
+    }
 }
 
 /// Longest description of a change, in characters.

@@ -88,7 +88,8 @@ impl Base {
                  comparison begins earlier, at LSN {first}"
             ));
         }
-        let under_way = machine.view().migration().is_some() && view.migration().is_none();
+        let migrates = |view: &MachineView| view.place(active.place()).migration.is_some();
+        let under_way = migrates(&machine.view()) && !migrates(view);
         if first <= active.since.0 || (under_way && first < next) {
             drop((applier, machine, state));
             let remark = if under_way {

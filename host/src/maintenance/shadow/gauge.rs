@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use hdrhistogram::Histogram;
 
 use crate::state_machine::{CommandResult, Observer, Registry};
-use crate::types::{Action, Lsn};
+use crate::types::{Action, Lsn, ModuleDigest};
 use crate::wasm::{EntryContext, Fault, TracedCall, Tracer};
 
 /// Significant digits of the histograms. Their size does not depend on the number of commands.
@@ -22,6 +22,10 @@ pub struct Gauge {
     time_ns: Histogram<u64>,
     tracer: Tracer,
     began: Instant,
+    /// The module whose commands are measured. `None` measures all.
+    only: Option<ModuleDigest>,
+    /// True if the current command is measured.
+    counts: bool,
     /// The reasons why commands were aborted since the last `take_ended`, by the LSN of the entry
     /// and the position of the command in it.
     ended: BTreeMap<(Lsn, u32), String>,
@@ -36,8 +40,15 @@ impl Gauge {
             time_ns: empty(),
             tracer: Tracer::of_calls(),
             began: Instant::now(),
+            only: None,
+            counts: true,
             ended: BTreeMap::new(),
         }
+    }
+
+    /// Returns a gauge that leaves out the commands of other modules.
+    pub fn of(module: ModuleDigest) -> Self {
+        Self { only: Some(module), ..Self::new() }
     }
 
     /// Returns the number of measured commands.
@@ -71,14 +82,17 @@ impl Observer for Gauge {
         Some(self.tracer.clone())
     }
 
-    fn begin_command(&mut self, _: &EntryContext, _: &Action, _: &Registry) {
+    fn begin_command(&mut self, _: &EntryContext, action: &Action, _: &Registry) {
+        self.counts = self.only.is_none() || self.only == action.module();
         self.began = Instant::now();
     }
 
     fn end_command(&mut self, result: &CommandResult<'_>) -> Result<(), Fault> {
         let time = self.began.elapsed();
         // Commands of the host call other functions, if any. They are not measured.
-        if let Some(call) = self.tracer.take().into_iter().find(|call| call.export == "apply") {
+        if let Some(call) = self.tracer.take().into_iter().find(|call| call.export == "apply")
+            && self.counts
+        {
             self.add((result.lsn, result.index), time, call);
         }
         Ok(())

@@ -18,7 +18,7 @@ use crate::state_machine::{
 };
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::{Log, RocksState, StateStore};
-use crate::types::{Caller, Cancel, Entry, Lsn, StateDigest, ViewError};
+use crate::types::{Caller, Cancel, Entry, Lsn, ModuleDigest, StateDigest, ViewError};
 use crate::wasm::{EntryRun, Module, Overlay, ReadCall, Runtime, RuntimeOptions, Tracer};
 
 /// Time limit for replaying entries with both modules.
@@ -121,11 +121,13 @@ pub fn run(parts: &Parts, options: ShadowOptions, bounds: Bounds) -> Result<Repo
     let view = parts.machine.view();
     view.log_id().ok_or(ShadowError::Nothing)?;
     let file = view.module_bytes(options.module)?;
+    let name = view.description(options.module).map(|tried| tried.name.clone());
+    let beside = name.filter(|_| options.beside);
     // Views are released early: they keep old versions of rows in the frontend's storage.
     drop(view);
     let runtime =
         Runtime::new(RuntimeOptions { read_slots: 1 })?.with_artefact_directory(&parts.modules);
-    let mut attempt = Attempt { parts, runtime, file, bounds, report: Report::default() };
+    let mut attempt = Attempt { parts, runtime, file, beside, bounds, report: Report::default() };
     let may_compare = attempt.try_present()?;
     attempt.try_log(options.entries, may_compare)?;
     Ok(attempt.report)
@@ -137,6 +139,8 @@ struct Attempt<'a> {
     runtime: Runtime,
     /// The file of the tested module.
     file: Vec<u8>,
+    /// Its name, if it is tested beside the default module.
+    beside: Option<String>,
     bounds: Bounds,
     report: Report,
 }
@@ -149,13 +153,20 @@ impl Attempt<'_> {
         let Base { state, machine, applier, .. } =
             Base::present(self.parts, &place, &self.runtime, None)?;
         let view = machine.view();
-        let active = view.active().cloned();
-        let call = view.read_call(Caller::HOST, self.bounds.deadline, &Cancel::default());
-        if let Some((active, call)) = active.as_ref().zip(call) {
+        let active = self.active(&view);
+        if let Some(active) = &active {
+            let (deadline, cancel) = (self.bounds.deadline, Cancel::default());
+            let call = view.read_call_of(active, Caller::HOST, deadline, &cancel);
             self.check("check before", &active.module, call)?;
         }
         drop((view, applier, machine));
-        let mut shadow = Shadow::open(state, self.runtime.clone(), &self.file, active.clone())?;
+        let mut shadow = Shadow::open(
+            state,
+            self.runtime.clone(),
+            &self.file,
+            self.beside.is_some(),
+            active.clone(),
+        )?;
         let tried = shadow.module().description().clone();
         let is_same = active.is_some_and(|active| self.compare(&active, &tried));
         let activates = self.activate(&mut shadow, &tried)?;
@@ -166,6 +177,11 @@ impl Attempt<'_> {
         // The migrated rows need as much space as the state. What is left goes with the run.
         let _ = std::fs::remove_dir_all(place);
         Ok(activates && is_same)
+    }
+
+    /// Returns the module that is active in the place of the tested one.
+    fn active(&self, view: &MachineView) -> Option<Active> {
+        view.place(self.beside.as_deref()).active.clone()
     }
 
     /// Reports what clients would notice. Returns whether both are versions of one module.
@@ -191,15 +207,15 @@ impl Attempt<'_> {
     fn try_log(&mut self, entries: u64, may_compare: bool) -> Result<(), ShadowError> {
         let parts = self.parts;
         let view = parts.machine.view();
-        let Some(active) = view.active() else { return Ok(()) };
+        let Some(active) = self.active(&view) else { return Ok(()) };
         let (last, mut replay) = (view.lsn(), Replay::new(&parts.log, &view)?);
         let place = parts.folder.join("active");
         let (copy, how) = ((place.as_path(), &self.runtime), (entries, &self.bounds));
-        let mut base = Base::restore_base(parts, &view, active, copy, how, &mut replay)?;
+        let mut base = Base::restore_base(parts, &view, &active, copy, how, &mut replay)?;
         drop(view);
         let has_commands = may_compare && base.first <= last.0;
         let mut shadow = if has_commands { self.follow(&base)? } else { None };
-        self.replay(&mut base, shadow.as_mut(), last, &mut replay)?;
+        self.replay(&mut base, shadow.as_mut(), (active.digest, last), &mut replay)?;
         shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow))
     }
 
@@ -208,8 +224,9 @@ impl Attempt<'_> {
         let place = self.parts.folder.join("tried");
         base.state.checkpoint(&place)?;
         let state = Arc::new(RocksState::open(&place, OPTIONS)?);
-        let active = base.machine.view().active().cloned();
-        let mut shadow = Shadow::open(state, self.runtime.clone(), &self.file, active)?;
+        let active = self.active(&base.machine.view());
+        let mut shadow =
+            Shadow::open(state, self.runtime.clone(), &self.file, self.beside.is_some(), active)?;
         match shadow.activate(&self.goes_on()) {
             Ok(_) => Ok(Some(shadow)),
             Err(ShadowEnd::Refused(message)) => {
@@ -282,11 +299,11 @@ impl Attempt<'_> {
         &mut self,
         base: &mut Base,
         mut shadow: Option<&mut Shadow>,
-        last: Lsn,
+        (active, last): (ModuleDigest, Lsn),
         replay: &mut Replay<'_>,
     ) -> Result<(), ShadowError> {
         let (first, until) = (base.first, Instant::now() + REPLAY_TIME_MAX);
-        let (mut old, mut new, mut entries) = (Gauge::new(), Gauge::new(), 0);
+        let (mut old, mut new, mut entries) = (Gauge::of(active), Gauge::new(), 0);
         let mut judgement = OutcomeChecks::default();
         let mut failed = None;
         replay.each_run(first..last.0 + 1, |replay, run| {

@@ -160,6 +160,7 @@ fn needs_grant(statement: &AccountStatement, own: &AccountName) -> bool {
             user.as_ref().is_some_and(is_other)
         }
         AccountStatement::GrantSystem { .. }
+        | AccountStatement::GrantModule { .. }
         | AccountStatement::DropToken(_)
         | AccountStatement::Show { .. }
         | AccountStatement::SetRoles(_)
@@ -194,6 +195,10 @@ fn command(statement: AccountStatement) -> Result<AccountCommand, Failure> {
             };
             let grantee = grantee_name(grantee);
             AccountCommand::GrantSystem { revoke, privileges, grantable, grantee }
+        }
+        AccountStatement::GrantModule { revoke, module, grantee, grantable } => {
+            let grantee = grantee_name(grantee);
+            AccountCommand::GrantModule { revoke, module, grantable, grantee }
         }
         AccountStatement::GrantImpersonate { grantable: true, .. } => {
             let message = "IMPERSONATE WITH GRANT OPTION is not supported: only callers with the \

@@ -1,6 +1,7 @@
 //! Executes statements about modules.
 
 pub(super) mod listing;
+mod order;
 mod plan;
 pub(super) mod reasons;
 
@@ -9,22 +10,17 @@ use std::io::{ErrorKind, Read};
 use std::os::unix::fs::OpenOptionsExt;
 
 use bytes::Bytes;
-use quorate_sql::{
-    ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,
-    RollbackModule,
-};
-use quorate_wire::{Body, Column, Description, Failure, Reply, Rows, errors};
+use quorate_sql::{ModuleStatement, ModuleVersion, RollbackModule};
+use quorate_wire::{Body, Column, Failure, Reply, Rows, errors};
 use rustix::fs::OFlags;
 
+use self::order::Order;
 use super::{Services, blocking, permission};
 use crate::cluster::modules::install::{MODULE_BYTES_MAX, install};
 use crate::maintenance::shadow::{ENTRIES_DEFAULT, ENTRIES_MAX, ShadowError, ShadowOptions};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{MachineView, ModuleStatus, SIGNATURE_BYTES_MAX};
-use crate::types::{
-    AckPolicy, ActivationRequest, ActivationTime, BreakToken, BreakingApproval, HostCommand, Lsn,
-    ModuleCommand, ModuleDigest, ViewError,
-};
+use crate::types::{HostCommand, ModuleCommand, ModuleDigest, PlaceCommand, ViewError};
 
 impl Services {
     pub(super) async fn run_lifecycle(
@@ -37,28 +33,38 @@ impl Services {
             self.barrier.wait(&context).await?;
         }
         let view = self.cluster.machine().view();
+        let (mut activation, about) = (None, HostCommand::ModuleCommand);
         let command = match statement {
             ModuleStatement::Install { file, signature } => {
                 return self.install_file(context, file, signature).await;
             }
-            ModuleStatement::Activate(wanted) => ModuleCommand::Activate(order(&view, &wanted)?),
+            ModuleStatement::Activate(wanted) => {
+                activation.insert(Order::activation(&view, &wanted)?).command()
+            }
             ModuleStatement::Rollback(wanted) => {
-                ModuleCommand::Activate(self.back(&view, wanted).await?)
+                let order = self.back(&view, wanted).await?;
+                activation.insert(order).command()
             }
-            ModuleStatement::Cancel => ModuleCommand::CancelScheduled,
+            ModuleStatement::Cancel => {
+                PlaceCommand::CancelScheduled.at(order::scheduled_place(&view, None)?)
+            }
+            ModuleStatement::CancelOf(name) => {
+                let place = order::scheduled_place(&view, Some(name.as_str()))?;
+                PlaceCommand::CancelScheduled.at(place)
+            }
+            ModuleStatement::Deactivate(name) => about(ModuleCommand::Deactivate { name }),
             ModuleStatement::Retire(module) => {
-                ModuleCommand::Retire { digest: find(&view, &module)?.manifest.digest }
+                about(ModuleCommand::Retire { digest: find(&view, &module)?.manifest.digest })
             }
-            ModuleStatement::Purge(name) => ModuleCommand::Purge { name },
+            ModuleStatement::Purge(name) => about(ModuleCommand::Purge { name }),
             question => return self.tell(context, view, question).await,
         };
-        let proposed = HostCommand::ModuleCommand(command.clone());
-        match (self.cluster.run(&context.caller, proposed, context.deadline).await, command) {
+        match (self.cluster.run(&context.caller, command, context.deadline).await, activation) {
             (Ok(lsn), _) => Ok(Answer::new(Reply::done(), lsn.0)),
-            (Err(failure), ModuleCommand::Activate(order)) => {
+            (Err(failure), Some(order)) => {
                 Err(self.refused(&context, view.lsn(), &order, failure).await)
             }
-            (Err(failure), _) => Err(failure),
+            (Err(failure), None) => Err(failure),
         }
     }
 
@@ -81,14 +87,15 @@ impl Services {
                 self.add_refusals(&context, &mut rows);
                 rows
             }
-            ModuleStatement::Check { module, limit } => {
+            ModuleStatement::Check { module, beside, limit } => {
+                let beside = order::is_beside(&view, &module.name, beside);
                 let digest = find(&view, &module)?.manifest.digest;
                 // The view keeps old versions of rows, and a check can take long.
                 drop(view);
-                self.check(context, digest, limit).await?
+                self.check(context, digest, beside, limit).await?
             }
             ModuleStatement::ExplainActivate(wanted) => {
-                plan::explain(&view, &order(&view, &wanted)?)?
+                plan::explain(&view, &Order::activation(&view, &wanted)?)?
             }
             ModuleStatement::ExplainRollback(wanted) => {
                 let order = self.back(&view, wanted).await?;
@@ -133,21 +140,9 @@ impl Services {
         Ok(Answer::new(reply, installed.lsn.0))
     }
 
-    /// Returns the request to activate the module that was active before the current one. It waives
-    /// the check for breaking changes, because clients know that module.
-    async fn back(
-        &self,
-        view: &MachineView,
-        wanted: RollbackModule,
-    ) -> Result<ActivationRequest, Failure> {
-        let expected = expected(view, wanted.from.as_ref())?;
-        let state = view.clone();
-        let to = blocking(&self.cluster, move || previous(&state)).await?;
-        Ok(ActivationRequest {
-            ack_policy: required(wanted.gate),
-            approval: BreakingApproval::Waived,
-            ..ActivationRequest::new(to, expected)
-        })
+    async fn back(&self, view: &MachineView, wanted: RollbackModule) -> Result<Order, Failure> {
+        let view = view.clone();
+        blocking(&self.cluster, move || Order::rollback(&view, &wanted)).await
     }
 
     /// Runs a module on copies of the state and returns the findings.
@@ -155,6 +150,7 @@ impl Services {
         &self,
         context: StatementContext,
         digest: ModuleDigest,
+        beside: bool,
         limit: Option<u64>,
     ) -> Result<Rows, Failure> {
         let shadows = self.shadows.as_ref().ok_or_else(|| {
@@ -171,7 +167,7 @@ impl Services {
         }
         let entries = limit.unwrap_or(ENTRIES_DEFAULT).min(ENTRIES_MAX);
         let deadline = context.deadline.into_std();
-        let run = shadows.begin(ShadowOptions { module: digest, entries, deadline });
+        let run = shadows.begin(ShadowOptions { module: digest, beside, entries, deadline });
         let done = match run {
             // If this future is dropped, `run` is dropped too, and the check ends.
             Ok(run) => run.report().await,
@@ -245,77 +241,6 @@ fn find(view: &MachineView, wanted: &ModuleVersion) -> Result<ModuleStatus, Fail
     found.ok_or_else(|| {
         let message = format!("module '{wanted}' is not installed; SHOW MODULES lists them");
         Failure::of(errors::UNUSABLE_MODULE, message)
-    })
-}
-
-/// Converts a statement to the request that is written to the log.
-fn order(view: &MachineView, wanted: &ActivateModule) -> Result<ActivationRequest, Failure> {
-    let approval = match &wanted.breaking {
-        None => BreakingApproval::None,
-        Some(text) => BreakToken::parse(text).map(BreakingApproval::Token).ok_or_else(|| {
-            let message = format!(
-                "'{text}' is not a token, which has 16 hexadecimal digits; EXPLAIN ACTIVATE MODULE \
-                 shows it"
-            );
-            Failure::of(errors::OTHER, message)
-        })?,
-    };
-    let when = match wanted.time {
-        ModuleTime::Now => ActivationTime::Now,
-        ModuleTime::AtLsn(lsn) => ActivationTime::AtLsn(Lsn(lsn)),
-        ModuleTime::After(seconds) => ActivationTime::After(seconds.saturating_mul(1_000_000)),
-    };
-    let to = find(view, &wanted.module)?.manifest.digest;
-    let expected = expected(view, wanted.from.as_ref())?;
-    Ok(ActivationRequest { to, expected, ack_policy: required(wanted.gate), when, approval })
-}
-
-/// Returns the module that must be active when the activation is applied. It is the module after
-/// FROM, or without FROM the currently active module. If another module is activated meanwhile, the
-/// activation is refused.
-fn expected(
-    view: &MachineView,
-    from: Option<&ModuleFrom>,
-) -> Result<Option<ModuleDigest>, Failure> {
-    let active = view.active();
-    let digest = active.map(|active| active.digest);
-    let named = match from {
-        None => return Ok(digest),
-        Some(ModuleFrom::Nothing) => None,
-        Some(ModuleFrom::Module(module)) => Some(find(view, module)?.manifest.digest),
-    };
-    if named == digest {
-        return Ok(digest);
-    }
-    let active = active.map_or_else(
-        || "no module".to_owned(),
-        |active| {
-            let Description { name, version, .. } = active.module.description();
-            format!("'{name}@{version}'")
-        },
-    );
-    let wanted = match from {
-        Some(ModuleFrom::Module(module)) => format!("'{module}'"),
-        _ => "no module".to_owned(),
-    };
-    let message = format!("FROM says {wanted}, but {active} is active; check the plan again");
-    Err(Failure::of(errors::OTHER, message))
-}
-
-fn required(ack_policy: ModuleGate) -> AckPolicy {
-    match ack_policy {
-        ModuleGate::All => AckPolicy::All,
-        ModuleGate::Quorum => AckPolicy::Quorum,
-        ModuleGate::Force => AckPolicy::One,
-    }
-}
-
-fn previous(view: &MachineView) -> Result<ModuleDigest, Failure> {
-    view.previous().map_err(unreadable)?.ok_or_else(|| {
-        Failure::of(
-            errors::UNUSABLE_MODULE,
-            "there is nothing to roll back to: no module was active before the present one",
-        )
     })
 }
 

@@ -97,6 +97,8 @@ pub fn of_lifecycle(statement: &ModuleStatement) -> &'static [OneOf] {
         ModuleStatement::Activate(_)
         | ModuleStatement::Rollback(_)
         | ModuleStatement::Cancel
+        | ModuleStatement::CancelOf(_)
+        | ModuleStatement::Deactivate(_)
         | ModuleStatement::Retire(_)
         | ModuleStatement::Purge(_)
         | ModuleStatement::Check { .. }

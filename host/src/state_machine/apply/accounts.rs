@@ -11,6 +11,7 @@ mod grants;
 mod roles;
 mod tokens;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_sql::SystemPrivilege;
@@ -145,6 +146,7 @@ impl Host<'_> {
         let tokens = accounts.tokens().iter().filter(|(_, token)| token.user == id);
         tokens.for_each(|(token, _)| self.remove_token(*token));
         self.change_all(|granted| granted.impersonates.retain(|user| *user != id));
+        self.set_module_grants(id, BTreeMap::new());
         self.overlay.delete(keys::user(id));
         self.accounts_mut().remove_user(id);
         Ok(1)

@@ -63,9 +63,9 @@ impl Host<'_> {
                 return Ok(());
             }
         }
-        // One step is enough: a place has few rows besides its history.
+        // A place has few rows besides its history.
         let place = keys::beside(name);
-        self.overlay.delete_step(&place, &keys::end(&place), PURGE_STEP_ROWS)?;
+        while self.overlay.delete_step(&place, &keys::end(&place), PURGE_STEP_ROWS)?.rows > 0 {}
         self.registry.beside.remove(name);
         self.revoke_module(name);
         let retained = self.registry.rules.retained_by(name);

@@ -1,11 +1,12 @@
 //! Tests a module before it is activated (a shadow run): runs it on a copy of a state, with the
-//! commands that the log holds for the active module.
+//! commands that the log holds for the active module in its place.
 //!
 //! Activation and migration work as in the log, and commands and jobs run as in any entry. Changes
 //! of accounts are applied too, because modules see the roles of callers. Other commands of the
 //! host do not run, because a module cannot see their effects. Commands that the active module
 //! never ran, because they were repeated or made for another module, do not run here either.
 
+mod steps;
 mod stoppable;
 
 use std::collections::BTreeSet;
@@ -15,26 +16,29 @@ use std::time::Instant;
 use bytes::Bytes;
 use quorate_wire::Codec;
 
-use super::entry::entry_run;
+use super::entry::command_run;
 use super::host::{Halt, Host};
 use super::jobs;
 use super::observer::{CommandResult, Observer};
 use crate::state_machine::accounts::Accounts;
 use crate::state_machine::keys;
 use crate::state_machine::modules::{LoadError, Modules};
+use crate::state_machine::place::{Active, Place};
 use crate::state_machine::position::{Position, seed};
 use crate::state_machine::privileges::check_module;
-use crate::state_machine::registry::{Active, Installed, Migration, Registry};
+use crate::state_machine::registry::{Installed, Migration, Registry};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
     Action, BatchReply, Caller, Cancel, ClusterId, Command, Entry, EntryPayload, Generation,
-    HostCommand, Lsn, ModuleManifest, NodeId, Outcome, Rejection, Writes,
+    HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand, Rejection,
+    Writes,
 };
 use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
     Runtime, Tracer,
 };
+use steps::Steps;
 use stoppable::Stoppable;
 
 /// A callback that returns whether a shadow run should continue.
@@ -45,6 +49,10 @@ pub struct Shadow {
     state: Arc<dyn StateStore>,
     module: Arc<Module>,
     target: Installed,
+    /// The name of the module if it is tested beside the default one.
+    beside: Option<String>,
+    /// The module whose commands it runs.
+    replaced: Option<ModuleDigest>,
     modules: Modules,
     registry: Registry,
     position: Position,
@@ -121,33 +129,9 @@ pub struct ComparedOutcome {
     pub tried: Outcome,
 }
 
-/// Totals over the calls of a migration.
-#[derive(Default)]
-struct Steps {
-    count: u64,
-    fuel: u64,
-    /// The function and the reason, if the last call failed.
-    ended: Option<String>,
-}
-
-impl Steps {
-    fn add(&mut self, tracer: &Tracer) {
-        for ran in tracer.take() {
-            self.count += u64::from(ran.export == "migrate");
-            self.fuel += ran.used;
-            self.ended = ran.ended.map(|why| format!("{}: {why}", ran.export));
-        }
-    }
-
-    fn refused(&self, message: &str) -> ShadowEnd {
-        let why = self.ended.as_ref().map_or_else(String::new, |why| format!("{why}; "));
-        ShadowEnd::Refused(format!("{why}{message}"))
-    }
-}
-
 impl Shadow {
-    /// Compiles the module in `file`, to test it on a copy of a state. `active` is the module that
-    /// is active there.
+    /// Compiles the module in `file`, to test it on a copy of a state. `beside` chooses the place,
+    /// and `active` is the module that is active there.
     ///
     /// # Errors
     /// Fails if the state cannot be read or the module cannot run here.
@@ -155,6 +139,7 @@ impl Shadow {
         state: Arc<dyn StateStore>,
         runtime: Runtime,
         file: &[u8],
+        beside: bool,
         active: Option<Active>,
     ) -> Result<Self, LoadError> {
         let modules = Modules::new(runtime);
@@ -174,13 +159,15 @@ impl Shadow {
         let target = Installed::new(manifest, description);
         let mut registry = Registry {
             level,
-            migration: rows::find(&*view, &keys::MIGRATION)?,
             purge: rows::find(&*view, &keys::PURGE)?,
             accounts: Arc::new(Accounts::load(&*view)?),
-            active,
             ..Registry::default()
         };
         let name = &module.description().name;
+        let beside = beside.then(|| name.clone());
+        let place = Place { active, ..Place::load(&*view, beside.as_deref())? };
+        let replaced = place.digest();
+        *registry.place_mut(beside.as_deref()) = place;
         if let Some(schema) = rows::find(&*view, &keys::schema(name))? {
             registry.schemas.insert(name.clone(), schema);
         }
@@ -188,7 +175,7 @@ impl Shadow {
         let cluster = cluster.map(|(cluster, _)| cluster).unwrap_or_default();
         let position = Position::load(&*view)?;
         drop(view);
-        Ok(Self { state, module, target, modules, registry, position, cluster })
+        Ok(Self { state, module, target, beside, replaced, modules, registry, position, cluster })
     }
 
     /// Returns the tested module.
@@ -209,21 +196,21 @@ impl Shadow {
         let (mut steps, mut written) = (Steps::default(), Written::default());
         let target = self.target.clone();
         let ended = self.commit(goes_on, &mut steps, &mut written, |host| {
-            host.registry.check_rows(&target).map_err(Halt::Refused)?;
+            host.registry.check_rows(host.beside.as_deref(), &target).map_err(Halt::Refused)?;
             host.switch(&target).map(|_| ())
         })?;
         if let Err(message) = ended {
             return Err(steps.refused(&message));
         }
-        let is_stepped = self.registry.migration.is_some();
-        while let Some(Migration { since, steps: step, .. }) = self.registry.migration {
+        let is_stepped = self.place().migration.is_some();
+        while let Some(Migration { since, steps: step, .. }) = self.place().migration {
             if !goes_on() {
                 return Err(ShadowEnd::Stopped);
             }
             let ended = self.commit(goes_on, &mut steps, &mut written, |host| {
                 host.migrate_step(since, step).map(|_| ()).map_err(Halt::Fault)
             })?;
-            let migration = self.registry.migration.as_ref();
+            let migration = self.place().migration.as_ref();
             let stopped = migration.and_then(|migration| migration.stopped.clone());
             if let Some(message) = ended.err().or(stopped) {
                 let count = steps.count;
@@ -290,14 +277,14 @@ impl Shadow {
         let mut written = Written::default();
         let mut overlay = self.overlay(goes_on);
         self.host(&mut overlay, &tracer, |host| host.begin_migration(from));
-        while let Some(Migration { since, steps, .. }) = self.registry.migration {
+        while let Some(Migration { since, steps, .. }) = self.place().migration {
             if !goes_on() {
                 return Err(ShadowEnd::Stopped);
             }
             let mut overlay = self.overlay(goes_on);
             self.host(&mut overlay, &tracer, |host| host.migrate_step(since, steps))?;
             taken.add(&tracer);
-            let migration = self.registry.migration.as_ref();
+            let migration = self.place().migration.as_ref();
             if let Some(message) = migration.and_then(|migration| migration.stopped.clone()) {
                 return Err(taken.refused(&message));
             }
@@ -344,27 +331,28 @@ impl Shadow {
                     lsn,
                     index,
                     time_us: self.position.clock_us,
-                    schema: self.registry.active.as_ref().map_or(0, |active| active.schema),
+                    schema: self.place().active.as_ref().map_or(0, |active| active.schema),
                     caller,
                     seed: seed(self.cluster, lsn, index, &header.entropy),
                     accounts: CallAccounts::new(&self.registry.accounts),
                     history: None,
                 };
                 let payload = match &command.action {
+                    Action::Module { digest, .. } if Some(*digest) != self.replaced => continue,
                     Action::Module { payload, .. } => payload.clone(),
                     Action::Host(command) => {
                         guest = None;
-                        if let HostCommand::RunJob(_) | HostCommand::Account(_) = command {
-                            self.host_at(&context, &mut overlay, None, |host| {
-                                host.run(command.clone())
-                            })?;
+                        if let Some(command) = self.to_run(command) {
+                            self.host_at(&context, &mut overlay, None, |host| host.run(command))?;
                         }
                         continue;
                     }
                 };
                 observer.begin_command(&context, &command.action, &self.registry);
                 overlay.savepoint();
-                let run = guest.get_or_insert_with(|| entry_run(&self.module, observer.tracer()));
+                let place = self.beside.as_deref();
+                let run = guest
+                    .get_or_insert_with(|| command_run(&self.module, place, observer.tracer()));
                 let at = (lsn, context.time_us);
                 let (accounts, description) = (&self.registry.accounts, self.module.description());
                 let allowed = check_module(accounts, &context.caller, description);
@@ -373,7 +361,7 @@ impl Shadow {
                     Err(refusal) => (Outcome::Refused(refusal), Effects::default()),
                 };
                 if !changes.is_empty() {
-                    jobs::change(&mut self.registry, &mut overlay, changes, at)?;
+                    jobs::change(self.registry.place_mut(place), &mut overlay, changes, at)?;
                 }
                 let (outcome, events, registry) = (&tried, &events, &self.registry);
                 let result =
@@ -393,6 +381,21 @@ impl Shadow {
         let (view, cancel) = (self.state.view(), Cancel::default());
         let (prefix, context) = (self.space(), self.context());
         ReadCall { view, prefix, context, deadline, cancel, processor_time: None }
+    }
+
+    fn place(&self) -> &Place {
+        self.registry.place(self.beside.as_deref())
+    }
+
+    /// Returns a command of the host as it runs in the tested place, if the module can notice it.
+    fn to_run(&self, command: &HostCommand) -> Option<HostCommand> {
+        match (command, &self.beside) {
+            (HostCommand::Account(_), _) | (HostCommand::RunJob(_), None) => Some(command.clone()),
+            (HostCommand::Beside { name, command: PlaceCommand::RunJob(id) }, Some(own)) => {
+                (name == own).then(|| HostCommand::RunJob(id.clone()))
+            }
+            _ => None,
+        }
     }
 
     fn space(&self) -> Bytes {
@@ -441,6 +444,7 @@ impl Shadow {
             context,
             leader: NodeId::default(),
             tracer,
+            beside: self.beside.clone(),
             events: Vec::new(),
         })
     }

@@ -68,7 +68,7 @@ fn what_another_module_planned_is_turned_away_unless_it_was_sent_before() {
     let mut forwarded = queue.push_forwarded(vec![command(1); 2], of(old, true));
     let mut others = [of(old, false), of(new, true), mixed, plain()]
         .map(|class| queue.push_forwarded(vec![command(2)], class));
-    let active = Some((Lsn(7), new));
+    let active = Some((Lsn(7), vec![ModuleDigest([3; 32]), new]));
     let batch = queue.pack(Origin::Anywhere(active)).unwrap();
     assert_eq!(batch.commands, [command(2), command(2), command(2), command(2)]);
     assert!(!batch.first_attempt);

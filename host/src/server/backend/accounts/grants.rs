@@ -136,7 +136,7 @@ pub fn impersonated(accounts: &Accounts, granted: &Granted) -> Vec<Option<Accoun
 /// applies.
 pub fn statements(
     accounts: &Accounts,
-    grantee: &Grantee,
+    (id, grantee): (u64, &Grantee),
     granted: &Granted,
     objects: Option<&BTreeMap<(Object, bool), Vec<String>>>,
 ) -> Vec<(Option<String>, String)> {
@@ -153,6 +153,11 @@ pub fn statements(
     for (privileges, grantable) in on_system(granted) {
         let grantee = grantee.clone();
         let grant = AccountStatement::GrantSystem { revoke: false, privileges, grantee, grantable };
+        statements.push((None, grant.to_string()));
+    }
+    for (module, grantable) in accounts.modules_of(id) {
+        let grantee = grantee.clone();
+        let grant = AccountStatement::GrantModule { revoke: false, module, grantee, grantable };
         statements.push((None, grant.to_string()));
     }
     let impersonated = impersonated(accounts, granted);
@@ -235,7 +240,7 @@ mod tests {
             add(&mut objects, row.map(Some));
         }
         let statements =
-            statements(&Accounts::default(), &user("jack"), granted, objects.get(&100));
+            statements(&Accounts::default(), (100, &user("jack")), granted, objects.get(&100));
         statements.into_iter().map(|(_, text)| text).collect()
     }
 

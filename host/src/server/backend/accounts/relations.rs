@@ -128,6 +128,10 @@ impl<'a> Reader<'a> {
                 let names: Vec<_> = privileges.iter().map(|it| it.keyword()).collect();
                 add([None; 3], "SYSTEM", names.join(", "), grantable);
             }
+            for (module, grantable) in self.accounts.modules_of(id) {
+                let privilege = SystemPrivilege::UseModule.keyword().to_owned();
+                add([None, None, Some(module.as_str())], "MODULE", privilege, grantable);
+            }
             for user in impersonated(self.accounts, granted) {
                 let user = user.map_or("ALL USERS".to_owned(), |user| user.to_string());
                 add([None, None, Some(&user)], "USER", "IMPERSONATE".to_owned(), false);

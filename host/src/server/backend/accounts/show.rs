@@ -135,7 +135,8 @@ impl<'a> Viewer<'a> {
             Found::Role(id) => ("RoleName", id, self.accounts.roles().get(&id).map(of_role)),
         };
         let rows = owner.map(|(grantee, name, granted)| {
-            let statements = grants::statements(self.accounts, &grantee, granted, objects.get(&id));
+            let statements =
+                grants::statements(self.accounts, (id, &grantee), granted, objects.get(&id));
             let row = |(catalog, grant): (Option<String>, String)| {
                 vec![name.as_str().into(), catalog.into(), grant.into()]
             };

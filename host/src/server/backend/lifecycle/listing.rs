@@ -5,7 +5,7 @@ use quorate_wire::{Column, ColumnType, Failure, Rows, Value};
 use super::unreadable;
 use crate::cluster::upgrade::{Waiting, release_of};
 use crate::state_machine::{
-    Activation, MachineView, Migration, ModuleState, ModuleStatus, Scheduled,
+    Activation, Active, MachineView, Migration, ModuleState, ModuleStatus, Scheduled,
 };
 use crate::types::{ModuleDigest, NodeId, Outcome, format_time};
 
@@ -25,6 +25,7 @@ pub(in crate::server) fn modules(view: &MachineView) -> Rows {
         Column::text("Scheduled"),
         Column::text("ShippedWith"),
         Column::text("Upgrade"),
+        Column::text("Kind"),
     ];
     let rows = view.modules().into_iter().map(|module| {
         let nodes = |refused: bool| {
@@ -32,6 +33,7 @@ pub(in crate::server) fn modules(view: &MachineView) -> Rows {
             let nodes = given.filter(|(_, refusal)| refusal.is_some() == refused);
             nodes.map(|(node, _)| node.to_string()).collect::<Vec<_>>().join(", ")
         };
+        let is_default = active(view, &module).is_some_and(|active| !active.is_beside);
         vec![
             module.description.name.clone().into(),
             module.description.version.clone().into(),
@@ -42,13 +44,36 @@ pub(in crate::server) fn modules(view: &MachineView) -> Rows {
             nodes(false).into(),
             nodes(true).into(),
             module.manifest.digest.to_string().into(),
-            view.migration().filter(|_| module.active_since.is_some()).map(progress).into(),
+            migration(view, &module).map(progress).into(),
             scheduled(view, &module).map(Scheduled::due).into(),
             release_of(view, module.manifest.digest).map(str::to_owned).into(),
-            module.active_since.and_then(|_| Waiting::of(view).text()).into(),
+            is_default.then(|| Waiting::of(view).text()).flatten().into(),
+            kind(view, &module).into(),
         ]
     });
     Rows { columns, rows: rows.collect() }
+}
+
+fn active<'a>(view: &'a MachineView, module: &ModuleStatus) -> Option<&'a Active> {
+    view.active_modules().find(|active| active.digest == module.manifest.digest)
+}
+
+fn migration<'a>(view: &'a MachineView, module: &ModuleStatus) -> Option<&'a Migration> {
+    view.place(active(view, module)?.place()).migration.as_ref()
+}
+
+/// Returns in which place a module is active or scheduled.
+fn kind(view: &MachineView, module: &ModuleStatus) -> Option<&'static str> {
+    let digest = module.manifest.digest;
+    let (at, _) = view.places().find(|(_, place)| {
+        place.digest() == Some(digest)
+            || place.scheduled.as_ref().is_some_and(|scheduled| scheduled.order.to == digest)
+    })?;
+    Some(kind_name(at.is_some()))
+}
+
+fn kind_name(is_beside: bool) -> &'static str {
+    if is_beside { "beside" } else { "default" }
 }
 
 fn progress(migration: &Migration) -> String {
@@ -70,6 +95,7 @@ pub(in crate::server) fn history(view: &MachineView) -> Result<Rows, Failure> {
         Column::new("SchemaFrom", ColumnType::UInt),
         Column::new("SchemaTo", ColumnType::UInt),
         Column::text("Outcome"),
+        Column::text("Kind"),
     ];
     let installed = view.modules();
     let name = |digest: ModuleDigest| {
@@ -79,24 +105,27 @@ pub(in crate::server) fn history(view: &MachineView) -> Result<Rows, Failure> {
             |module| format!("{}@{}", module.description.name, module.description.version),
         )
     };
-    let rows = view.history().map_err(unreadable)?.into_iter().map(|activation| {
-        vec![
-            activation.lsn.0.into(),
-            format_time(activation.time_us.cast_signed()).into(),
-            activation.caller.clone().into(),
-            activation.from.map(name).into(),
-            name(activation.to).into(),
-            activation.schema_from.map(u64::from).into(),
-            activation.schema_to.map(u64::from).into(),
-            outcome(&activation).into(),
-        ]
-    });
+    let rows =
+        view.whole_history().map_err(unreadable)?.into_iter().map(|(activation, is_beside)| {
+            vec![
+                activation.lsn.0.into(),
+                format_time(activation.time_us.cast_signed()).into(),
+                activation.caller.clone().into(),
+                activation.from.map(name).into(),
+                name(activation.to).into(),
+                activation.schema_from.map(u64::from).into(),
+                activation.schema_to.map(u64::from).into(),
+                outcome(&activation).into(),
+                kind_name(is_beside).into(),
+            ]
+        });
     Ok(Rows { columns, rows: rows.collect() })
 }
 
 fn outcome(activation: &Activation) -> String {
     match &activation.outcome {
         Outcome::Applied(_) if activation.has_switched() => "activated".to_owned(),
+        Outcome::Applied(_) if activation.has_deactivated() => "deactivated".to_owned(),
         Outcome::Applied(_) => "migration resumed".to_owned(),
         Outcome::Refused(failure) => failure.message.clone(),
         Outcome::Rejected(rejection) => rejection.failure().message,
@@ -104,7 +133,7 @@ fn outcome(activation: &Activation) -> String {
 }
 
 fn state(view: &MachineView, module: &ModuleStatus) -> &'static str {
-    match (module.state, view.migration()) {
+    match (module.state, migration(view, module)) {
         (ModuleState::Active, Some(_)) => "MIGRATING",
         (ModuleState::Active, None) => "ACTIVE",
         (ModuleState::Retired(_), _) => "RETIRED",
@@ -115,7 +144,8 @@ fn state(view: &MachineView, module: &ModuleStatus) -> &'static str {
 
 /// Returns the scheduled activation, if it is one of this module.
 fn scheduled<'a>(view: &'a MachineView, module: &ModuleStatus) -> Option<&'a Scheduled> {
-    view.scheduled().filter(|scheduled| scheduled.order.to == module.manifest.digest)
+    let mut all = view.places().filter_map(|(_, place)| place.scheduled.as_ref());
+    all.find(|scheduled| scheduled.order.to == module.manifest.digest)
 }
 
 /// Returns the rows of `SHOW MODULE`: one row for each property of the module.
@@ -129,6 +159,7 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
     rows.add("Digest", module.manifest.digest);
     rows.add("SizeBytes", module.manifest.size_bytes);
     rows.add("State", state(view, module));
+    rows.add_some("Kind", kind(view, module));
     rows.add_some("ActiveSinceLsn", module.active_since);
     if let ModuleState::Retired(lsn) = module.state {
         rows.add("RetiredAtLsn", lsn);
@@ -137,9 +168,11 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
     rows.add("Schema", description.schema);
     rows.add("MigratesFrom", schemas(&description.migrates_from));
     rows.add("ServesAlso", schemas(&description.serves));
-    let migration = view.migration().filter(|_| module.active_since.is_some());
-    rows.add_some("Migration", migration.map(progress));
-    rows.add("FuelPerCommand", description.limits.fuel);
+    rows.add_some("Migration", migration(view, module).map(progress));
+    rows.add(
+        "FuelPerCommand",
+        active(view, module).map_or(description.limits, Active::limits).fuel,
+    );
     rows.add("MemoryBytes", description.limits.memory_bytes);
     rows.add_some("ShippedWith", release_of(view, module.manifest.digest));
     rows.add("Level", view.level());

@@ -3,13 +3,15 @@
 use quorate_wire::{Description, Failure, Rows};
 
 use super::listing::{Properties, frontend_name};
+use super::order::Order;
 use super::reasons::advised;
-use crate::state_machine::{MachineView, Plan};
-use crate::types::{AckPolicy, ActivationRequest, ActivationTime, NodeId, format_time};
+use crate::state_machine::{MachineView, Plan, limits_at};
+use crate::types::{AckPolicy, ActivationTime, NodeId, format_time};
 
 /// Returns the rows of `EXPLAIN ACTIVATE MODULE`.
-pub fn explain(view: &MachineView, order: &ActivationRequest) -> Result<Rows, Failure> {
-    let plan = view.plan(order)?;
+pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
+    let (place, order) = (wanted.place(), &wanted.request);
+    let plan = view.plan_at(place, order)?;
     let modules = view.modules();
     let target = modules.iter().find(|module| module.manifest.digest == order.to);
     let mut rows = Properties::default();
@@ -21,8 +23,15 @@ pub fn explain(view: &MachineView, order: &ActivationRequest) -> Result<Rows, Fa
         let description = &target.description;
         rows.add("To", named(description));
         rows.add("Digest", target.manifest.digest);
+        if place.is_some() {
+            rows.add("Place", "beside the default module");
+            rows.add("FuelPerCommand", limits_at(place, description.limits).fuel);
+        } else if let Some(from) = plan.from.as_ref().filter(|it| it.name != description.name) {
+            let advice = format!("this replaces '{}'; to keep both active, add BESIDE", from.name);
+            rows.add("Advice", advice);
+        }
         rows.add("Migration", migration(&plan, description));
-        rows.add("Rollback", rollback(view, &plan, description));
+        rows.add("Rollback", rollback(view, place, &plan, description));
         rows.add("SignedBy", view.signed_by(target));
         let can = target.acknowledgements.iter().filter(|(_, refusal)| refusal.is_none());
         let can: Vec<String> = can.map(|(node, _)| name(node)).collect();
@@ -53,9 +62,10 @@ pub fn explain(view: &MachineView, order: &ActivationRequest) -> Result<Rows, Fa
     if !plan.breaks.is_empty() {
         rows.add_some("Token", plan.token);
     }
-    let verdict = plan.refusal.map_or_else(
+    let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
+    let verdict = refusal.map_or_else(
         || "it would be activated".to_owned(),
-        |refusal| format!("it would be refused: {}", advised(view, order, refusal).message),
+        |refusal| format!("it would be refused: {}", advised(view, wanted, refusal).message),
     );
     rows.add("Verdict", verdict);
     Ok(rows.rows())
@@ -80,11 +90,11 @@ fn migration(plan: &Plan, to: &Description) -> String {
     }
 }
 
-fn rollback(view: &MachineView, plan: &Plan, to: &Description) -> String {
+fn rollback(view: &MachineView, place: Option<&str>, plan: &Plan, to: &Description) -> String {
     let has_steps = |from: &Description| {
         from.name == to.name && from.schema != to.schema && to.serves.contains(&from.schema)
     };
-    match view.rollback_obstacle(to) {
+    match view.rollback_obstacle_at(place, to) {
         Some(obstacle) => format!("not possible: {obstacle}"),
         None if plan.from.as_ref().is_some_and(has_steps) => {
             "possible once the migration is complete".to_owned()

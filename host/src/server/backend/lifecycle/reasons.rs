@@ -6,10 +6,11 @@
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{Failure, Rows, Value};
 
+use super::order::Order;
 use crate::server::backend::{Services, blocking};
 use crate::session::StatementContext;
-use crate::state_machine::{MachineView, TrapSite};
-use crate::types::{ActivationRequest, Caller, Lsn, Outcome, Rejection};
+use crate::state_machine::{MachineView, Migration, TrapSite};
+use crate::types::{Caller, Lsn, Outcome, Rejection};
 use crate::wasm::ReadError;
 
 /// Stands for a reason that this frontend does not have.
@@ -46,7 +47,7 @@ impl Services {
         &self,
         context: &StatementContext,
         before: Lsn,
-        order: &ActivationRequest,
+        order: &Order,
         mut failure: Failure,
     ) -> Failure {
         if !tells_of_trap(&failure.message) {
@@ -55,28 +56,42 @@ impl Services {
         // This frontend may still be running the migration. The failure is final in any case.
         let _ = self.barrier.catch_up(context.deadline).await;
         let view = self.cluster.machine().view();
-        let history = blocking(&self.cluster, move || view.history().map_err(super::unreadable));
-        let attempt = history.await.unwrap_or_default().into_iter().rfind(|attempt| {
+        let history =
+            blocking(&self.cluster, move || view.whole_history().map_err(super::unreadable));
+        let attempt = history.await.unwrap_or_default().into_iter().rfind(|(attempt, _)| {
             attempt.lsn > before
-                && attempt.to == order.to
+                && attempt.to == order.request.to
                 && matches!(attempt.outcome, Outcome::Refused(_))
         });
         let reason =
-            attempt.and_then(|it| self.cluster.machine().trap(TrapSite::Activation(it.lsn)));
+            attempt.and_then(|(it, _)| self.cluster.machine().trap(TrapSite::Activation(it.lsn)));
         append(&mut failure.message, reason.as_deref().unwrap_or(UNKNOWN));
         failure
     }
 
-    /// Adds the reason of a trap to the cell in which `rows` show that a migration has stopped.
+    /// Adds the reasons of traps to the cells in which `rows` show that migrations have stopped.
     pub(super) fn add_stop(&self, context: &StatementContext, view: &MachineView, rows: &mut Rows) {
-        let Some(migration) = view.migration().filter(|_| self.sees_panics(context)) else {
+        if !self.sees_panics(context) {
             return;
-        };
+        }
+        for active in view.active_modules() {
+            let Some(migration) = &view.place(active.place()).migration else { continue };
+            let digest = Value::from(active.digest.to_string());
+            // A list has a row for each module. The properties of one module fill all rows.
+            let is_single = rows.columns.len() == 2;
+            let is_shown = is_single && rows.rows.iter().any(|row| row.contains(&digest));
+            for row in rows.rows.iter_mut().filter(|row| is_shown || row.contains(&digest)) {
+                self.add_stop_of(migration, row);
+            }
+        }
+    }
+
+    fn add_stop_of(&self, migration: &Migration, row: &mut [Value]) {
         let Some(stopped) = migration.stopped.as_deref().filter(|it| tells_of_trap(it)) else {
             return;
         };
         let reason = self.cluster.machine().trap(TrapSite::step(migration));
-        for cell in rows.rows.iter_mut().flatten() {
+        for cell in row {
             if let Value::Text(text) = cell
                 && text.ends_with(stopped)
             {
@@ -85,13 +100,14 @@ impl Services {
         }
     }
 
-    /// Adds the reasons of traps to the rows of the history, which lead from LSN to outcome.
+    /// Adds the reasons of traps to the rows of the history, which lead from LSN to outcome and
+    /// kind.
     pub(super) fn add_refusals(&self, context: &StatementContext, rows: &mut Rows) {
         if !self.sees_panics(context) {
             return;
         }
         for row in &mut rows.rows {
-            if let [Value::UInt(lsn), .., Value::Text(outcome)] = &mut row[..]
+            if let [Value::UInt(lsn), .., Value::Text(outcome), _] = &mut row[..]
                 && tells_of_trap(outcome)
                 && let Some(reason) = self.cluster.machine().trap(TrapSite::Activation(Lsn(*lsn)))
             {
@@ -111,9 +127,10 @@ pub fn sees_panics(view: &MachineView, caller: &Caller) -> bool {
 }
 
 /// Adds the way out to the refusal of a module that cannot migrate the stored rows.
-pub fn advised(view: &MachineView, order: &ActivationRequest, mut failure: Failure) -> Failure {
+pub fn advised(view: &MachineView, order: &Order, mut failure: Failure) -> Failure {
+    let (place, order) = (order.place(), &order.request);
     if failure.message.ends_with("cannot migrate")
-        && let Some(stored) = view.plan(order).ok().and_then(|plan| plan.schema)
+        && let Some(stored) = view.plan_at(place, order).ok().and_then(|plan| plan.schema)
         && let Some(target) = view.description(order.to)
     {
         failure.message = format!(
@@ -121,6 +138,8 @@ pub fn advised(view: &MachineView, order: &ActivationRequest, mut failure: Failu
              `migrate` that converts the rows to schema {}; then install and activate that version",
             failure.message, target.schema
         );
+    } else if failure.message.starts_with("clients will notice: it is another module") {
+        failure.message += ". To keep both modules active, add BESIDE instead";
     }
     failure
 }

@@ -1,6 +1,6 @@
 //! Commands that create, change and drop roles.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_wire::errors;
@@ -84,6 +84,7 @@ impl Host<'_> {
             }
         }
         for role in &dropped {
+            self.set_module_grants(*role, BTreeMap::new());
             self.overlay.delete(keys::role(*role));
             self.accounts_mut().remove_role(*role);
         }

@@ -1,0 +1,28 @@
+//! Counts the steps of a migration in a shadow run.
+
+use super::ShadowEnd;
+use crate::wasm::Tracer;
+
+/// Totals over the calls of a migration.
+#[derive(Default)]
+pub struct Steps {
+    pub count: u64,
+    pub fuel: u64,
+    /// The function and the reason, if the last call failed.
+    ended: Option<String>,
+}
+
+impl Steps {
+    pub fn add(&mut self, tracer: &Tracer) {
+        for ran in tracer.take() {
+            self.count += u64::from(ran.export == "migrate");
+            self.fuel += ran.used;
+            self.ended = ran.ended.map(|why| format!("{}: {why}", ran.export));
+        }
+    }
+
+    pub fn refused(&self, message: &str) -> ShadowEnd {
+        let why = self.ended.as_ref().map_or_else(String::new, |why| format!("{why}; "));
+        ShadowEnd::Refused(format!("{why}{message}"))
+    }
+}
