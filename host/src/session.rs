@@ -391,6 +391,7 @@ impl Session {
         let mut context = StatementContext {
             session_id: self.id(),
             caller: self.identity.caller().clone(),
+            module: None,
             database: self.database.clone(),
             consistency: self.consistency(),
             token: self.last_lsn,

@@ -43,6 +43,8 @@ pub struct StatementContext {
     /// The authenticated user with its active roles. The backend checks the privileges for all
     /// statements of the host.
     pub caller: Caller,
+    /// The name of the module that the client has chosen. `None` means the default module.
+    pub module: Option<String>,
     /// The current database of the session.
     pub database: Option<String>,
     /// The required freshness of the state that the statement reads.
@@ -67,6 +69,7 @@ impl StatementContext {
         Self {
             session_id: 0,
             caller: Caller::root(),
+            module: None,
             database: None,
             consistency: Consistency::Session,
             token: 0,
