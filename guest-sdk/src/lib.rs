@@ -3,7 +3,8 @@
 //! A module is a state machine that a Quorate cluster replicates: every frontend runs the same
 //! commands in the same order, and so reaches the same state. It is compiled to a WebAssembly
 //! component. The author implements one trait, [`Machine`], keeps the state in [`Table`]s, exports
-//! the machine with [`export!`], and tests it natively with [`testing::Harness`].
+//! the machine with [`export!`], and tests it natively with [`testing::Harness`]. [`Tokens`] reads
+//! statements, and [`table_relation!`] shows a table to SELECT.
 //!
 //! # How a request is processed
 //!
@@ -99,8 +100,10 @@ mod result_set;
 pub mod rules;
 pub mod store;
 mod table;
+mod table_relation;
 #[cfg(not(target_family = "wasm"))]
 pub mod testing;
+mod tokens;
 mod topic;
 pub mod trace;
 
@@ -115,6 +118,8 @@ pub use machine::{
 pub use result_set::ResultSet;
 pub use store::{Deletion, Job, Page, ReadStore, WriteStore};
 pub use table::{Entries, Table, TablePage};
+pub use table_relation::TableRelation;
+pub use tokens::Tokens;
 pub use topic::Topic;
 
 /// Exports a [`Machine`] as the component's `machine` interface. Use it once, at the top level of

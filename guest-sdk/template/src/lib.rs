@@ -2,7 +2,7 @@
 //!
 //! | statement | answer |
 //! |---|---|
-//! | `PUT name text` | 1 row affected |
+//! | `PUT name 'text'` | 1 row affected |
 //! | `GET name` | `text`, `changed_lsn`; no row if the name is unknown |
 //!
 //! SELECT can read the relation `my_module.entries`.
@@ -14,11 +14,16 @@ use quorate_guest::*;
 
 /// The maximum length of a name, in bytes.
 const NAME_BYTES_MAX: usize = 64;
-/// The number of rows in a page of the relation.
-const PAGE_ROWS: u32 = 256;
 
 /// The entries, by name.
 const ENTRIES: Table<String, Entry> = Table::new(1);
+/// What SELECT can read.
+const RELATIONS: &[TableRelation] =
+    &[table_relation!("my_module", "entries", ENTRIES, |name, entry| {
+        name: Text = name,
+        text: Text = entry.text,
+        changed_lsn: UInt = entry.changed_lsn,
+    })];
 
 /// The stored value of a name.
 #[derive(Debug, Clone, PartialEq)]
@@ -45,14 +50,7 @@ impl Machine for Module {
         let mut description = Description::new("my-module", env!("CARGO_PKG_VERSION"), 1);
         description.statements =
             vec![StatementKind::writes("PUT name text"), StatementKind::reads("GET name")];
-        description.relations = vec![Relation {
-            name: RelationName::new("my_module", "entries"),
-            columns: vec![
-                RelationColumn::new("name", ColumnType::Text),
-                RelationColumn::new("text", ColumnType::Text),
-                RelationColumn::new("changed_lsn", ColumnType::UInt),
-            ],
-        }];
+        description.relations = RELATIONS.iter().map(TableRelation::describe).collect();
         description
     }
 
@@ -68,21 +66,20 @@ impl Machine for Module {
         let Request::Text(text) = request else {
             return Err(Failure::of(errors::MALFORMED, "expected text"));
         };
-        let mut words = text.trim_end_matches(';').trim().splitn(3, ' ');
-        match (words.next(), words.next(), words.next()) {
-            (Some("PUT"), Some(name), Some(text)) => {
-                let (name, text) = (name.to_owned(), text.to_owned());
-                Ok(Evaluation::Command(Command::Put { name, text }))
+        let mut tokens = Tokens::new(text);
+        let evaluation = if tokens.accept("PUT") {
+            Evaluation::Command(Command::Put { name: tokens.text()?, text: tokens.text()? })
+        } else if tokens.accept("GET") {
+            let mut result = ResultSet::new().text("text").uint("changed_lsn");
+            if let Some(entry) = ENTRIES.get(store, &tokens.text()?) {
+                result.push(row![entry.text, entry.changed_lsn]);
             }
-            (Some("GET"), Some(name), None) => {
-                let mut result = ResultSet::new().text("text").uint("changed_lsn");
-                if let Some(entry) = ENTRIES.get(store, &name.to_owned()) {
-                    result.push(row![entry.text, entry.changed_lsn]);
-                }
-                Ok(Evaluation::Reply(result.reply()))
-            }
-            _ => Err(Failure::of(errors::SYNTAX, "expected PUT name text, or GET name")),
-        }
+            Evaluation::Reply(result.reply())
+        } else {
+            return Err(tokens.unexpected());
+        };
+        tokens.end()?;
+        Ok(evaluation)
     }
 
     /// Runs a command at its position in the log, on every frontend.
@@ -106,19 +103,13 @@ impl Machine for Module {
     }
 
     fn scan(
-        _: &Context,
+        context: &Context,
         store: &dyn ReadStore,
-        _: &RelationName,
+        name: &RelationName,
         _: &[Constraint],
         cursor: Option<&[u8]>,
     ) -> Result<RelationPage, Failure> {
-        let page = ENTRIES.page(store, cursor, PAGE_ROWS);
-        let rows = page
-            .entries
-            .into_iter()
-            .map(|(name, entry)| row![name, entry.text, entry.changed_lsn])
-            .collect();
-        Ok(RelationPage { rows, next: page.next })
+        TableRelation::scan(RELATIONS, context, store, name, cursor)
     }
 }
 

@@ -30,7 +30,7 @@ fn a_name_that_is_too_long_is_refused_and_changes_nothing() {
 #[test]
 fn what_is_put_is_got_and_selected() {
     let mut module = Harness::<Module>::new();
-    module.text("PUT greeting hello, world").unwrap();
+    module.text("PUT greeting 'hello, world'").unwrap();
     module.text("PUT other x").unwrap();
     assert_eq!(rows(module.text("GET greeting").unwrap()), [row!["hello, world", 1u64]]);
     assert_eq!(rows(module.text("GET nothing").unwrap()).len(), 0);
