@@ -95,7 +95,7 @@ macro_rules! table_relation {
                 let page = $table.page(store, cursor, $crate::TableRelation::PAGE_ROWS);
                 let mut rows = ::std::vec::Vec::with_capacity(page.entries.len());
                 for ($key, $value) in page.entries {
-                    $(let true = $is_shown else { continue };)?
+                    $(let is_shown: bool = $is_shown; if !is_shown { continue; })?
                     rows.push($crate::row![$($cell),+]);
                 }
                 $crate::RelationPage { rows, next: page.next }
