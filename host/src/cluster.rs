@@ -72,6 +72,7 @@ use crate::types::{Action, Caller, Frontend, HostCommand, Lsn, Outcome, Rejectio
 use connections::Connections;
 use membership::dispute::Dispute;
 use membership::initial::Turns;
+use modules::shares::Shares;
 
 /// Time limit for a command that this frontend itself proposes: from a background task, or because
 /// another frontend asked for it. After a timeout, a background task reads the state and decides
@@ -108,6 +109,7 @@ struct Inner {
     start_number: u64,
     dispute: Dispute,
     turns: Turns,
+    shares: Shares,
     /// Cancelled when a leader has called, or the others were asked and have not objected.
     checked: CancellationToken,
 }
@@ -128,6 +130,7 @@ impl Cluster {
             connections: Connections::default(),
             dispute: Dispute::default(),
             turns: Turns::default(),
+            shares: Shares::default(),
             checked: CancellationToken::new(),
             identity,
             frontend,

@@ -1,6 +1,6 @@
 //! The gRPC server for clients: the service of `client.proto`, health checks and reflection.
 //!
-//! The active module gets payloads unchanged. A statement runs in a new session, so it has the same
+//! Modules get payloads unchanged. A statement runs in a new session, so it has the same
 //! meaning as on the MySQL port. Each call has its credentials, and a connection remembers the last
 //! login for a second: see [`session::credentials`](crate::session::credentials).
 

@@ -1,4 +1,4 @@
-//! The server for HTTP clients of the active module.
+//! The server for HTTP clients of modules.
 //!
 //! The server passes on each request as it came, and sends what the module answers. It limits sizes
 //! and times, and decides who has access. A request runs in a session of its own, so it appears in
@@ -63,12 +63,13 @@ async fn handle(
 ) -> Response {
     let began = Instant::now();
     let sessions = services.sessions();
+    let target = request.uri().clone();
     let reply = match sessions.settings().trusted.refusal(peer.address) {
         // Strangers must not make the module work.
         Some(reason) => HttpReply::text(FORBIDDEN, &reason),
         None => match reply(&*services, &peer, request).await {
             Ok(reply) => reply,
-            Err(failure) => sessions.http_failure(failure).await,
+            Err(failure) => sessions.http_failure_at(target.path(), failure).await,
         },
     };
     sessions.http().note(reply.status, began.elapsed());

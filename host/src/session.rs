@@ -375,6 +375,11 @@ impl Session {
         self.identity.refresh(&accounts).inspect_err(|_| self.released = true)
     }
 
+    /// Returns the name of the module that the client has chosen, if it has.
+    fn module(&self) -> Option<&str> {
+        Some(variables::text(&self.values, "module")).filter(|name| !name.is_empty())
+    }
+
     fn consistency(&self) -> Consistency {
         match variables::text(&self.values, "read_consistency") {
             "linearizable" => Consistency::Linearizable,
@@ -391,7 +396,7 @@ impl Session {
         let mut context = StatementContext {
             session_id: self.id(),
             caller: self.identity.caller().clone(),
-            module: None,
+            module: self.module().map(str::to_owned),
             database: self.database.clone(),
             consistency: self.consistency(),
             token: self.last_lsn,

@@ -48,6 +48,7 @@ mod summary;
 mod traps;
 mod view;
 mod words;
+mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -107,6 +108,7 @@ pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, 
 pub use summary::StateSummary;
 pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
+pub use work::{BYTE_WORK, Spent, WorkKind};
 
 /// Version of the key layout and of the row formats. A state with another version is not opened.
 const FORMAT: u8 = 1;

@@ -33,6 +33,9 @@ pub struct Arguments {
     /// Form of the results
     #[arg(long, value_enum, default_value_t = Format::Table)]
     format: Format,
+    /// Module that gets the statements (default: the cluster's default module)
+    #[arg(long, value_name = "NAME")]
+    module: Option<String>,
     /// SQL statements, one for each argument; a final \G prints one line for each column (default:
     /// the script on standard input)
     statements: Vec<String>,
@@ -43,14 +46,17 @@ struct Session {
     timeout: Duration,
     format: Format,
     place: Place,
+    /// Empty for the default module.
+    module: String,
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let Arguments { endpoints, timeout, format, statements } = arguments;
+    let Arguments { endpoints, timeout, format, module, statements } = arguments;
     let seconds = if timeout == 0 { TIMEOUT_DEFAULT } else { timeout };
     let timeout = Duration::from_secs(seconds.into());
     let client = endpoints.connect().await?;
-    let mut session = Session { client, timeout, format, place: Place::default() };
+    let module = module.unwrap_or_default();
+    let mut session = Session { client, timeout, format, place: Place::default(), module };
     if statements.is_empty() {
         return Ok(session.run_input().await?);
     }
@@ -99,7 +105,10 @@ impl Session {
     }
 
     async fn run(&mut self, statement: &Statement) -> anyhow::Result<()> {
+        let chosen = script::chosen_module(&statement.text);
         let request = ExecuteRequest {
+            // The module before may no longer be active.
+            module: if chosen.is_some() { String::new() } else { self.module.clone() },
             request: Some(execute_request::Request::Statement(statement.text.clone())),
             database: self.place.database(),
             timeout_ms: u32::try_from(self.timeout.as_millis()).unwrap_or(u32::MAX),
@@ -118,7 +127,9 @@ impl Session {
             table::print_error(&format!("warning {}: {}", warning.code, warning.message));
         }
         self.place.follow(&statement.text);
-        if script::changes_session(&statement.text) {
+        if let Some(module) = chosen {
+            self.module = module;
+        } else if script::changes_session(&statement.text) {
             table::print_error(
                 "warning: this does not hold for later statements, because each runs in a session \
                  of its own; a MySQL client keeps one session",

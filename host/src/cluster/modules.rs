@@ -13,3 +13,4 @@ pub mod jobs;
 pub mod migration;
 pub mod purge;
 pub mod schedule;
+pub mod shares;

@@ -43,6 +43,7 @@ async fn run(
         ms => Duration::from_millis(ms.into()),
     };
     let database = Some(request.database).filter(|name| !name.is_empty());
+    let module = Some(request.module.to_ascii_lowercase()).filter(|name| !name.is_empty());
     let (generation, lsn) = (Generation(request.wait_generation), Lsn(request.wait_lsn));
     let position = LogPosition { generation, lsn };
     match request.request {
@@ -50,6 +51,7 @@ async fn run(
             let began = Instant::now();
             let mut context = StatementContext {
                 caller: client.login.caller.clone(),
+                module: module.clone(),
                 database,
                 consistency,
                 ..StatementContext::without_session(began + timeout)
@@ -63,14 +65,15 @@ async fn run(
             let audit = sessions.audit();
             if audit.is_on() {
                 let (call, failure) = (format!("{bytes} bytes"), answer.as_ref().err());
-                audit.call(client.peer.address, &client.login, &call, began.into_std(), failure);
+                let call = (module.as_deref().unwrap_or_default(), call.as_str());
+                audit.call_of(client.peer.address, &client.login, call, began.into_std(), failure);
             }
             answer
         }
         Some(execute_request::Request::Statement(statement)) => {
             let options = (consistency, timeout, position);
             // In a box, because every payload would need memory for a session otherwise.
-            Box::pin(run_statement(sessions, client, &statement, database, options)).await
+            Box::pin(run_statement(sessions, client, &statement, (module, database), options)).await
         }
         None => {
             let reason = "the request has no statement or payload";
@@ -83,12 +86,15 @@ async fn run_statement(
     sessions: &Arc<Sessions>,
     client: &Client,
     statement: &str,
-    database: Option<String>,
+    (module, database): (Option<String>, Option<String>),
     (consistency, timeout, position): (Consistency, Duration, LogPosition),
 ) -> Result<Answer, Failure> {
     let mut session = sessions.open(client.peer.address)?;
     session.authenticate(client.login.clone());
     session.set_options(consistency, timeout, position);
+    if let Some(name) = module {
+        session.choose_module(&name).await?;
+    }
     if let Some(name) = database {
         session.use_database(&name).await?;
     }

@@ -8,6 +8,8 @@
 mod accounts;
 mod aliases;
 mod barrier;
+mod browse;
+mod choice;
 mod cluster;
 mod configuration;
 mod evaluator;
@@ -36,7 +38,7 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::{Answer, Backend, Statement, StatementContext, keep_with};
+use crate::session::{Answer, Backend, Request, Statement, StatementContext, keep_with};
 use crate::wasm::lower_priority;
 
 /// The priority of threads that run queries: 0 is the normal priority and 19 the lowest.
@@ -48,7 +50,7 @@ pub struct Services {
     health: Health,
     operations: Operations,
     barrier: barrier::Barrier,
-    evaluator: evaluator::Evaluator,
+    evaluator: Arc<evaluator::Evaluator>,
     /// Runs `CHECK MODULE`; none without a real disk.
     shadows: Option<Shadows>,
     /// Counts the memory that the queries of all clients use together, and limits it.
@@ -73,7 +75,7 @@ impl Services {
         documents: Documents,
     ) -> std::io::Result<Self> {
         let cluster = health.cluster().clone();
-        let evaluator = evaluator::Evaluator::start(cluster.environment().execution_mode)?;
+        let evaluator = Arc::new(evaluator::Evaluator::start(cluster.environment().execution_mode)?);
         let barrier = barrier::Barrier::new(cluster.clone());
         let config = cluster.config().get();
         let engine_keys = EngineKeys::of_frontend(&config);
@@ -112,12 +114,19 @@ impl Backend for Services {
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>> {
         let answer = match statement {
+            Statement::Module(Request::Text(text)) => {
+                match browse::Question::of(&text, context.database.as_deref()) {
+                    Some(question) => self.browse(context, text, question).boxed(),
+                    None => self.run_module(context, Request::Text(text)).boxed(),
+                }
+            }
             Statement::Module(request) => self.run_module(context, request).boxed(),
             Statement::Select(scope, sql) => self.run_select(context, scope, sql).boxed(),
             Statement::Cluster(statement) => self.run_cluster(context, statement).boxed(),
             Statement::Lifecycle(statement) => self.run_lifecycle(context, statement).boxed(),
             Statement::Account(statement) => self.run_account(context, statement).boxed(),
             Statement::Wait => self.wait(context).boxed(),
+            Statement::CheckChoice => self.check_choice(context).boxed(),
             Statement::Kill { target, id } => self.kill(context, id, target).boxed(),
             Statement::SetSettings(settings) => self.set_settings(context, settings).boxed(),
         };
@@ -134,7 +143,15 @@ impl Backend for Services {
     }
 
     fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
-        self.render_failure(failure).boxed()
+        self.render_failure(None, failure).boxed()
+    }
+
+    fn http_failure_of(&self, name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
+        self.render_failure(Some(name.to_owned()), failure).boxed()
+    }
+
+    fn has_path(&self, name: &str) -> bool {
+        choice::has_path(&self.cluster.machine().view(), name)
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! Each event is a line with StarRocks' field names, as in `fe.audit.log`, or a JSON object with
 //! the same names. Fields that StarRocks has for backends are missing. `Lsn` is added: the applied
-//! LSN that the answer is based on. `Stmt` is the last field, because only it can contain `|`.
+//! LSN that the answer is based on. So is `Module`, if the client has chosen one. `Stmt` is the
+//! last field, because only it can contain `|`.
 //!
 //! [`Audit::record`] never waits for the disk: a [`LineQueue`] of limited size writes the events.
 //! If the queue is full, it drops the event and counts it.
@@ -108,6 +109,18 @@ impl Audit {
         began: Instant,
         failure: Option<&Failure>,
     ) {
+        self.call_of(address, login, ("", call), began, failure);
+    }
+
+    /// Works as [`call`](Self::call), for a call of the module that the client has named.
+    pub fn call_of(
+        &self,
+        address: IpAddr,
+        login: &Login,
+        (module, call): (&str, &str),
+        began: Instant,
+        failure: Option<&Failure>,
+    ) {
         if !self.is_on() {
             return;
         }
@@ -116,6 +129,7 @@ impl Audit {
             user: login.caller.name.clone(),
             account: login.account.to_string(),
             error: failure.map_or(0, |failure| failure.code),
+            module: module[..module.floor_char_boundary(USER_BYTES_MAX)].to_owned(),
             statement: call.to_owned(),
             ..AuditEvent::ended(AuditKind::Statement, began)
         });

@@ -94,7 +94,7 @@ impl StatementContext {
 /// A statement that a [`Backend`] executes.
 #[derive(Debug)]
 pub enum Statement {
-    /// A request that the active module evaluates. If the result is a command, the backend proposes
+    /// A request that the chosen module evaluates. If the result is a command, the backend proposes
     /// it and answers after this frontend has applied it.
     Module(Request),
     /// A query: the session data that it can use, and its text.
@@ -108,6 +108,8 @@ pub enum Statement {
     Account(AccountStatement),
     /// Waits until the state is as recent as the context requires. The answer is empty.
     Wait,
+    /// Checks that the caller can use the module of the context. The answer is empty.
+    CheckChoice,
     /// Ends a connection of another frontend, or only the statement that it runs. Callers without
     /// the privilege `OPERATE` can only end their own connections.
     Kill {
@@ -174,4 +176,15 @@ pub trait Backend: Send + Sync + 'static {
     /// Lets the active module turn a failure into the answer to an HTTP request. Returns `None` if
     /// no module is active or the module cannot do it.
     fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>>;
+
+    /// Works as [`http_failure`](Self::http_failure), for the module with this name.
+    fn http_failure_of(&self, _name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
+        self.http_failure(failure)
+    }
+
+    /// Returns whether the path `/modules/NAME` chooses a module, in the state that this frontend
+    /// has applied. Otherwise the default module gets the whole path.
+    fn has_path(&self, _name: &str) -> bool {
+        false
+    }
 }

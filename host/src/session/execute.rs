@@ -57,6 +57,7 @@ fn effect(statement: &Statement) -> Effect {
             | ModuleStatement::ExplainRollback(_),
         )
         | Statement::Account(AccountStatement::Show { .. })
+        | Statement::CheckChoice
         | Statement::Wait => Effect::None,
         Statement::Module(_)
         | Statement::Cluster(_)
@@ -184,6 +185,7 @@ impl Session {
             client: self.entry.host.clone(),
             user: self.identity.user().to_owned(),
             account: self.identity.account().to_owned(),
+            module: self.module().unwrap_or_default().to_owned(),
             place: self.database.clone().unwrap_or_default(),
             error,
             rows,

@@ -1,4 +1,4 @@
-//! HTTP requests that the active module answers.
+//! HTTP requests that a module answers: the one in a path `/modules/NAME/..`, or the default one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,12 +15,17 @@ use quorate_wire::{
 use crate::session::diagnostics::shortened;
 use crate::session::execute::Ended;
 use crate::session::running::{Effect, Running};
-use crate::session::{Answer, Consistency, Request, Session, Sessions, Statement};
+use crate::session::{Answer, Consistency, Request, Session, Sessions, Statement, StatementContext};
+
+/// The beginning of a path that names a module.
+const MODULES: &str = "/modules/";
 
 /// The status if the client must log in.
 const UNAUTHORIZED: u16 = 401;
 /// The status if the user lacks a privilege.
 const FORBIDDEN: u16 = 403;
+/// The status if the path names a module that is not active.
+const NOT_FOUND: u16 = 404;
 /// The status if no module can answer and nothing was changed. Clients repeat the request later.
 const UNAVAILABLE: u16 = 503;
 /// The status if no module can answer and the request may have taken effect.
@@ -120,7 +125,7 @@ impl Session {
         self.audit(&Ended { began, error, rows: 0, is_query: false, statement });
         match result {
             Ok(reply) => reply,
-            Err(failure) => self.sessions.http_failure(failure).await,
+            Err(failure) => self.sessions.http_failure_at(&request.path, failure).await,
         }
     }
 
@@ -137,9 +142,10 @@ impl Session {
             "GET" | "HEAD" | "OPTIONS" => (Consistency::Linearizable, Effect::None),
             _ => (Consistency::LinearizableChange, Effect::Possible),
         };
-        let context = super::StatementContext { consistency, ..self.context(&running) };
+        let packed = self.route(request, &running).await?;
+        let context = StatementContext { consistency, ..self.context(&running) };
         let backend = self.sessions.backend();
-        let answer = backend.execute(context, Statement::Module(Request::Http(request.pack())));
+        let answer = backend.execute(context, Statement::Module(Request::Http(packed)));
         let Answer { reply, lsn, documents, .. } =
             wait(&running, effect, statement, answer).await?;
         self.take_over(lsn, &reply.session);
@@ -154,6 +160,31 @@ impl Session {
             }
         }
     }
+
+    /// Chooses the module of a request, and returns the request as that module gets it.
+    async fn route(&mut self, request: &HttpRequest, running: &Running) -> Result<Vec<u8>, Failure> {
+        self.store("module", "".into());
+        let Some((name, path)) = named(&request.path) else { return Ok(request.pack()) };
+        let backend = self.sessions.backend();
+        if !backend.has_path(name) {
+            // Another frontend may have acknowledged the activation of the module.
+            let consistency = Consistency::Linearizable;
+            let context = StatementContext { consistency, ..self.context(running) };
+            running.wait(Effect::None, backend.execute(context, Statement::Wait)).await?;
+            if !backend.has_path(name) {
+                return Ok(request.pack());
+            }
+        }
+        self.store("module", name.into());
+        Ok(HttpRequest { path: path.to_owned(), ..request.clone() }.pack())
+    }
+}
+
+/// Splits `/modules/NAME/path` into the name and the path.
+fn named(path: &str) -> Option<(&str, &str)> {
+    let rest = path.strip_prefix(MODULES)?;
+    let (name, path) = rest.find('/').map_or((rest, "/"), |at| rest.split_at(at));
+    (!name.is_empty()).then_some((name, path))
 }
 
 /// Waits for the answer of the backend. A time limit or `KILL` can end the wait for an outcome, and
@@ -192,18 +223,34 @@ fn repeatable(failure: Failure) -> Failure {
 }
 
 impl Sessions {
-    /// Returns the answer to an HTTP request that failed. The active module decides its form.
+    /// Returns the answer to an HTTP request that failed. The default module decides its form.
     /// Without a module the answer is a text, with status 500 if the outcome is unknown, else 503.
     /// Clients without a valid login always get status 401, and those without a privilege 403.
     pub async fn http_failure(&self, failure: Failure) -> HttpReply {
+        self.http_failure_at("", failure).await
+    }
+
+    /// Works as [`http_failure`](Self::http_failure), with the module that a path chooses. If that
+    /// module is not active, the status is 404.
+    pub async fn http_failure_at(&self, path: &str, failure: Failure) -> HttpReply {
+        let backend = self.backend();
+        let module = named(path).map(|(name, _)| name).filter(|name| backend.has_path(name));
         let failure = shortened(repeatable(failure));
         let message = failure.message.clone();
-        let status = if errors::OUTCOME_UNKNOWN.is(&failure) { UNKNOWN } else { UNAVAILABLE };
+        let status = match module {
+            Some(_) if errors::NOT_FOUND.is(&failure) => NOT_FOUND,
+            _ if errors::OUTCOME_UNKNOWN.is(&failure) => UNKNOWN,
+            _ => UNAVAILABLE,
+        };
         // Older modules give these errors another status.
         let refusals = [(errors::ACCESS_DENIED, UNAUTHORIZED), (errors::DENIED, FORBIDDEN)];
         let refusal = refusals.iter().find(|(error, _)| error.is(&failure));
         let refusal = refusal.map(|(_, status)| *status);
-        let reply = match self.backend().http_failure(failure).await {
+        let rendered = match module {
+            Some(name) => backend.http_failure_of(name, failure).await,
+            None => backend.http_failure(failure).await,
+        };
+        let reply = match rendered {
             Some(answer) => HttpReply::new(answer, Vec::new()),
             None => HttpReply::text(status, &message),
         };

@@ -11,7 +11,7 @@ use crate::session::running::{Effect, Running};
 use crate::session::variables::{
     Access, COLLATIONS, Charset, Values, Variable, charset, collation, setting, text, variable,
 };
-use crate::session::{Session, Statement, unsupported};
+use crate::session::{Session, Statement, StatementContext, unsupported};
 
 /// Maximum number of user variables (`@x`) of a session. Setting more fails with error 1041.
 const USER_VARIABLES_MAX: usize = 1024;
@@ -122,6 +122,17 @@ impl Session {
         }
     }
 
+    /// Chooses the module for the next statements, as `SET module` does.
+    ///
+    /// # Errors
+    /// 1032 if the module is not active, 5203 if the user may not use it.
+    pub async fn choose_module(&mut self, name: &str) -> Result<(), Failure> {
+        self.refresh_user()?;
+        let (mut draft, running) = (self.draft(), self.begin("SET module", false));
+        draft.assign(Scope::Session, "module", Some(name.into()))?;
+        self.commit(draft, &running).await.map(drop)
+    }
+
     fn draft(&self) -> Draft {
         Draft {
             values: Arc::clone(&self.values),
@@ -133,8 +144,16 @@ impl Session {
     }
 
     /// Puts the changes in force. Global ones come first, because the cluster may refuse them.
-    async fn commit(&mut self, draft: Draft, running: &Running) -> Result<Reply, Failure> {
+    async fn commit(&mut self, mut draft: Draft, running: &Running) -> Result<Reply, Failure> {
         let mut lsn = 0;
+        let module = text(&draft.values, "module");
+        if !module.is_empty() && Some(module) != self.module() {
+            let module = module.to_ascii_lowercase();
+            draft.store("module", module.as_str().into());
+            let context = StatementContext { module: Some(module), ..self.context(running) };
+            let checked = self.sessions.backend().execute(context, Statement::CheckChoice);
+            lsn = running.wait(Effect::None, checked).await?.lsn;
+        }
         if !draft.globals.is_empty() {
             let settings = draft.globals.iter().map(|(name, value)| setting(name, value));
             let set = Statement::SetSettings(settings.collect());

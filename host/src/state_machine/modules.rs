@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use super::keys;
 use super::rows;
 use super::traps::Traps;
+use super::work::Work;
 use crate::types::{Level, Levels, ModuleDigest, ModuleManifest, ViewError};
 use crate::wasm::{CompilePriority, Fault, Module, Runtime};
 
@@ -62,6 +63,8 @@ pub struct Modules {
     runtime: Runtime,
     ready: Arc<Mutex<Ready>>,
     pub traps: Traps,
+    /// The work that the calls of modules have caused.
+    pub work: Work,
 }
 
 #[derive(Default)]
@@ -79,7 +82,7 @@ struct Ready {
 impl Modules {
     /// Returns an empty set.
     pub fn new(runtime: Runtime) -> Self {
-        Self { runtime, ready: Arc::default(), traps: Traps::default() }
+        Self { runtime, ready: Arc::default(), traps: Traps::default(), work: Work::default() }
     }
 
     /// Returns the levels that this program can run.

@@ -82,6 +82,11 @@ impl EntryRun {
         self
     }
 
+    /// Returns the fuel that all further calls have together.
+    pub fn fuel_left(&self) -> u64 {
+        self.fuel_left
+    }
+
     /// Returns whether the calls have used up the fuel that they had together.
     pub fn is_out_of_fuel(&self) -> bool {
         self.fuel_left == 0

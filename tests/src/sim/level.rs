@@ -117,4 +117,12 @@ impl Backend for Watching {
     fn http_failure(&self, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
         self.inner.http_failure(failure)
     }
+
+    fn http_failure_of(&self, name: &str, failure: Failure) -> BoxFuture<'_, Option<HttpAnswer>> {
+        self.inner.http_failure_of(name, failure)
+    }
+
+    fn has_path(&self, name: &str) -> bool {
+        self.inner.has_path(name)
+    }
 }

@@ -1,8 +1,8 @@
-//! Cuts a script into statements, and follows its current database.
+//! Cuts a script into statements, and follows its current database and module.
 
 use anyhow::ensure;
 use quorate_sql::limits::TEXT_BYTES_MAX;
-use quorate_sql::{CatalogStatement, ErrorKind, catalog_statement, tokens};
+use quorate_sql::{Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue, catalog_statement, host_statement, tokens};
 
 /// The marks that end a statement, and whether they ask for one line for each column.
 const ENDS: [(&str, bool); 3] = [(";", false), ("\\g", false), ("\\G", true)];
@@ -91,6 +91,20 @@ pub fn changes_session(text: &str) -> bool {
         || rest.first().is_some_and(|it| it.is_word("DEFAULT"))
         || matches!(catalog_statement(text), Ok(CatalogStatement::SetCatalog(_)));
     first.is_any(&["SET", "EXECUTE"]) && !lasts
+}
+
+/// Returns the name in `SET module = name`, which is empty for the default module.
+pub fn chosen_module(text: &str) -> Option<String> {
+    let Ok(Some(HostStatement::Session(SessionStatement::Set(all)))) = host_statement(text) else {
+        return None;
+    };
+    let [Assignment::Variable { name, value, .. }] = all.as_slice() else { return None };
+    match value {
+        _ if !name.eq_ignore_ascii_case("module") => None,
+        SetValue::Default => Some(String::new()),
+        SetValue::String(module) | SetValue::Word(module) => Some(module.clone()),
+        _ => None,
+    }
 }
 
 /// The catalog and the database that a script has chosen. Each request names them, because it runs
@@ -201,6 +215,13 @@ mod tests {
             place.follow(statement);
             assert_eq!(place.database(), wanted, "{statement}");
         }
+    }
+
+    #[test]
+    fn a_script_can_choose_a_module() {
+        assert_eq!(chosen_module("SET module = 'lease'").as_deref(), Some("lease"));
+        assert_eq!(chosen_module("set @@MODULE = DEFAULT").as_deref(), Some(""));
+        assert_eq!(chosen_module("SET other = 'lease'"), None);
     }
 
     #[test]

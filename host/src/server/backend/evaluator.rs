@@ -12,8 +12,10 @@
 //! The time limit ends a module, but not a read from a disk that hangs. So one thread of the
 //! callers' runtime never evaluates, and serves the sockets and timers of all clients meanwhile.
 
+mod beside;
 mod queue;
 
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
@@ -25,8 +27,10 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
+use self::beside::Pages;
 use self::queue::{Queue, THREADS, Work};
 use crate::raft::ExecutionMode;
+use crate::wasm::lower_priority;
 
 /// Time limit of an evaluation in the simulation. Only an evaluation that never ends reaches it.
 const INLINE_LIMIT: Duration = Duration::from_secs(600);
@@ -54,8 +58,11 @@ pub struct Evaluator {
     threads: Option<Arc<Shared>>,
     /// The number of next evaluations that use the threads at once, because one took long.
     long: AtomicU32,
-    /// The number of evaluations that run on the threads of their callers.
-    short: AtomicUsize,
+    /// The number of evaluations of all modules that run on the threads of their callers.
+    short: Arc<AtomicUsize>,
+    /// The evaluators of the modules beside the default one, by name.
+    beside: Mutex<BTreeMap<String, Arc<Self>>>,
+    pages: Pages,
 }
 
 /// The right to run one evaluation on the thread of the caller.
@@ -77,16 +84,30 @@ impl Evaluator {
     /// # Errors
     /// If the system cannot create the threads.
     pub fn start(execution_mode: ExecutionMode) -> std::io::Result<Self> {
-        let threads = (execution_mode == ExecutionMode::Thread).then(Arc::<Shared>::default);
+        let count = if execution_mode == ExecutionMode::Thread { THREADS } else { 0 };
+        Self::with_threads(count, None, Arc::default())
+    }
+
+    fn with_threads(
+        count: usize,
+        niceness: Option<i32>,
+        short: Arc<AtomicUsize>,
+    ) -> std::io::Result<Self> {
+        let threads = (count > 0).then(Arc::<Shared>::default);
         // If a thread cannot be created, dropping the evaluator ends the others.
-        let evaluator = Self { threads, long: AtomicU32::new(0), short: AtomicUsize::new(0) };
+        let evaluator = Self { threads, long: AtomicU32::new(0), short, beside: Mutex::default(), pages: Pages::default() };
         let Some(shared) = &evaluator.threads else { return Ok(evaluator) };
-        for _ in 0..THREADS {
+        for _ in 0..count {
             let shared = Arc::clone(shared);
             std::thread::Builder::new()
                 .name("evaluate".to_owned())
                 .stack_size(STACK_BYTES)
-                .spawn(move || shared.run())?;
+                .spawn(move || {
+                    if let Some(niceness) = niceness {
+                        lower_priority(niceness);
+                    }
+                    shared.run();
+                })?;
         }
         Ok(evaluator)
     }

@@ -1,8 +1,10 @@
 //! Provides the relations (the tables that SELECT can read) from one view of the state: those of
-//! the active module and those of the host.
+//! the active modules and those of the host.
 
+use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{
     Column, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, Rows, Value,
@@ -10,6 +12,8 @@ use quorate_wire::{
 
 use super::accounts::relations::{RELATIONS, Reader};
 use super::blocking;
+use super::choice::{chosen, is_beside};
+use super::evaluator::Evaluator;
 use super::lifecycle::listing::{history, modules};
 use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
@@ -17,9 +21,9 @@ use super::permission::check_module;
 use crate::cluster::Health;
 use crate::query::{HOST_DATABASE, Page, Relations};
 use crate::session::StatementContext;
-use crate::state_machine::MachineView;
+use crate::state_machine::{Active, MachineView};
 use crate::state_machine::privileges::require;
-use crate::types::{Caller, Cancel, Rejection, format_time};
+use crate::types::{Caller, Cancel, format_time};
 use crate::wasm::{ReadCall, ReadError};
 
 /// Maximum number of rows of `quorate.jobs`. The jobs that are due first are shown.
@@ -39,11 +43,16 @@ const STORED: [(&str, ReadRelation); 5] = [
 /// One consistent view of the state for one query.
 pub struct Snapshot {
     view: MachineView,
+    evaluator: Arc<Evaluator>,
     caller: Caller,
+    /// The module that the client has chosen.
+    module: Option<String>,
     deadline: Instant,
     cancel: Cancel,
     /// The relations of the host that the query may read.
     host: Vec<HostRelation>,
+    /// The relations of modules that the query names, each with its module.
+    found: Mutex<Vec<(RelationName, Active)>>,
 }
 
 /// A relation of the host: its rows, or the reason why the caller cannot read it.
@@ -58,6 +67,7 @@ impl Snapshot {
     /// others can be long.
     pub async fn take(
         health: &Health,
+        evaluator: &Arc<Evaluator>,
         context: &StatementContext,
         sql: &str,
     ) -> Result<Self, Failure> {
@@ -96,20 +106,54 @@ impl Snapshot {
             let rows = Ok(rows.await?);
             host.push(HostRelation { name: RelationName::new(schema, name), rows });
         }
-        Ok(Self { view, caller, deadline, cancel, host })
+        Ok(Self { host, ..Self::of_module(view, evaluator, context, deadline) })
     }
 
-    /// Creates a snapshot of a view with the relations of the module only.
-    pub fn of_module(view: MachineView, context: &StatementContext, deadline: Instant) -> Self {
-        let (caller, cancel) = (context.caller.clone(), context.cancel.clone());
-        Self { view, caller, deadline, cancel, host: Vec::new() }
+    /// Creates a snapshot of a view with the relations of the modules only.
+    pub fn of_module(
+        view: MachineView,
+        evaluator: &Arc<Evaluator>,
+        context: &StatementContext,
+        deadline: Instant,
+    ) -> Self {
+        Self {
+            view,
+            evaluator: Arc::clone(evaluator),
+            caller: context.caller.clone(),
+            module: context.module.clone(),
+            deadline,
+            cancel: context.cancel.clone(),
+            host: Vec::new(),
+            found: Mutex::default(),
+        }
     }
 
-    /// Returns the context for a call of the module, if the caller may use it.
-    fn call(&self) -> Result<ReadCall, Failure> {
-        check_module(&self.view, &self.caller)?;
-        let call = self.view.read_call(self.caller.clone(), self.deadline, &self.cancel);
-        call.ok_or_else(|| Rejection::NoModule.failure())
+    /// Returns the module whose description has a relation, or else its database.
+    fn owner(&self, name: &RelationName) -> Option<&Active> {
+        let with = |is_wanted: &dyn Fn(&RelationName) -> bool| {
+            self.view.active_modules().find(|active| {
+                active.module.description().relations.iter().any(|it| is_wanted(&it.name))
+            })
+        };
+        with(&|own| own.matches(name))
+            .or_else(|| with(&|own| RelationName { name: name.name.clone(), ..own.clone() }.matches(name)))
+    }
+
+    /// Calls a module. One beside the default module waits for its turn.
+    fn call<T>(
+        &self,
+        active: &Active,
+        work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
+    ) -> Result<T, Failure> {
+        let call = self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
+        let result = match is_beside(&self.view, active) {
+            true => {
+                let evaluator = self.evaluator.of(&self.view, Some(active))?;
+                evaluator.page(self.deadline, &self.cancel, || work(call))
+            }
+            false => work(call),
+        };
+        result.map_err(|error| self.failure(&error))
     }
 
     fn failure(&self, error: &ReadError) -> Failure {
@@ -129,8 +173,25 @@ impl Relations for Snapshot {
                 Err(refusal) => Err(refusal.clone()),
             };
         }
-        let Some(active) = self.view.active() else { return Ok(None) };
-        active.module.relation(self.call()?, name).map_err(|error| self.failure(&error))
+        // The default module comes before the owner, so no module hides a table of the catalog.
+        let (own, owner) = (self.view.module(self.module.as_deref()), self.owner(name));
+        let mut asked = Vec::new();
+        for active in [own, self.view.active(), owner].into_iter().flatten() {
+            if asked.contains(&active.digest) {
+                continue;
+            }
+            asked.push(active.digest);
+            if let Err(refusal) = check_module(&self.view, &self.caller, active) {
+                // Only the privilege for the module of the relation is needed.
+                if owner.or(own).is_some_and(|it| it.digest == active.digest) {
+                    return Err(refusal);
+                }
+            } else if let Some(found) = self.call(active, |call| active.module.relation(call, name))? {
+                self.found.lock().push((found.name.clone(), active.clone()));
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
     }
 
     fn scan(
@@ -142,9 +203,14 @@ impl Relations for Snapshot {
         if let Some(found) = self.host.iter().find(|known| known.name == relation.name) {
             return Ok(Page { rows: found.rows.clone()?.rows, next: None });
         }
-        let active = self.view.active().ok_or_else(|| Rejection::NoModule.failure())?;
-        let page = active.module.scan(self.call()?, relation, constraints, cursor);
-        let (rows, next) = page.map_err(|error| self.failure(&error))?;
+        let found = self.found.lock().iter().find(|(name, _)| *name == relation.name).cloned();
+        let active = match &found {
+            Some((_, active)) => active,
+            // The relation is that of a listing.
+            None => chosen(&self.view, &self.caller, self.module.as_deref())?,
+        };
+        let scan = |call| active.module.scan(call, relation, constraints, cursor);
+        let (rows, next) = self.call(active, scan)?;
         Ok(Page { rows, next })
     }
 }

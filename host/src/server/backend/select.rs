@@ -1,4 +1,4 @@
-//! Executes SELECT over the relations of the module and the host. Also reads the rows of a
+//! Executes SELECT over the relations of the modules and the host. Also reads the rows of a
 //! [`Listing`], with which a module answers a statement whose rows the host reads page by page.
 
 use std::sync::Arc;
@@ -42,7 +42,7 @@ impl Services {
         let deadline = self.evaluator.system_deadline(context.deadline);
         let limits = query::Limits { deadline, ..self.limits(context) };
         let (lsn, cancel) = (view.lsn().0, context.cancel.clone());
-        let snapshot = Snapshot::of_module(view, context, deadline);
+        let snapshot = Snapshot::of_module(view, &self.evaluator, context, deadline);
         let list = move || query::list(listing, &snapshot, &limits, &cancel);
         let rows = blocking(&self.cluster, list).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
@@ -73,6 +73,6 @@ impl Services {
 
     async fn snapshot(&self, context: &StatementContext, sql: &str) -> Result<Snapshot, Failure> {
         self.barrier.wait(context).await?;
-        Snapshot::take(&self.health, context, sql).await
+        Snapshot::take(&self.health, &self.evaluator, context, sql).await
     }
 }

@@ -33,6 +33,8 @@ pub struct AuditEvent {
     pub user: String,
     /// The account whose privileges count, such as `'jack'@'%'`. Empty if there is none.
     pub account: String,
+    /// The module that the client has chosen. Empty if it has chosen none.
+    pub module: String,
     /// The current catalog and database, as the text of a [`Place`].
     pub place: String,
     /// The error number, or an HTTP status from 400 on. 0 after success.
@@ -68,6 +70,7 @@ impl AuditEvent {
             client: String::new(),
             user: String::new(),
             account: String::new(),
+            module: String::new(),
             place: String::new(),
             error: 0,
             rows: 0,
@@ -90,7 +93,7 @@ impl AuditEvent {
     pub(super) fn bytes(&self) -> usize {
         let texts =
             [&self.client, &self.user, &self.account, &self.place, &self.query_id, &self.statement];
-        size_of::<Self>() + texts.iter().map(|text| text.len()).sum::<usize>()
+        size_of::<Self>() + self.module.len() + texts.iter().map(|text| text.len()).sum::<usize>()
     }
 
     /// Appends the event as one line. `number` is its position in the log since the start.
@@ -122,8 +125,9 @@ impl AuditEvent {
             ("feIp", Field::Text(frontend)),
             ("SessionId", Field::Number(self.session)),
             ("Lsn", Field::Number(self.lsn)),
-            ("Stmt", Field::Text(&self.statement)),
         ];
+        let module = (!self.module.is_empty()).then_some(("Module", Field::Text(&self.module)));
+        let fields = fields.into_iter().chain(module).chain([("Stmt", Field::Text(&self.statement))]);
         let logger = match self.kind {
             AuditKind::Login => "connection",
             AuditKind::Statement => "query",
@@ -241,6 +245,12 @@ mod tests {
              |ReturnRows=1|StmtId=17|QueryId=a-b|IsQuery=true|feIp=10.1.3.11|SessionId=7|Lsn=4711\
              |Stmt=SELECT '|User=root'\\nFROM t\n"
         );
+    }
+
+    #[test]
+    fn a_chosen_module_stands_before_the_statement() {
+        let text = line(&AuditEvent { module: "lease".into(), ..event() }, AuditFormat::Text);
+        assert!(text.contains("|Lsn=4711|Module=lease|Stmt="), "{text}");
     }
 
     #[test]

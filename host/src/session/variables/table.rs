@@ -1,7 +1,7 @@
 //! The table of all system variables.
 //!
 //! It holds the variables of MySQL and StarRocks that their clients read or set when they connect,
-//! with the original defaults, and four variables of Quorate: `read_consistency`,
+//! with the original defaults, and five variables of Quorate: `module`, `read_consistency`,
 //! `max_staleness_ms`, `wait_lsn` and `last_lsn`. Some variables have no effect, such as those that
 //! make StarRocks forward statements. They are stored all the same, so that clients read back what
 //! they set.
@@ -185,6 +185,7 @@ pub(in crate::session) const VARIABLES: &[Variable] = &[
     number("max_join_size", Both, 1, u64::MAX, u64::MAX),
     number("max_prepared_stmt_count", Fixed, 0, U32, prepared::STATEMENTS_MAX as u64),
     number("max_staleness_ms", Both, 0, DAY_S * 1000, 5000),
+    word("module", Session, ""),
     number("net_buffer_length", Both, 1024, 1 << 20, 16384),
     number("net_read_timeout", Both, 1, YEAR_S, 30),
     number("net_retry_count", Both, 1, u64::MAX, 10),

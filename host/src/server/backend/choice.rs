@@ -1,0 +1,85 @@
+//! Finds the module that a client has chosen.
+
+use quorate_wire::{Failure, Reply, errors};
+
+use super::Services;
+use super::permission::check_module;
+use crate::session::{Answer, StatementContext};
+use crate::state_machine::{Active, MachineView};
+use crate::types::{Caller, Rejection};
+
+/// Returns the module with this name, or the default module, if the caller may use it.
+///
+/// # Errors
+/// 1032 if no module with this name is active, 1105 if none at all is, and the errors of
+/// [`check_module`].
+pub fn chosen<'v>(
+    view: &'v MachineView,
+    caller: &Caller,
+    name: Option<&str>,
+) -> Result<&'v Active, Failure> {
+    let absent = || match name {
+        Some(name) => inactive(view, caller, name),
+        None => Rejection::NoModule.failure(),
+    };
+    let active = view.module(name).ok_or_else(absent)?;
+    check_module(view, caller, active)?;
+    Ok(active)
+}
+
+/// Returns whether a module is active beside the default module.
+pub fn is_beside(view: &MachineView, active: &Active) -> bool {
+    view.active().is_none_or(|default| default.digest != active.digest)
+}
+
+/// Returns the module with this name if it is active beside the default module.
+pub fn beside<'v>(view: &'v MachineView, name: Option<&str>) -> Option<&'v Active> {
+    view.module(name).filter(|active| is_beside(view, active))
+}
+
+/// Returns whether the path `/modules/NAME` chooses a module. If not, the default module gets the
+/// whole path, because it may serve such paths itself. The catalog of a release does not.
+pub fn has_path(view: &MachineView, name: &str) -> bool {
+    let Some(default) = view.active() else { return true };
+    view.shipped_with(default.digest).is_some()
+        || beside(view, Some(name)).is_some()
+        || view.active_modules().any(|active| is_beside(view, active)) && is_installed(view, name)
+}
+
+fn is_installed(view: &MachineView, name: &str) -> bool {
+    let mut descriptions = view.installed().into_iter().filter_map(|it| view.description(it));
+    descriptions.any(|description| description.name == name)
+}
+
+fn inactive(view: &MachineView, caller: &Caller, name: &str) -> Failure {
+    let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+    let reason = match is_installed(view, name) {
+        true => "it is installed, and waits for ACTIVATE MODULE .. BESIDE",
+        false => "it is not installed",
+    };
+    let usable = view.active_modules().filter(|active| check_module(view, caller, active).is_ok());
+    let names: Vec<_> = usable.map(|active| active.module.description().name.as_str()).collect();
+    let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    let message = format!("the module '{name}' is not active: {reason}. You can use: {names}");
+    Failure::of(errors::NOT_FOUND, message)
+}
+
+/// Maximum number of bytes of a name in an error. No module has a longer one.
+const NAME_BYTES_MAX: usize = 100;
+
+impl Services {
+    /// Checks that the caller can use the module of the context. Before a refusal, waits for the
+    /// activations and grants that were acknowledged on other frontends.
+    pub(super) async fn check_choice(&self, context: StatementContext) -> Result<Answer, Failure> {
+        let check = || {
+            let view = self.cluster.machine().view();
+            let found = chosen(&view, &context.caller, context.module.as_deref());
+            found.map(|_| Answer::new(Reply::done(), view.lsn().0))
+        };
+        if let Ok(answer) = check() {
+            return Ok(answer);
+        }
+        self.barrier.catch_up(context.deadline).await?;
+        check()
+    }
+}

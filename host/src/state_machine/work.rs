@@ -1,0 +1,88 @@
+//! Counts the work that this frontend does for the commands and jobs of each module.
+//!
+//! Applying only writes to this memory, and a restart empties it. The layers above the log read it
+//! to decide when they propose. Work is counted in units of fuel, so it depends on no clock.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::Machine;
+
+/// The work of the host for each call, whatever the module does.
+const CALL_WORK: u64 = 10_000;
+/// The work for each byte that a call adds to the log or to the state.
+pub const BYTE_WORK: u64 = 50;
+/// The work after a trap: a line in the program's log, and a new instance.
+const TRAP_WORK: u64 = 1_000_000;
+/// The part by which [`Spent::expected`] falls with each cheaper call.
+const DECAY: u64 = 8;
+
+/// The kinds of calls, whose work is counted apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WorkKind {
+    /// Commands of clients.
+    Command,
+    /// Jobs.
+    Job,
+}
+
+/// The work for one kind of calls of a module.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Spent {
+    /// The sum since the start of the process. It wraps around.
+    pub total: u64,
+    /// The work to expect of the next call: the most of the last few. `None` before the first call.
+    pub expected: Option<u64>,
+}
+
+/// The work by the names of modules. Clones share it.
+#[derive(Clone, Default)]
+pub struct Work(Arc<Mutex<BTreeMap<String, [Spent; 2]>>>);
+
+impl Work {
+    /// Counts a call that has used `fuel`, and has added `bytes` to the log and the state.
+    pub fn note(&self, module: &str, kind: WorkKind, fuel: u64, bytes: u64, has_trapped: bool) {
+        let work = CALL_WORK + fuel + BYTE_WORK * bytes + TRAP_WORK * u64::from(has_trapped);
+        let mut modules = self.0.lock();
+        let spent = match modules.get_mut(module) {
+            Some(kinds) => &mut kinds[kind as usize],
+            None => &mut modules.entry(module.to_owned()).or_default()[kind as usize],
+        };
+        let before = spent.expected.unwrap_or_default();
+        let expected = Some(work.max(before - before / DECAY));
+        *spent = Spent { total: spent.total.wrapping_add(work), expected };
+    }
+
+    fn spent(&self, module: &str, kind: WorkKind) -> Spent {
+        self.0.lock().get(module).map(|kinds| kinds[kind as usize]).unwrap_or_default()
+    }
+}
+
+impl Machine {
+    /// Returns the work that this process has done for a module, whichever frontend proposed it.
+    pub fn spent(&self, module: &str, kind: WorkKind) -> Spent {
+        self.shared.modules.work.spent(module, kind)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_costly_call_raises_the_expectation_at_once_and_cheap_ones_lower_it_slowly() {
+        let work = Work::default();
+        let expected = || work.spent("m", WorkKind::Command).expected;
+        assert_eq!(expected(), None);
+        work.note("m", WorkKind::Command, 7_000_000 - CALL_WORK, 0, true);
+        assert_eq!(expected(), Some(8_000_000));
+        work.note("m", WorkKind::Command, 0, 0, false);
+        assert_eq!(expected(), Some(7_000_000));
+        (0..100).for_each(|_| work.note("m", WorkKind::Command, 0, 0, false));
+        assert_eq!(expected(), Some(CALL_WORK));
+        assert_eq!(work.spent("m", WorkKind::Job), Spent::default());
+        assert_eq!(work.spent("other", WorkKind::Command), Spent::default());
+    }
+}
