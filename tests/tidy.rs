@@ -449,9 +449,12 @@ fn errors_of_the_parser_are_in_the_table_of_errors() {
 
 #[test]
 fn the_bindings_of_the_sdk_are_those_of_the_interface() {
-    let bindings = fs::read_to_string(xtask::bindings::path()).expect("the file can be read");
-    let head = xtask::bindings::head().expect("the interface can be read");
-    assert!(bindings.starts_with(&head), "wit/ has changed: run `make bindings`");
+    use xtask::bindings::{head, path, rule_head, rule_path};
+    for (path, head) in [(path(), head()), (rule_path(), rule_head())] {
+        let bindings = fs::read_to_string(path).expect("the file can be read");
+        let head = head.expect("the interface can be read");
+        assert!(bindings.starts_with(&head), "wit/ has changed: run `make bindings`");
+    }
 }
 
 #[test]

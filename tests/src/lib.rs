@@ -52,4 +52,8 @@ pub mod modules {
     pub const FAULTY_2: &str = env!("MODULE_FAULTY_2_0_0");
     /// The same as version 2.0.1, which migrates in steps.
     pub const FAULTY_STEPPED: &str = env!("MODULE_FAULTY_2_0_1");
+    /// A commit rule that refuses a table without an owner.
+    pub const NEEDS_OWNER: &str = env!("MODULE_NEEDS_OWNER");
+    /// A commit rule that misbehaves as its setting `fault` says.
+    pub const FAULTY_RULE: &str = env!("MODULE_FAULTY_RULE");
 }

@@ -3,7 +3,7 @@
 //! A compiler for `wasm32-unknown-unknown` produces a core module. A custom section describes its
 //! imports and exports in terms of the component model. For Rust, `wit-bindgen` writes this
 //! section. A module in another language may lack the section. Then this crate adds the section for
-//! Quorate's world `state-machine`, whose definition it contains.
+//! Quorate's world `state-machine`, or for that of commit rules, whose definitions it contains.
 
 use anyhow::{Context, Result, bail, ensure};
 use wit_component::{ComponentEncoder, StringEncoding};
@@ -20,9 +20,11 @@ pub const WIT: [(&str, &str); 7] = [
     ("types.wit", include_str!("../../../wit/types.wit")),
 ];
 
-/// The packages of the interface: their files, and their world. A module imports only the functions
-/// that it calls.
-const PACKAGES: [(&[(&str, &str)], &str); 6] = [
+/// The names and contents of a package's files, and its world.
+type Package = (&'static [(&'static str, &'static str)], &'static str);
+
+/// The packages of the interface. A module imports only the functions that it calls.
+const PACKAGES: [Package; 6] = [
     (&WIT, "state-machine"),
     (&[("cleanup.wit", include_str!("../../../wit/deps/documents/cleanup.wit"))], "imports"),
     (&[("requests.wit", include_str!("../../../wit/deps/session/requests.wit"))], "imports"),
@@ -31,6 +33,12 @@ const PACKAGES: [(&[(&str, &str)], &str); 6] = [
     (&[("rules.wit", include_str!("../../../wit/deps/rules/rules.wit"))], "imports"),
 ];
 
+/// The package of commit rules.
+const RULE: [(&str, &str); 1] = [("rule.wit", include_str!("../../../wit/deps/rule/rule.wit"))];
+
+/// The ids of a custom section and of the section of exports.
+const CUSTOM: u8 = 0;
+const EXPORTS: u8 = 7;
 /// The prefix of the custom sections that describe a core module's imports and exports.
 const TYPE_SECTION: &[u8] = b"component-type";
 /// The first eight bytes of a core module.
@@ -46,8 +54,8 @@ const COMPONENT: &[u8] = b"\0asm\x0d\0\x01\0";
 pub fn component(core: &[u8]) -> Result<Vec<u8>> {
     ensure!(!core.starts_with(COMPONENT), "the file is already a component");
     ensure!(core.starts_with(CORE), "the file is not a WebAssembly module");
+    let missing = missing_worlds(core)?;
     let mut core = core.to_vec();
-    let missing = if has_type_section(&core)? { &[] } else { &PACKAGES[..] };
     for (files, world) in missing {
         let mut resolve = Resolve::default();
         let mut sources = SourceMap::default();
@@ -65,14 +73,14 @@ pub fn component(core: &[u8]) -> Result<Vec<u8>> {
         .validate(true)
         .module(&core)
         .and_then(|mut encoder| encoder.encode())
-        .context("the imports and exports do not fit the interface of modules")
+        .context("the imports and exports do not fit the interface of modules or rules")
 }
 
-/// Returns whether the module has a section that describes its imports and exports. A section
-/// consists of an id, a length and its content. The content of a custom section (id 0) begins with
-/// its name.
-fn has_type_section(core: &[u8]) -> Result<bool> {
-    let mut rest = &core[CORE.len()..];
+/// Returns the packages whose worlds must be added to a module: none if it has a section that
+/// describes its imports and exports. A section consists of an id, a length and its content. The
+/// content of a custom section begins with its name.
+fn missing_worlds(core: &[u8]) -> Result<Vec<Package>> {
+    let (mut rest, mut exports) = (&core[CORE.len()..], &[][..]);
     while let Some((id, after)) = rest.split_first() {
         rest = after;
         let length = varint(&mut rest)?;
@@ -80,15 +88,22 @@ fn has_type_section(core: &[u8]) -> Result<bool> {
             bail!("the file is truncated")
         };
         rest = after;
-        if *id == 0 {
+        if *id == EXPORTS {
+            exports = content;
+        } else if *id == CUSTOM {
             let length = varint(&mut content)?;
             let name = content.get(..length).context("the file is truncated")?;
             if name.starts_with(TYPE_SECTION) {
-                return Ok(true);
+                return Ok(Vec::new());
             }
         }
     }
-    Ok(false)
+    let has = |name: &[u8]| exports.windows(name.len()).any(|part| part == name);
+    if !has(b"quorate:rule/judging@") {
+        return Ok(PACKAGES.to_vec());
+    }
+    let world = if has(b"quorate:rule/panics@") { "rule-with-panics" } else { "rule" };
+    Ok(vec![(&RULE[..], world)])
 }
 
 /// Reads an unsigned 32-bit LEB128 number.
@@ -157,6 +172,21 @@ mod tests {
              (func (param i32 i64 i32) (result i32)))";
         let error = format!("{:#}", component(&core(clock)).unwrap_err());
         assert!(error.contains("wasi_snapshot_preview1"), "{error}");
+    }
+
+    #[test]
+    fn a_rule_that_says_nothing_of_itself_is_of_the_world_of_rules() {
+        let text = "(module (memory (export \"memory\") 1)
+            (func (export \"cabi_realloc\") (param i32 i32 i32 i32) (result i32) i32.const 8)
+            (func (export \"quorate:rule/judging@0.2.2#describe\") (result i32) unreachable)
+            (func (export \"quorate:rule/judging@0.2.2#judge\") (param i32 i32 i32 i32)
+                (result i32) unreachable))";
+        let packed = component(&wat::parse_str(text).unwrap()).unwrap();
+        let decoded = wit_component::decode(&packed).unwrap();
+        let wit_component::DecodedWasm::Component(resolve, world) = decoded else { panic!() };
+        let world = &resolve.worlds[world];
+        let exports: Vec<_> = world.exports.keys().map(|key| resolve.name_world_key(key)).collect();
+        assert_eq!((world.imports.len(), exports), (0, vec!["quorate:rule/judging@0.2.2".into()]));
     }
 
     #[test]

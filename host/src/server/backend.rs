@@ -75,7 +75,8 @@ impl Services {
         documents: Documents,
     ) -> std::io::Result<Self> {
         let cluster = health.cluster().clone();
-        let evaluator = Arc::new(evaluator::Evaluator::start(cluster.environment().execution_mode)?);
+        let evaluator =
+            Arc::new(evaluator::Evaluator::start(cluster.environment().execution_mode)?);
         let barrier = barrier::Barrier::new(cluster.clone());
         let config = cluster.config().get();
         let engine_keys = EngineKeys::of_frontend(&config);

@@ -15,7 +15,9 @@ use quorate_wire::{
 use crate::session::diagnostics::shortened;
 use crate::session::execute::Ended;
 use crate::session::running::{Effect, Running};
-use crate::session::{Answer, Consistency, Request, Session, Sessions, Statement, StatementContext};
+use crate::session::{
+    Answer, Consistency, Request, Session, Sessions, Statement, StatementContext,
+};
 
 /// The beginning of a path that names a module.
 const MODULES: &str = "/modules/";
@@ -162,7 +164,11 @@ impl Session {
     }
 
     /// Chooses the module of a request, and returns the request as that module gets it.
-    async fn route(&mut self, request: &HttpRequest, running: &Running) -> Result<Vec<u8>, Failure> {
+    async fn route(
+        &mut self,
+        request: &HttpRequest,
+        running: &Running,
+    ) -> Result<Vec<u8>, Failure> {
         self.store("module", "".into());
         let Some((name, path)) = named(&request.path) else { return Ok(request.pack()) };
         let backend = self.sessions.backend();

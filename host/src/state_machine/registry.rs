@@ -224,6 +224,9 @@ impl Registry {
             accounts: Arc::new(Accounts::load(view)?),
         };
         modules.check_level(tables.level).map_err(crate::wasm::LoadError::Fault)?;
+        if wait == Wait::ForCompiler {
+            tables.prepare_rules(view, modules);
+        }
         tables.default = tables.load_place(view, None, modules, wait)?;
         for name in tables.module_names() {
             let place = tables.load_place(view, Some(name.as_str()), modules, wait)?;

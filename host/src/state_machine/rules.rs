@@ -12,8 +12,10 @@ use quorate_wire::{Codec, Description, Reader};
 
 use super::modules::Modules;
 use super::registry::{Installed, Registry, Wait};
-use super::{keys, rows};
-use crate::types::{Level, ModuleDigest, ModuleManifest, View, ViewError};
+use super::{MachineView, keys, rows};
+use crate::types::{
+    HostCommand, Level, ModuleCommand, ModuleDigest, ModuleManifest, View, ViewError,
+};
 use crate::wasm::{CompilePriority, Fault, Module, Overlay, RuleChange, RuleLookup, RuleUse};
 
 /// The tables about rules.
@@ -98,6 +100,30 @@ impl Registry {
         Some(Arc::new(Lookup { rules, modules, loader, level: self.level, wait }))
     }
 
+    /// Returns whether a command can change which rules are installed or acknowledged.
+    pub fn may_change_rules(&self, command: &HostCommand) -> bool {
+        self.level >= Level::FOURTH
+            && matches!(
+                command,
+                HostCommand::PutModuleChunk { .. }
+                    | HostCommand::InstallModule { .. }
+                    | HostCommand::AcknowledgeModule { .. }
+                    | HostCommand::ModuleCommand(ModuleCommand::Retire { .. })
+            )
+    }
+
+    /// Compiles the retained rules, so that the first commands after a start do not stall. A rule
+    /// that cannot be loaded stops only the entries that need it.
+    pub fn prepare_rules(&self, view: &dyn View, loader: &Modules) {
+        for (digest, _) in &self.rules.retained {
+            let Some(Installed { manifest, .. }) = self.modules.get(digest) else { continue };
+            let get = |key: &[u8]| view.get(key);
+            if let Err(error) = loader.load(manifest, self.level, CompilePriority::Normal, get) {
+                tracing::warn!("cannot load {}: {error}", self.module_name(*digest));
+            }
+        }
+    }
+
     /// Describes each rule that the name of `target` retains and that `target` cannot ask.
     pub fn lost_rules(&self, target: &Installed) -> Vec<String> {
         if self.rules.askers.contains(&target.manifest.digest) {
@@ -107,6 +133,13 @@ impl Registry {
             format!("{} is in use, and this version cannot run rules", self.module_name(rule))
         };
         self.rules.retained_by(&target.description.name).into_iter().map(lost).collect()
+    }
+}
+
+impl MachineView {
+    /// Returns the names of the modules that retain a rule.
+    pub fn users_of_rule(&self, rule: ModuleDigest) -> Vec<&str> {
+        self.registry().rules.users(rule).collect()
     }
 }
 

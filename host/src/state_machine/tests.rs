@@ -23,5 +23,6 @@ mod purge;
 mod ready;
 mod replay;
 mod requests;
+mod rules;
 pub mod support;
 mod views;

@@ -1,6 +1,8 @@
 //! Test helpers of this layer: views of the state, and a module written in WebAssembly text.
 #![allow(clippy::unwrap_used)]
 
+pub(crate) mod rules;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Bound;

@@ -8,3 +8,4 @@ mod interfaces;
 mod load;
 mod mutation;
 mod read;
+mod rules;

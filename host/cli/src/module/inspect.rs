@@ -92,6 +92,7 @@ impl Report {
         if let Some(description) = &self.description {
             fact("Name", description.name.clone());
             fact("Version", description.version.clone());
+            fact("Kind", kind(description).to_owned());
         }
         fact("Digest", self.digest.clone());
         fact("Size", format!("{} bytes", self.size_bytes));
@@ -101,7 +102,7 @@ impl Report {
         if let Some(Needs { level, release, interface }) = &self.needs {
             fact("Needs", format!("release {release} and level {level}, for {interface}"));
         }
-        if let Some(description) = &self.description {
+        if let Some(description) = self.description.as_ref().filter(|it| !it.is_rule()) {
             fact("Schema", description.schema.to_string());
             fact("MigratesFrom", schemas(&description.migrates_from));
             fact("Serves", schemas(&description.serves));
@@ -146,6 +147,7 @@ impl Report {
         json!({
             "name": description.map(|it| &it.name),
             "version": description.map(|it| &it.version),
+            "kind": description.map(kind),
             "digest": self.digest,
             "size_bytes": self.size_bytes,
             "interface": self.inspection.as_ref().and_then(|it| it.interface.as_ref()),
@@ -162,7 +164,7 @@ impl Report {
                 let one = statements.map(|one| json!({ "syntax": one.syntax, "writes": one.writes }));
                 one.collect::<Vec<_>>()
             }),
-            "limits": description.map(|it| {
+            "limits": description.filter(|it| !it.is_rule()).map(|it| {
                 json!({ "fuel": it.limits.fuel, "memory_bytes": it.limits.memory_bytes })
             }),
             "problems": self.problems,
@@ -185,7 +187,7 @@ fn unless_refused<T>(
         Err(refusal) => refusal,
     };
     let mut problem = refusal.to_string();
-    if let LoadError::Forbidden(names) = refusal
+    if let LoadError::Forbidden(names) | LoadError::RuleImports(names) = refusal
         && names.iter().any(|name| name.starts_with("wasi:"))
     {
         problem += " (modules cannot use WASI: build for wasm32-unknown-unknown)";
@@ -195,6 +197,10 @@ fn unless_refused<T>(
         problems.push(problem);
     }
     Ok(None)
+}
+
+fn kind(description: &Description) -> &'static str {
+    if description.is_rule() { "rule" } else { "module" }
 }
 
 fn columns(relation: &Relation) -> String {

@@ -2,7 +2,10 @@
 
 use anyhow::ensure;
 use quorate_sql::limits::TEXT_BYTES_MAX;
-use quorate_sql::{Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue, catalog_statement, host_statement, tokens};
+use quorate_sql::{
+    Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue,
+    catalog_statement, host_statement, tokens,
+};
 
 /// The marks that end a statement, and whether they ask for one line for each column.
 const ENDS: [(&str, bool); 3] = [(";", false), ("\\g", false), ("\\G", true)];

@@ -74,8 +74,9 @@ impl Services {
             }
         }
         let view = self.cluster.machine().view();
-        let mut described =
-            view.active_modules().filter(|it| silent.contains(&it.digest) || !asked.contains(&it.digest));
+        let mut described = view
+            .active_modules()
+            .filter(|it| silent.contains(&it.digest) || !asked.contains(&it.digest));
         if question.lists_databases() {
             let modules: Vec<_> = usable(&view, &context, described).collect();
             if modules.is_empty() {

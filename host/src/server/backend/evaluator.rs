@@ -95,19 +95,24 @@ impl Evaluator {
     ) -> std::io::Result<Self> {
         let threads = (count > 0).then(Arc::<Shared>::default);
         // If a thread cannot be created, dropping the evaluator ends the others.
-        let evaluator = Self { threads, long: AtomicU32::new(0), short, beside: Mutex::default(), pages: Pages::default() };
+        let evaluator = Self {
+            threads,
+            long: AtomicU32::new(0),
+            short,
+            beside: Mutex::default(),
+            pages: Pages::default(),
+        };
         let Some(shared) = &evaluator.threads else { return Ok(evaluator) };
         for _ in 0..count {
             let shared = Arc::clone(shared);
-            std::thread::Builder::new()
-                .name("evaluate".to_owned())
-                .stack_size(STACK_BYTES)
-                .spawn(move || {
+            std::thread::Builder::new().name("evaluate".to_owned()).stack_size(STACK_BYTES).spawn(
+                move || {
                     if let Some(niceness) = niceness {
                         lower_priority(niceness);
                     }
                     shared.run();
-                })?;
+                },
+            )?;
         }
         Ok(evaluator)
     }

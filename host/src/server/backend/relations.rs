@@ -21,8 +21,8 @@ use super::permission::check_module;
 use crate::cluster::Health;
 use crate::query::{HOST_DATABASE, Page, Relations};
 use crate::session::StatementContext;
-use crate::state_machine::{Active, MachineView};
 use crate::state_machine::privileges::require;
+use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, format_time};
 use crate::wasm::{ReadCall, ReadError};
 
@@ -135,8 +135,9 @@ impl Snapshot {
                 active.module.description().relations.iter().any(|it| is_wanted(&it.name))
             })
         };
-        with(&|own| own.matches(name))
-            .or_else(|| with(&|own| RelationName { name: name.name.clone(), ..own.clone() }.matches(name)))
+        with(&|own| own.matches(name)).or_else(|| {
+            with(&|own| RelationName { name: name.name.clone(), ..own.clone() }.matches(name))
+        })
     }
 
     /// Calls a module. One beside the default module waits for its turn.
@@ -186,7 +187,9 @@ impl Relations for Snapshot {
                 if owner.or(own).is_some_and(|it| it.digest == active.digest) {
                     return Err(refusal);
                 }
-            } else if let Some(found) = self.call(active, |call| active.module.relation(call, name))? {
+            } else if let Some(found) =
+                self.call(active, |call| active.module.relation(call, name))?
+            {
                 self.found.lock().push((found.name.clone(), active.clone()));
                 return Ok(Some(found));
             }

@@ -127,7 +127,8 @@ impl AuditEvent {
             ("Lsn", Field::Number(self.lsn)),
         ];
         let module = (!self.module.is_empty()).then_some(("Module", Field::Text(&self.module)));
-        let fields = fields.into_iter().chain(module).chain([("Stmt", Field::Text(&self.statement))]);
+        let fields =
+            fields.into_iter().chain(module).chain([("Stmt", Field::Text(&self.statement))]);
         let logger = match self.kind {
             AuditKind::Login => "connection",
             AuditKind::Statement => "query",

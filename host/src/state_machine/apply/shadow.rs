@@ -2,10 +2,11 @@
 //! commands that the log holds for the active module in its place.
 //!
 //! Activation and migration work as in the log, and commands and jobs run as in any entry. Changes
-//! of accounts are applied too, because modules see the roles of callers. Other commands of the
-//! host do not run, because a module cannot see their effects. Commands that the active module
-//! never ran, because they were repeated or made for another module, do not run here either.
+//! of accounts and installations are applied too, because modules see roles and rules. Other
+//! commands of the host do not run, because a module cannot see their effects. Commands that the
+//! active module never ran, because they were repeated or made for another module, do not run here.
 
+mod results;
 mod steps;
 mod stoppable;
 
@@ -26,7 +27,7 @@ use crate::state_machine::modules::{LoadError, Modules};
 use crate::state_machine::place::{Active, Place};
 use crate::state_machine::position::{Position, seed};
 use crate::state_machine::privileges::check_module;
-use crate::state_machine::registry::{Installed, Migration, Registry};
+use crate::state_machine::registry::{Installed, Migration, Registry, Wait};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
@@ -38,6 +39,7 @@ use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
     Runtime, Tracer,
 };
+pub use results::{ComparedOutcome, Migrated, Written};
 use steps::Steps;
 use stoppable::Stoppable;
 
@@ -76,59 +78,6 @@ pub enum ShadowEnd {
     State(#[from] StateError),
 }
 
-/// The size of writes to the module's store.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Written {
-    /// Keys that were written or removed.
-    pub keys: u64,
-    /// Keys among them whose value changed.
-    pub changed: u64,
-    /// Bytes of all written keys and values.
-    pub bytes: u64,
-}
-
-impl Written {
-    fn add(&mut self, more: Self) {
-        self.keys += more.keys;
-        self.changed += more.changed;
-        self.bytes += more.bytes;
-    }
-}
-
-/// A complete migration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Migrated {
-    /// The schema version before.
-    pub from: u32,
-    /// The schema version after.
-    pub to: u32,
-    /// True for a stepped migration, which runs between commands. False for a whole one, which runs
-    /// within the activation.
-    pub is_stepped: bool,
-    /// The number of calls of `migrate`.
-    pub steps: u64,
-    /// The total fuel of the migration. For a whole one, includes the check after it.
-    pub fuel: u64,
-    /// The size of all writes.
-    pub written: Written,
-}
-
-/// The outcomes of one command of the log, with the active module and with the tested one.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ComparedOutcome {
-    /// The LSN of the command.
-    pub lsn: Lsn,
-    /// The position of the command in its entry.
-    pub index: u32,
-    /// The payload of the command, which the active module made from the statement. Both modules
-    /// ran this payload.
-    pub payload: Bytes,
-    /// The outcome with the active module, from when the log was applied.
-    pub active: Outcome,
-    /// The outcome with the tested module.
-    pub tried: Outcome,
-}
-
 impl Shadow {
     /// Compiles the module in `file`, to test it on a copy of a state. `beside` chooses the place,
     /// and `active` is the module that is active there.
@@ -161,7 +110,7 @@ impl Shadow {
             level,
             purge: rows::find(&*view, &keys::PURGE)?,
             accounts: Arc::new(Accounts::load(&*view)?),
-            ..Registry::default()
+            ..Registry::load_for_rules(&*view, &modules)?
         };
         let name = &module.description().name;
         let beside = beside.then(|| name.clone());
@@ -335,6 +284,7 @@ impl Shadow {
                     caller,
                     seed: seed(self.cluster, lsn, index, &header.entropy),
                     accounts: CallAccounts::new(&self.registry.accounts),
+                    rules: self.registry.call_rules(Wait::ForCompiler),
                     history: None,
                 };
                 let payload = match &command.action {
@@ -356,10 +306,11 @@ impl Shadow {
                 let at = (lsn, context.time_us);
                 let (accounts, description) = (&self.registry.accounts, self.module.description());
                 let allowed = check_module(accounts, &context.caller, description);
-                let (tried, Effects { events, jobs: changes }) = match allowed {
+                let (tried, Effects { events, jobs: changes, rules }) = match allowed {
                     Ok(()) => run.apply(&mut overlay, context, &payload)?,
                     Err(refusal) => (Outcome::Refused(refusal), Effects::default()),
                 };
+                self.registry.rules.change(&mut overlay, &description.name, &rules);
                 if !changes.is_empty() {
                     jobs::change(self.registry.place_mut(place), &mut overlay, changes, at)?;
                 }
@@ -394,7 +345,7 @@ impl Shadow {
             (HostCommand::Beside { name, command: PlaceCommand::RunJob(id) }, Some(own)) => {
                 (name == own).then(|| HostCommand::RunJob(id.clone()))
             }
-            _ => None,
+            _ => self.registry.may_change_rules(command).then(|| command.clone()),
         }
     }
 
@@ -409,6 +360,7 @@ impl Shadow {
             schema: self.target.description.schema,
             caller: Caller::HOST,
             accounts: CallAccounts::new(&self.registry.accounts),
+            rules: self.registry.call_rules(Wait::ForCompiler),
             ..EntryContext::default()
         }
     }

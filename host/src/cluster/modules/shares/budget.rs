@@ -29,7 +29,12 @@ impl Budget {
     /// Creates a full budget. `total` is the work so far, which is not charged.
     pub fn new(rate: u64, total: u64) -> Self {
         let rate = i128::from(rate);
-        Self { rate, balance: earned(rate, SAVINGS_TIME), reserved: 0, seen: (Instant::now(), total) }
+        Self {
+            rate,
+            balance: earned(rate, SAVINGS_TIME),
+            reserved: 0,
+            seen: (Instant::now(), total),
+        }
     }
 
     /// Charges the work up to `total`. Returns the time after which to ask again, or `None` if a

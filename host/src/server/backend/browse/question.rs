@@ -41,7 +41,8 @@ impl Question {
     /// Parses a text of a session whose current database is `place`.
     pub fn of(text: &str, place: Option<&str>) -> Option<Self> {
         let start = text.trim_start();
-        let begins = |word: &&str| start.get(..word.len()).is_some_and(|it| it.eq_ignore_ascii_case(word));
+        let begins =
+            |word: &&str| start.get(..word.len()).is_some_and(|it| it.eq_ignore_ascii_case(word));
         if text.len() > TEXT_BYTES_MAX || !BEGINNINGS.iter().any(begins) {
             return None;
         }
@@ -93,15 +94,17 @@ impl Question {
     /// Answers the other statements. Returns `None` if the module lacks the database or the table.
     pub fn answer(&self, module: &Description) -> Option<Result<Reply, Failure>> {
         let database = self.database.as_deref()?;
-        let is_inside =
-            |it: &&Relation| self.is_in_catalog(it) && it.name.schema.eq_ignore_ascii_case(database);
+        let is_inside = |it: &&Relation| {
+            self.is_in_catalog(it) && it.name.schema.eq_ignore_ascii_case(database)
+        };
         let mut relations: Vec<_> = module.relations.iter().filter(is_inside).collect();
         relations.sort_by_key(|it| it.name.name.to_ascii_lowercase());
         let first = &relations.first()?.name;
         let (names, rows) = match &self.kind {
             Kind::Databases => return None,
             Kind::Use => {
-                let place = Place { catalog: first.catalog.as_deref(), database: Some(&first.schema) };
+                let place =
+                    Place { catalog: first.catalog.as_deref(), database: Some(&first.schema) };
                 return Some(Ok(Reply::done().with_session(SessionChange::Database(place.text()))));
             }
             Kind::Tables => {
@@ -133,9 +136,10 @@ impl Question {
             return Failure::of(errors::NO_DATABASE, "No database selected");
         };
         match &self.kind {
-            Kind::Columns(table, _) => {
-                Failure::of(errors::NO_SUCH_TABLE, format!("Table '{database}.{table}' doesn't exist"))
-            }
+            Kind::Columns(table, _) => Failure::of(
+                errors::NO_SUCH_TABLE,
+                format!("Table '{database}.{table}' doesn't exist"),
+            ),
             _ => Failure::of(errors::UNKNOWN_DATABASE, format!("Unknown database '{database}'")),
         }
     }
@@ -149,8 +153,14 @@ impl Question {
 
     fn row(&self, column: &RelationColumn, no_key: &str) -> Vec<Value> {
         let (name, data_type) = (column.name.as_str(), data_type(column.column_type).to_string());
-        let mut row =
-            vec![name.into(), data_type.into(), "YES".into(), no_key.into(), Value::Null, "".into()];
+        let mut row = vec![
+            name.into(),
+            data_type.into(),
+            "YES".into(),
+            no_key.into(),
+            Value::Null,
+            "".into(),
+        ];
         if self.is_full {
             row.insert(2, "".into());
             row.extend([Value::from(""), Value::from("")]);

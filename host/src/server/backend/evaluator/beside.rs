@@ -35,7 +35,11 @@ impl Evaluator {
     ///
     /// # Errors
     /// 1040 if the system cannot create the threads.
-    pub fn of(self: &Arc<Self>, view: &MachineView, active: Option<&Active>) -> Result<Arc<Self>, Failure> {
+    pub fn of(
+        self: &Arc<Self>,
+        view: &MachineView,
+        active: Option<&Active>,
+    ) -> Result<Arc<Self>, Failure> {
         let name = active.map(|active| active.module.description().name.as_str());
         let Some(name) = name.filter(|_| beside(view, name).is_some()) else {
             return Ok(Arc::clone(self));
@@ -94,7 +98,8 @@ mod tests {
 
     #[test]
     fn a_third_page_waits_until_its_deadline() {
-        let (evaluator, cancel) = (Evaluator::start(ExecutionMode::Thread).unwrap(), Cancel::default());
+        let (evaluator, cancel) =
+            (Evaluator::start(ExecutionMode::Thread).unwrap(), Cancel::default());
         let soon = Instant::now() + Duration::from_millis(20);
         let second = || evaluator.page(soon, &cancel, || evaluator.page(soon, &cancel, || Ok(())));
         assert!(matches!(evaluator.page(soon, &cancel, second), Err(ReadError::Deadline)));

@@ -62,8 +62,11 @@ fn migration<'a>(view: &'a MachineView, module: &ModuleStatus) -> Option<&'a Mig
     view.place(active(view, module)?.place()).migration.as_ref()
 }
 
-/// Returns in which place a module is active or scheduled.
+/// Returns in which place a module is active or scheduled, or that it is a rule.
 fn kind(view: &MachineView, module: &ModuleStatus) -> Option<&'static str> {
+    if module.description.is_rule() {
+        return Some("rule");
+    }
     let digest = module.manifest.digest;
     let (at, _) = view.places().find(|(_, place)| {
         place.digest() == Some(digest)
@@ -165,15 +168,19 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
         rows.add("RetiredAtLsn", lsn);
     }
     rows.add_some("Scheduled", scheduled(view, module).map(Scheduled::due));
-    rows.add("Schema", description.schema);
-    rows.add("MigratesFrom", schemas(&description.migrates_from));
-    rows.add("ServesAlso", schemas(&description.serves));
-    rows.add_some("Migration", migration(view, module).map(progress));
-    rows.add(
-        "FuelPerCommand",
-        active(view, module).map_or(description.limits, Active::limits).fuel,
-    );
-    rows.add("MemoryBytes", description.limits.memory_bytes);
+    if description.is_rule() {
+        rows.add("UsedBy", view.users_of_rule(module.manifest.digest).join(", "));
+    } else {
+        rows.add("Schema", description.schema);
+        rows.add("MigratesFrom", schemas(&description.migrates_from));
+        rows.add("ServesAlso", schemas(&description.serves));
+        rows.add_some("Migration", migration(view, module).map(progress));
+        rows.add(
+            "FuelPerCommand",
+            active(view, module).map_or(description.limits, Active::limits).fuel,
+        );
+        rows.add("MemoryBytes", description.limits.memory_bytes);
+    }
     rows.add_some("ShippedWith", release_of(view, module.manifest.digest));
     rows.add("Level", view.level());
     rows.add("EngineEpoch", view.level());
