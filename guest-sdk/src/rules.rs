@@ -13,7 +13,7 @@ use crate::store::{ReadStore, WriteStore};
 /// The maximum length of the text in a [`Verdict`], in bytes. The host cuts a longer one.
 pub const REASON_BYTES_MAX: usize = 2 << 10;
 
-/// What a rule says about a change. It is the same on every frontend.
+/// The answer of a rule about a change. It is the same on every frontend.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
     /// The rule has no objection.

@@ -9,9 +9,9 @@ use crate::json::{object, word};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Change {
-    /// What is done.
+    /// The operation.
     pub operation: Operation,
-    /// Whether the object is a table or a view.
+    /// The kind of the object: table or view.
     pub kind: Kind,
     /// The name of the user who makes the change.
     pub user: String,
@@ -45,7 +45,7 @@ object!(Change {
     "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
 });
 
-/// What a change does.
+/// The operation of a change.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Operation {

@@ -44,7 +44,7 @@ impl Request {
     }
 }
 
-/// What a commit rule says about a change.
+/// The answer of a commit rule about a change.
 #[derive(Debug, Clone, PartialEq, Eq, ComponentType, Lower)]
 #[component(variant)]
 pub enum Verdict {

@@ -28,7 +28,7 @@ pub trait RuleLookup: Debug + Send + Sync {
     fn load(&self, digest: ModuleDigest, state: &Overlay) -> Result<Arc<Module>, Fault>;
 }
 
-/// What a module wants to do with a rule.
+/// The purpose for which a module names a rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RuleUse {
     /// Run it.

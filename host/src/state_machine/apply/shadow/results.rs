@@ -1,4 +1,4 @@
-//! What a shadow run reports.
+//! The results of a shadow run.
 
 use bytes::Bytes;
 
