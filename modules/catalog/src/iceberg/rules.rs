@@ -1,114 +1,264 @@
 //! Commit rules: conditions that each change of a table or view must fulfil.
 //!
-//! A rule judges a change when it is applied, so no client can get round it. It is switched on by a
-//! property of a table, a namespace or a warehouse. The nearest one counts, so that `off` in a
-//! table makes an exception, which needs `ALTER` where the rule was set: see [`Switches`]. A commit
-//! that changes the property itself is judged by its old value.
+//! A rule judges a change when it is applied, so no client can get round it. There are two kinds:
 //!
-//! To add a rule, write a file like [`columns`] and add its constant to [`RULES`]. A rule must
-//! depend on the [`Case`] only, because every frontend must come to the same result. `CHECK MODULE`
-//! shows which commits of the past a new module would have refused.
+//! - A built-in rule is switched on by a property of a table, a namespace or a warehouse. The
+//!   nearest one counts, so that a weaker value in a table makes an exception, which needs `ALTER`
+//!   where the rule was set: see [`Switches`]. A commit that changes the property itself is judged
+//!   by its old value.
+//! - An installed component is named by one of the [`bindings`], and gets the change as `json`.
+//!
+//! To add a built-in rule, write a file like `columns` and add its constant to `RULES`. A rule must
+//! depend on the [`Case`] only, because every frontend must come to the same result.
+
+use quorate_guest::ReadStore;
 
 use super::metadata::Summary;
 use super::model::{Definition, Namespace, Object, Properties, Warehouse};
-use super::names::dotted;
 use super::refusal::{Reason, Refusal};
 
+mod append_only;
+pub mod bindings;
 mod columns;
+mod format;
+pub mod guards;
+mod json;
+mod judge;
 mod naming;
+mod no_drop;
+pub mod relation;
+mod required;
+pub mod statements;
 mod switches;
+pub mod trial;
 
+pub use judge::{Judge, Objection};
 pub use switches::Switches;
 
-/// All rules.
-const RULES: [Rule; 2] = [naming::RULE, columns::RULE];
+/// All built-in rules.
+const RULES: [Rule; 6] =
+    [naming::RULE, columns::RULE, append_only::RULE, no_drop::RULE, format::RULE, required::RULE];
 /// The beginning of the properties that switch rules on.
 pub const PREFIX: &str = "rule.";
 /// The value that switches a rule off.
 const OFF: &str = "off";
+/// The word before a value with which a rule only warns.
+const WARN: &str = "warn";
 
-/// A commit rule.
+/// A built-in rule.
 struct Rule {
     /// The property that switches the rule on.
     property: &'static str,
-    /// The value that does so.
-    on: &'static str,
-    /// True if the rule also holds where no property is set.
+    /// The values that do so.
+    values: Values,
+    /// True if a rule with one value also holds where no property is set.
     by_default: bool,
-    /// Returns the reason if the change breaks the rule.
-    check: fn(&Case<'_>) -> Result<(), String>,
+    /// True if the rule forbids drops.
+    is_guard: bool,
+    /// Returns the reason if the change breaks the rule with this value.
+    check: fn(&Case<'_>, &str) -> Result<(), String>,
 }
 
-/// A change that is judged.
+/// The values that switch a rule on.
+enum Values {
+    /// This word.
+    One(&'static str),
+    /// A parameter.
+    Many {
+        /// The valid values, for messages.
+        called: &'static str,
+        /// Returns whether a value is valid.
+        is_valid: fn(&str) -> bool,
+        /// Returns whether the first value allows something that the second one forbids.
+        is_weaker: fn(&str, &str) -> bool,
+    },
+}
+
+/// The setting of a rule that is on.
+#[derive(Clone, Copy)]
+struct Setting<'a> {
+    value: &'a str,
+    warns: bool,
+}
+
+/// The kind of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs, reason = "docs/commit-rules.md lists them")]
+pub enum Operation {
+    Create,
+    Commit,
+    Register,
+    Rename,
+    Drop,
+    Erase,
+    Recover,
+    Restore,
+    Check,
+}
+
+/// A change that is judged. It has at least one side.
 pub struct Case<'a> {
+    /// The state.
+    pub store: &'a dyn ReadStore,
+    /// The kind of the change.
+    pub operation: Operation,
     /// The warehouse.
     pub warehouse: &'a Warehouse,
-    /// The namespace in which the object is after the change, with the rules of its parents.
-    pub namespace: &'a Namespace,
-    /// The object, with the name that it has after the change.
+    /// The table or view, with the snapshots that it has before the change.
     pub object: &'a Object,
-    /// The definition before the change; `None` if the object is new.
-    pub before: Option<&'a Definition>,
-    /// The definition after the change.
-    pub after: &'a Definition,
-    /// The change of the metadata document; `None` if only the name changes.
+    /// The table or view before the change; `None` if it is new, recovered or checked.
+    pub before: Option<Side<'a>>,
+    /// The same after the change; `None` if it is dropped or erased.
+    pub after: Option<Side<'a>>,
+    /// The change of the metadata document; `None` if that stays.
     pub summary: Option<&'a Summary>,
+    /// True if the new document has another history.
+    pub is_replaced: bool,
 }
 
-impl Case<'_> {
-    /// Returns whether columns may have been added, dropped or renamed.
-    fn changes_columns(&self) -> bool {
-        self.summary.is_some_and(|summary| summary.columns.is_some())
+/// A table or view before or after a change.
+#[derive(Clone, Copy)]
+pub struct Side<'a> {
+    /// The levels of the namespace.
+    pub levels: &'a [String],
+    /// The name.
+    pub name: &'a str,
+    /// The version of the format.
+    pub format: u64,
+    /// The URL of the folder.
+    pub location: &'a str,
+    /// The columns and properties.
+    pub definition: &'a Definition,
+}
+
+impl<'a> Side<'a> {
+    /// Describes a table or view as its record has it.
+    pub fn of(levels: &'a [String], object: &'a Object, definition: &'a Definition) -> Self {
+        let Object { name, format, location, .. } = object;
+        Self { levels, name, format: *format, location, definition }
     }
 }
 
-/// Checks a change.
-///
-/// # Errors
-/// Fails if it breaks a rule. The message names rule and reason.
-pub fn check(case: &Case<'_>) -> Result<(), Refusal> {
-    let own = &case.before.unwrap_or(case.after).properties;
-    let properties = [own, &case.namespace.properties, &case.warehouse.properties];
-    for rule in RULES.iter().filter(|rule| rule.is_on(&properties)) {
-        if let Err(why) = (rule.check)(case) {
-            let name = dotted(&case.namespace.levels, Some(&case.object.name));
-            let Rule { property, on, .. } = rule;
-            let message =
-                format!("Commit rule {property}={on} forbids this change of {name}: {why}");
-            return Err(Refusal::new(Reason::Forbidden, message));
-        }
+impl<'a> Case<'a> {
+    /// Returns a case in which the document stays, and which has only the side that the operation
+    /// leaves or takes.
+    pub fn of(
+        store: &'a dyn ReadStore,
+        operation: Operation,
+        (warehouse, object): (&'a Warehouse, &'a Object),
+        side: Side<'a>,
+    ) -> Self {
+        let ends = matches!(operation, Operation::Drop | Operation::Erase);
+        let (before, after) = (ends.then_some(side), (!ends).then_some(side));
+        let (summary, is_replaced) = (None, false);
+        Self { store, operation, warehouse, object, before, after, summary, is_replaced }
     }
-    Ok(())
+
+    /// Returns the side whose name the change has.
+    pub fn named(&self) -> Side<'a> {
+        self.after.or(self.before).expect("a case has a side")
+    }
+
+    /// Returns the side whose properties switch rules on.
+    fn ruling(&self) -> Side<'a> {
+        self.before.unwrap_or_else(|| self.named())
+    }
+
+    /// Returns the side before the change, if the table or view stays in its namespace.
+    fn earlier_here(&self) -> Option<Side<'a>> {
+        self.before.filter(|before| before.levels == self.named().levels)
+    }
 }
 
-/// Returns whether columns must stay. `properties` are those of a table, its namespace and its
-/// warehouse.
-pub fn keeps_columns(properties: &[&Properties]) -> bool {
-    columns::RULE.is_on(properties)
+/// Returns the properties of all built-in rules.
+pub fn properties() -> impl Iterator<Item = &'static str> {
+    RULES.iter().map(|rule| rule.property)
+}
+
+/// Returns whether the columns of a table with these properties are judged.
+pub fn keeps_columns(switches: &Switches<'_>, own: &Properties) -> bool {
+    columns::RULE.setting(switches.value(own, columns::RULE.property)).is_some()
+}
+
+/// Returns the switches that are on among these properties, and whose rules this catalog lacks.
+pub fn unknown(properties: &Properties) -> impl Iterator<Item = (&String, &String)> {
+    switches_in(properties).filter(|(name, value)| Rule::find(name).is_none() && *value != OFF)
+}
+
+/// Returns the properties that are named like rules.
+fn switches_in(properties: &Properties) -> impl Iterator<Item = (&String, &String)> {
+    properties.range(PREFIX.to_owned()..).take_while(|(name, _)| name.starts_with(PREFIX))
 }
 
 impl Rule {
-    fn is_on(&self, properties: &[&Properties]) -> bool {
-        let value = properties.iter().find_map(|properties| properties.get(self.property));
-        value.map_or(self.by_default, |value| value == self.on)
+    fn find(property: &str) -> Option<&'static Self> {
+        RULES.iter().find(|rule| rule.property == property)
+    }
+
+    /// Returns what a value of the property means, or `None` if the rule is off.
+    fn setting<'v>(&self, text: Option<&'v str>) -> Option<Setting<'v>> {
+        let (value, warns) = match (text, &self.values) {
+            (None, Values::One(on)) if self.by_default => (*on, false),
+            (None | Some(OFF), _) => return None,
+            (Some(WARN), Values::One(on)) => (*on, true),
+            (Some(text), _) => match text.split_once(':') {
+                Some((WARN, value)) => (value, true),
+                _ => (text, false),
+            },
+        };
+        let is_valid = match self.values {
+            Values::One(on) => value == on,
+            Values::Many { is_valid, .. } => ![OFF, WARN].contains(&value) && is_valid(value),
+        };
+        is_valid.then_some(Setting { value, warns })
     }
 }
 
-/// Checks properties that a client sets.
+/// Returns whether the value `new` of a property allows something that `old` forbids.
+fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) -> bool {
+    let Some(rule) = Rule::find(property) else {
+        return new.is_none_or(|new| new == OFF) && old.is_some_and(|old| old != OFF);
+    };
+    let Some(old) = rule.setting(old) else { return false };
+    rule.setting(new).is_none_or(|new| match rule.values {
+        _ if new.warns && !old.warns => true,
+        Values::One(_) => false,
+        Values::Many { is_weaker, .. } => is_weaker(new.value, old.value),
+    })
+}
+
+/// Returns a namespace and those around it, the nearest first.
+fn lineage(store: &dyn ReadStore, inner: Option<Namespace>) -> Vec<Namespace> {
+    let parent = |one: &Namespace| {
+        (one.parent != one.warehouse).then(|| super::keys::NAMESPACES.get(store, &one.parent))?
+    };
+    std::iter::successors(inner, parent).collect()
+}
+
+/// Checks properties that a client sets. `off` is valid for any name, because another version of
+/// the catalog may have that rule.
 ///
 /// # Errors
-/// Fails if one has the name of a rule that does not exist, or a value that the rule does not know.
+/// Fails if one switches on a rule that does not exist, or has a value that the rule does not know.
 pub fn check_properties<'p>(
     properties: impl IntoIterator<Item = (&'p String, &'p String)>,
 ) -> Result<(), Refusal> {
     for (name, value) in properties {
-        if !name.starts_with(PREFIX) {
+        if !name.starts_with(PREFIX) || value == OFF {
             continue;
         }
-        let message = match RULES.iter().find(|rule| rule.property == name) {
-            Some(rule) if value == rule.on || value == OFF => continue,
-            Some(rule) => format!("Invalid value for {name}: {value}. Use {} or {OFF}", rule.on),
-            None => format!("Invalid property {name}: there is no such commit rule"),
+        let message = match Rule::find(name) {
+            Some(rule) if rule.setting(Some(value)).is_some() => continue,
+            Some(Rule { values: Values::One(on) | Values::Many { called: on, .. }, .. }) => {
+                format!(
+                    "Invalid value for {name}: {value}. Use {on} or {OFF}. With {WARN}: before \
+                     the value, the rule only warns"
+                )
+            }
+            None => {
+                let known = self::properties().collect::<Vec<_>>().join(", ");
+                format!("Invalid property {name}: there is no such commit rule. There are {known}")
+            }
         };
         return Err(Refusal::new(Reason::Argument, message));
     }

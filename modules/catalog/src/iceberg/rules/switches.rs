@@ -1,10 +1,11 @@
 //! The properties that switch rules on around a table or namespace, and the exceptions from them.
 
+use std::collections::BTreeSet;
+
 use quorate_guest::ReadStore;
 use quorate_sql::ObjectPrivilege;
 
-use super::{OFF, PREFIX, RULES};
-use crate::iceberg::keys::NAMESPACES;
+use super::{OFF, RULES, is_weaker, lineage, switches_in, unknown};
 use crate::iceberg::model::{Namespace, Properties, Warehouse};
 use crate::iceberg::names::dotted;
 use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
@@ -20,27 +21,41 @@ pub struct Switches<'a> {
 impl<'a> Switches<'a> {
     /// Reads the switches for something in a namespace, or directly in the warehouse.
     pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, inner: Option<Namespace>) -> Self {
-        let parent = |one: &Namespace| {
-            (one.parent != one.warehouse).then(|| NAMESPACES.get(store, &one.parent)).flatten()
-        };
-        Self { warehouse, namespaces: std::iter::successors(inner, parent).collect() }
+        Self { warehouse, namespaces: lineage(store, inner) }
     }
 
-    /// Returns the nearest namespace with the rules that it inherits among its properties.
-    pub fn inherited(&self) -> Option<Namespace> {
-        let (nearest, outer) = self.namespaces.split_first()?;
-        let mut nearest = nearest.clone();
-        let all = outer.iter().flat_map(|namespace| &namespace.properties);
-        for (name, value) in all.filter(|(name, _)| name.starts_with(PREFIX)) {
-            nearest.properties.entry(name.clone()).or_insert_with(|| value.clone());
-        }
-        Some(nearest)
+    /// Returns the ids of the namespaces and of the warehouse.
+    pub(super) fn ids(&self) -> impl Iterator<Item = u64> {
+        self.namespaces.iter().map(|one| one.id).chain([self.warehouse.id])
+    }
+
+    fn around(&self) -> impl Iterator<Item = &Properties> {
+        self.namespaces.iter().map(|one| &one.properties).chain([&self.warehouse.properties])
+    }
+
+    /// Returns the value of a property that counts for a table with its `own` properties.
+    pub(super) fn value<'s>(&'s self, own: &'s Properties, property: &str) -> Option<&'s str> {
+        [own].into_iter().chain(self.around()).find_map(|all| all.get(property)).map(String::as_str)
+    }
+
+    /// Returns the switches that count and are on, and whose rules this catalog lacks.
+    pub(super) fn unknown<'s>(&'s self, own: &'s Properties) -> BTreeSet<(&'s str, &'s str)> {
+        let all = [own].into_iter().chain(self.around()).flat_map(unknown);
+        let all = all.map(|(name, value)| (name.as_str(), value.as_str()));
+        all.filter(|(name, value)| self.value(own, name) == Some(value)).collect()
+    }
+
+    /// Returns whether a rule that forbids drops is on here.
+    pub(super) fn is_guarded(&self) -> bool {
+        let none = Properties::new();
+        let mut guards = RULES.iter().filter(|rule| rule.is_guard);
+        guards.any(|rule| rule.setting(self.value(&none, rule.property)).is_some())
     }
 
     /// Checks the change of the properties of a namespace.
     ///
     /// # Errors
-    /// Fails if they switch a rule off, and the caller lacks `ALTER` wherever that is on.
+    /// Fails if they weaken a rule, and the caller lacks `ALTER` wherever that is stricter.
     pub fn check_namespace(
         &self,
         access: &Access<'_>,
@@ -64,6 +79,25 @@ impl<'a> Switches<'a> {
         self.check(access, before, after, true)
     }
 
+    /// Checks that a table or view with its `own` properties may move from here to another place.
+    ///
+    /// # Errors
+    /// Fails if it could be dropped there and not here, unless the caller may make that exception.
+    pub fn check_departure(
+        &self,
+        access: &Access<'_>,
+        own: &Properties,
+        to: &Switches<'_>,
+    ) -> Result<(), Refusal> {
+        for rule in RULES.iter().filter(|rule| rule.is_guard) {
+            if !own.contains_key(rule.property) {
+                let new = to.value(own, rule.property).unwrap_or(OFF);
+                self.check_exception(access, rule.property, new)?;
+            }
+        }
+        Ok(())
+    }
+
     fn check(
         &self,
         access: &Access<'_>,
@@ -72,42 +106,62 @@ impl<'a> Switches<'a> {
         is_object: bool,
     ) -> Result<(), Refusal> {
         let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
-        for rule in &RULES {
-            let property = rule.property;
-            let (old, new) = (before.and_then(|old| old.get(property)), after.get(property));
+        let set = switches_in(after).map(|(name, _)| name.as_str());
+        for property in set.chain(super::properties().filter(|name| !after.contains_key(*name))) {
+            let old = before.and_then(|old| old.get(property)).map(String::as_str);
+            let new = after.get(property).map(String::as_str);
             if old == new {
                 continue;
             }
-            let given =
-                |start: &str| properties.get(&format!("{start}{property}")).filter(|_| is_object);
-            let check = |on: Securable, name: &str| {
-                access.check(ObjectPrivilege::Alter, on, name).map_err(|denied| {
-                    let why = format!("Commit rule {property} is set on {}", on.called(name));
-                    Refusal::new(Reason::Denied, format!("{why}. {}", denied.0))
-                })
+            let given = |start: &str| {
+                let value = properties.get(&format!("{start}{property}"));
+                value.filter(|_| is_object).map(String::as_str)
             };
             let forced = given(TABLE_OVERRIDE);
-            if forced.is_some_and(|forced| forced == rule.on) && new != forced {
-                check(Securable::catalog(*id), catalog)?;
+            if forced.is_some() && is_weaker(property, Some(new.unwrap_or(OFF)), forced) {
+                check_alter(access, property, Securable::catalog(*id), catalog)?;
             }
             let is_given = new == forced.or(given(TABLE_DEFAULT)) && before.is_none();
-            if new.is_none_or(|new| new != OFF) || is_given {
-                continue;
-            }
-            // The rule holds because of all places up to the nearest one that makes an exception.
-            let mut is_excepted = false;
-            for namespace in &self.namespaces {
-                let Some(value) = namespace.properties.get(property) else { continue };
-                is_excepted = value == OFF;
-                if is_excepted {
-                    break;
-                }
-                check(Securable::database(*id, namespace.id), &dotted(&namespace.levels, None))?;
-            }
-            if !is_excepted && rule.is_on(&[properties]) {
-                check(Securable::catalog(*id), catalog)?;
+            let is_tightened = old.is_some() && !is_weaker(property, new, old);
+            if let Some(new) = new.filter(|_| !is_given && !is_tightened) {
+                self.check_exception(access, property, new)?;
             }
         }
         Ok(())
     }
+
+    /// Checks that the caller may let a value count here. The rule holds because of all places up
+    /// to the nearest one that allows as much.
+    fn check_exception(
+        &self,
+        access: &Access<'_>,
+        property: &str,
+        new: &str,
+    ) -> Result<(), Refusal> {
+        let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
+        for namespace in &self.namespaces {
+            let Some(value) = namespace.properties.get(property) else { continue };
+            if !is_weaker(property, Some(new), Some(value)) {
+                return Ok(());
+            }
+            let on = Securable::database(*id, namespace.id);
+            check_alter(access, property, on, &dotted(&namespace.levels, None))?;
+        }
+        match is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
+            true => check_alter(access, property, Securable::catalog(*id), catalog),
+            false => Ok(()),
+        }
+    }
+}
+
+fn check_alter(
+    access: &Access<'_>,
+    property: &str,
+    on: Securable,
+    name: &str,
+) -> Result<(), Refusal> {
+    access.check(ObjectPrivilege::Alter, on, name).map_err(|denied| {
+        let why = format!("Commit rule {property} is set on {}", on.called(name));
+        Refusal::new(Reason::Denied, format!("{why}. {}", denied.0))
+    })
 }

@@ -1,0 +1,249 @@
+//! Lets commit rules judge the changes of a command, and changes their bindings.
+
+use quorate_guest::{Failure, Reply, WriteStore, errors};
+use quorate_sql::ObjectPrivilege;
+
+use super::{Change, Event};
+use crate::iceberg::changes;
+use crate::iceberg::keys::{self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
+use crate::iceberg::metadata::columns;
+use crate::iceberg::model::{Namespace, Object, Warehouse};
+use crate::iceberg::names::dotted;
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::removal;
+use crate::iceberg::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
+use crate::iceberg::rules::{Case, Judge, Operation, Side, Switches, guards};
+use crate::shared::grants::Securable;
+
+/// The number of warnings of one command.
+const WARNINGS_MAX: usize = 64;
+/// The number of tables, views and namespaces that are dropped at once where rules judge drops.
+const JUDGED_MAX: usize = 1000;
+/// The number of bindings on one object, and in one warehouse.
+const PLACE_BINDINGS_MAX: usize = 16;
+const WAREHOUSE_BINDINGS_MAX: usize = 1000;
+/// The size of the settings of a binding, in bytes.
+const SETTINGS_BYTES_MAX: usize = 8 << 10;
+
+/// What the rules have said about a command so far.
+#[derive(Default)]
+pub(super) struct Hearing {
+    judge: Judge,
+    warnings: Vec<Warning>,
+    /// True while the changes are those of a restore.
+    pub is_restore: bool,
+    /// True while they are those of maintenance, which no rule judges.
+    pub is_exempt: bool,
+}
+
+struct Warning {
+    on: Securable,
+    object: String,
+    rule: String,
+    message: String,
+}
+
+impl Hearing {
+    /// Forgets the warnings.
+    pub fn withdraw(&mut self) {
+        self.warnings.clear();
+    }
+}
+
+impl Change<'_> {
+    /// Judges a change. `switches` are those of the new place, and of the one that is left.
+    pub(super) fn hear(
+        &self,
+        case: &Case<'_>,
+        switches: (&Switches<'_>, Option<&Switches<'_>>),
+    ) -> Result<(), Refusal> {
+        let hearing = &mut *self.hearing.borrow_mut();
+        if hearing.is_exempt {
+            return Ok(());
+        }
+        for objection in hearing.judge.objections(self.context, case, switches) {
+            let message = objection.message(case);
+            if !objection.warns {
+                return Err(Refusal::new(Reason::Forbidden, message));
+            }
+            if hearing.warnings.len() < WARNINGS_MAX {
+                let (side, Warehouse { id, name, .. }) = (case.named(), case.warehouse);
+                let object = format!("{name}.{}", dotted(side.levels, Some(side.name)));
+                let on = case.object.securable(*id);
+                hearing.warnings.push(Warning { on, object, rule: objection.rule, message });
+            }
+        }
+        Ok(())
+    }
+
+    /// Judges a change that has one side. Returns the size of the columns.
+    pub(super) fn hear_of(
+        &self,
+        operation: Operation,
+        (warehouse, levels, object): (&Warehouse, &[String], &Object),
+        switches: &Switches<'_>,
+    ) -> Result<usize, Refusal> {
+        let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
+        let side = Side::of(levels, object, &definition);
+        self.hear(&Case::of(self.store, operation, (warehouse, object), side), (switches, None))?;
+        Ok(columns::bytes(&definition.columns))
+    }
+
+    /// Judges the drop of everything in a namespace, or in the whole warehouse.
+    pub(super) fn hear_of_content(
+        &self,
+        warehouse: &Warehouse,
+        top: Option<&Namespace>,
+    ) -> Result<(), Refusal> {
+        let levels = top.map_or(&[][..], |top| &top.levels);
+        let switches = Switches::of(self.store, warehouse, top.cloned());
+        if !guards::are_in(self.store, (warehouse.id, levels), &switches) {
+            return Ok(());
+        }
+        let (mut count, mut bytes) = (0, 0);
+        let mut spend = |more: usize| {
+            (count, bytes) = (count + 1, bytes + more);
+            if count <= JUDGED_MAX && (count == 1 || bytes <= columns::BYTES_MAX / 2) {
+                return Ok(());
+            }
+            let message = format!(
+                "Commit rules judge each drop here, so one statement drops at most {JUDGED_MAX} \
+                 tables, views and databases, and fewer if they are very wide. Drop a part of \
+                 them first, or end the rules"
+            );
+            Err(Refusal::new(Reason::Forbidden, message))
+        };
+        let mut places = vec![top.map_or(warehouse.id, |top| top.id)];
+        while let Some(id) = places.pop() {
+            for (_, child) in NAMESPACE_NAMES.scan_prefix(self.store, &(warehouse.id, id)) {
+                spend(0)?;
+                places.push(child);
+            }
+            let Some(namespace) = NAMESPACES.get(self.store, &id) else { continue };
+            let levels = namespace.levels.clone();
+            let switches = Switches::of(self.store, warehouse, Some(namespace));
+            for (_, entry) in OBJECT_NAMES.scan_prefix(self.store, &id) {
+                let Some(object) = OBJECTS.get(self.store, &entry.id) else { continue };
+                spend(self.hear_of(Operation::Drop, (warehouse, &levels, &object), &switches)?)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Judges the erasure of a table, which may be dropped, and so may its namespace.
+    pub(super) fn hear_of_erasure(&self, warehouse: &Warehouse, id: u64) -> Result<(), Refusal> {
+        let Some(found) = bindings::locate(self.store, warehouse.id, id) else { return Ok(()) };
+        let dropped = || removal::dropped(self.store, id).map(|(_, dropped)| dropped.object);
+        let Some(object) = OBJECTS.get(self.store, &id).or_else(dropped) else { return Ok(()) };
+        let levels = &found.levels;
+        let nearest = (1..=levels.len())
+            .rev()
+            .find_map(|depth| keys::namespace(self.store, warehouse.id, &levels[..depth]));
+        let switches = Switches::of(self.store, warehouse, nearest);
+        self.hear_of(Operation::Erase, (warehouse, levels, &object), &switches).map(drop)
+    }
+
+    /// Records the warnings of the rules, and adds them to the answer to a statement.
+    pub(super) fn warned(&mut self, mut reply: Reply, is_sql: bool) -> Reply {
+        for Warning { on, object, rule, message } in self.hearing.take().warnings {
+            let (action, rule) = ("rule warning", Some([rule.as_str(), message.as_str()]));
+            let who = (self.stamp, self.context.caller.name.as_str());
+            changes::tell(self.store, who, (on, object), &Event { action, rule, ..Event::default() });
+            if is_sql {
+                reply = reply.with_warning(errors::RULE_VIOLATED.number, message);
+            }
+        }
+        reply
+    }
+
+    /// Checks the privilege for the change of a binding, and applies it.
+    pub(super) fn bind(&mut self, name: String, edit: Edit) -> Result<(), Refusal> {
+        let (user, changed) = (self.context.caller.name.clone(), self.stamp);
+        let (action, mut binding) = match (edit, BINDINGS.get(self.store, &name)) {
+            (Edit::Create { .. }, Some(_)) => {
+                let message = format!("Commit rule '{name}' already exists");
+                return Err(Refusal::new(Reason::NamespaceExists, message));
+            }
+            (_, Some(old)) if bindings::locate(self.store, old.warehouse, old.place).is_none() => {
+                let message = "The database of the rule is being dropped. Try again in a moment";
+                return Err(Refusal::new(Reason::Busy, message));
+            }
+            (Edit::Create { rule, warehouse, place, settings, warns }, None) => {
+                self.check_bindings(warehouse, place)?;
+                let new = Binding { rule, warehouse, place, settings, warns, user, changed };
+                ("create commit rule", new)
+            }
+            (_, None) => {
+                let message = format!("Unknown commit rule '{name}'. See SHOW COMMIT RULES");
+                return Err(Refusal::new(Reason::NoWarehouse, message));
+            }
+            (Edit::Alter { rule, settings, warns }, Some(mut old)) => {
+                for (name, value) in settings {
+                    match value.is_empty() {
+                        true => old.settings.remove(&name),
+                        false => old.settings.insert(name, value),
+                    };
+                }
+                let (rule, warns) = (rule.unwrap_or(old.rule), warns.unwrap_or(old.warns));
+                ("alter commit rule", Binding { rule, warns, user, changed, ..old })
+            }
+            (Edit::Drop, Some(old)) => (DROP, old),
+        };
+        let gone = || Refusal::new(Reason::NoTable, "The object of the rule was dropped");
+        let found = bindings::locate(self.store, binding.warehouse, binding.place);
+        // A table that has lost its definition can no longer be recovered.
+        let found = found.filter(|it| !it.is_dropped || DEFINITIONS.contains(self.store, &binding.place));
+        let found = found.ok_or_else(gone)?;
+        self.access().check(ObjectPrivilege::Alter, found.on, &found.full_name())?;
+        let bytes: usize = binding.settings.iter().map(|(key, text)| key.len() + text.len()).sum();
+        if bytes > SETTINGS_BYTES_MAX {
+            let message = format!(
+                "The properties have {bytes} bytes, a commit rule can have {SETTINGS_BYTES_MAX}"
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        match action {
+            DROP => drop(BINDINGS.delete(self.store, &name)),
+            _ => BINDINGS.put(self.store, &name, &binding),
+        }
+        binding.rule.push_str(if binding.warns { " WARN" } else { "" });
+        let rule = Some([name.as_str(), &format!("USING {}", binding.rule)]);
+        let who = (self.stamp, self.context.caller.name.as_str());
+        let event = Event { action, rule, ..Event::default() };
+        changes::tell(self.store, who, (found.on, found.full_name()), &event);
+        Ok(())
+    }
+
+    /// Checks that a place can have another binding.
+    fn check_bindings(&self, warehouse: u64, place: u64) -> Result<(), Refusal> {
+        if BY_PLACE.keys(self.store, &(warehouse, place)).count() < PLACE_BINDINGS_MAX
+            && bindings::in_warehouse(self.store, warehouse).count() < WAREHOUSE_BINDINGS_MAX
+        {
+            return Ok(());
+        }
+        let message = format!(
+            "An object can have {PLACE_BINDINGS_MAX} commit rules, and a catalog \
+             {WAREHOUSE_BINDINGS_MAX} in all. Drop one first"
+        );
+        Err(Refusal::new(Reason::TooLarge, message))
+    }
+}
+
+/// Runs the `command` that changes the binding with this name, and tells the host which rules must
+/// stay installed. A draft cannot do that.
+pub(super) fn retaining(
+    store: &mut dyn WriteStore,
+    name: &String,
+    command: impl FnOnce(&mut dyn WriteStore) -> Result<Reply, Failure>,
+) -> Result<Reply, Failure> {
+    let old = BINDINGS.get(store, name).map(|binding| binding.rule);
+    let reply = command(store)?;
+    let new = BINDINGS.get(store, name).map(|binding| binding.rule);
+    if let Some(new) = new.as_ref().filter(|_| new != old) {
+        quorate_guest::rules::retain(store, new).map_err(|why| {
+            Failure::of(errors::OTHER, format!("Commit rule '{name}' cannot use {new}: {why}"))
+        })?;
+    }
+    old.iter().for_each(|old| bindings::release(store, old));
+    Ok(reply)
+}

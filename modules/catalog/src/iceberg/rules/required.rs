@@ -1,0 +1,39 @@
+//! The rule `rule.required-properties=a,b`: new tables and views have these properties, and keep
+//! them.
+
+use super::{Case, Rule, Side, Values};
+
+/// The length of the list, in characters. A summary cuts values at 256.
+const LIST_CHARS_MAX: usize = 250;
+
+pub(super) const RULE: Rule = Rule {
+    property: "rule.required-properties",
+    values: Values::Many {
+        called: "names with commas between them (at most 250 characters)",
+        is_valid: |list| {
+            list.chars().count() <= LIST_CHARS_MAX && names(list).all(|name| !name.is_empty())
+        },
+        is_weaker: |new, old| names(old).any(|name| names(new).all(|kept| kept != name)),
+    },
+    by_default: false,
+    is_guard: false,
+    check,
+};
+
+fn names(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim)
+}
+
+fn check(case: &Case<'_>, list: &str) -> Result<(), String> {
+    let Some(after) = case.after else { return Ok(()) };
+    let has = |side: Side<'_>, name: &str| {
+        side.definition.properties.get(name).is_some_and(|value| !value.trim().is_empty())
+    };
+    let is_due = |name: &&str| case.earlier_here().is_none_or(|before| has(before, name));
+    let missing: Vec<_> = names(list).filter(|name| !has(after, name)).filter(is_due).collect();
+    match missing[..] {
+        [] => Ok(()),
+        [name] => Err(format!("the property {name} is required")),
+        _ => Err(format!("the properties {} are required", missing.join(", "))),
+    }
+}
