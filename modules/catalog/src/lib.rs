@@ -60,7 +60,9 @@ const VERSION: &str = if cfg!(feature = "v2") {
     concat!(env!("CARGO_PKG_VERSION"), "+local")
 };
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 3;
+const SCHEMA: u32 = 4;
+/// The schema of the catalog 0.2.1. Its rows are the same, but it cannot check a spliced document.
+const THIRD_SCHEMA: u32 = 3;
 /// The schema of the catalog 0.2.0. Its rows are the same, but it knows no moments.
 const SECOND_SCHEMA: u32 = 2;
 /// The schema of the catalog 1.0.0, which has no index of the owners of folders.
@@ -82,8 +84,8 @@ impl Machine for Catalog {
             name: "catalog".to_owned(),
             version: VERSION.to_owned(),
             schema: SCHEMA,
-            migrates_from: vec![FIRST_SCHEMA, SECOND_SCHEMA],
-            serves: vec![FIRST_SCHEMA, SECOND_SCHEMA],
+            migrates_from: vec![FIRST_SCHEMA, SECOND_SCHEMA, THIRD_SCHEMA],
+            serves: vec![FIRST_SCHEMA, SECOND_SCHEMA, THIRD_SCHEMA],
             relations: route::relations::fixed(),
             statements: route::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
@@ -145,7 +147,7 @@ impl Machine for Catalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        if from_schema == SECOND_SCHEMA {
+        if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA) {
             return Ok(None);
         }
         if from_schema != FIRST_SCHEMA {

@@ -26,13 +26,16 @@ mod create;
 mod documents;
 mod expiry;
 mod given;
+mod load;
 mod metadata;
 mod register;
 mod restore;
+mod staging;
+mod transaction;
 
-pub use commit::SHOWN_BYTES_MAX;
 pub use documents::obsolete_documents;
 pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
+pub use load::SHOWN_BYTES_MAX;
 
 /// The maximum size of a metadata document, in bytes. It must fit several times into the memory of
 /// a call.

@@ -6,6 +6,7 @@ use quorate_guest::{Codec, DecodeError, Reader, Writer, codec};
 use super::expiry::Size;
 use super::heads::Earlier;
 use super::needs::Need;
+use super::outline::Outline;
 
 /// The facts about a change on which `apply` decides.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -30,12 +31,23 @@ pub struct Effects {
     pub earlier: Option<Box<Earlier>>,
     /// The facts about the new document of a table, for maintenance.
     pub size: Option<Size>,
+    /// The outline of the new document of a table, if it is large.
+    pub outline: Option<Outline>,
 }
 
-/// Version 2 adds the earlier values, 3 the size instead, and 4 both.
+impl Effects {
+    /// Returns whether a part is present that only version 5 has.
+    fn needs_fifth(&self) -> bool {
+        self.outline.is_some()
+    }
+}
+
+/// Version 2 adds the earlier values, 3 the size instead, and 4 both. In version 5, each optional
+/// part says itself whether it is present.
 impl Codec for Effects {
     fn encode(&self, out: &mut Writer) {
-        out.byte(1 + u8::from(self.earlier.is_some()) + 2 * u8::from(self.size.is_some()));
+        let older = 1 + u8::from(self.earlier.is_some()) + 2 * u8::from(self.size.is_some());
+        out.byte(if self.needs_fifth() { 5 } else { older });
         self.needs.encode(out);
         self.paths.encode(out);
         self.origin.encode(out);
@@ -44,15 +56,21 @@ impl Codec for Effects {
         self.is_repartitioned.encode(out);
         self.snapshots.encode(out);
         self.warnings.encode(out);
-        self.earlier.iter().for_each(|earlier| earlier.encode(out));
-        self.size.iter().for_each(|size| size.encode(out));
+        if !self.needs_fifth() {
+            self.earlier.iter().for_each(|earlier| earlier.encode(out));
+            self.size.iter().for_each(|size| size.encode(out));
+            return;
+        }
+        self.earlier.encode(out);
+        self.size.encode(out);
+        self.outline.encode(out);
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (has_earlier, has_size) = match input.byte()? {
-            version @ 1..=4 => (version % 2 == 0, version > 2),
-            unknown => return Err(DecodeError::Unknown(unknown)),
-        };
+        let version = input.byte()?;
+        if !(1..=5).contains(&version) {
+            return Err(DecodeError::Unknown(version));
+        }
         Ok(Self {
             needs: Codec::decode(input)?,
             paths: Codec::decode(input)?,
@@ -62,9 +80,22 @@ impl Codec for Effects {
             is_repartitioned: Codec::decode(input)?,
             snapshots: Codec::decode(input)?,
             warnings: Codec::decode(input)?,
-            earlier: has_earlier.then(|| Codec::decode(input)).transpose()?,
-            size: has_size.then(|| Codec::decode(input)).transpose()?,
+            earlier: optional(input, version, version % 2 == 0)?,
+            size: optional(input, version, version > 2)?,
+            outline: optional(input, version, false)?,
         })
+    }
+}
+
+/// Reads an optional part. Before version 5, `is_there` tells whether the version has it.
+fn optional<T: Codec>(
+    input: &mut Reader<'_>,
+    version: u8,
+    is_there: bool,
+) -> Result<Option<T>, DecodeError> {
+    match version {
+        5 => Codec::decode(input),
+        _ => is_there.then(|| T::decode(input)).transpose(),
     }
 }
 

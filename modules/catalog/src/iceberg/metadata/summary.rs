@@ -119,7 +119,7 @@ impl Summary {
     pub fn of_table(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Self> {
         let (added, removed) = snapshots(old.map_or(&[][..], |old| &old.snapshots), &new.snapshots);
         let from = added.len().saturating_sub(SNAPSHOTS_MAX);
-        let snapshots = new.snapshots.len() as u64;
+        let snapshots = new.snapshot_count();
         let mut summary = Self {
             format_version: new.format_version.into(),
             current: new.current_snapshot_id,

@@ -68,7 +68,13 @@ pub struct Table<'a> {
     pub(super) metadata_log: Vec<Json<'a>>,
     /// All other fields.
     pub(super) others: Vec<(String, Json<'a>)>,
+    /// The number of snapshots that a [thin](super::outline) table lacks. `None` in a whole one.
+    pub(super) cold_snapshots: Option<u64>,
 }
+
+/// The answer of a [thin](super::outline) table to a question that only the whole one can decide.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Cold;
 
 /// A schema, partition spec or sort order in a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -107,7 +113,24 @@ impl Table<'_> {
             snapshot_log: Vec::new(),
             metadata_log: Vec::new(),
             others: Vec::new(),
+            cold_snapshots: None,
         }
+    }
+
+    /// Returns the snapshot with this id, if the table has it.
+    ///
+    /// # Errors
+    /// Fails if the table is thin and the snapshot may be among the cold ones.
+    pub fn snapshot(&self, id: i64) -> Result<Option<&Snapshot<'_>>, Cold> {
+        match self.snapshots.iter().rev().find(|one| one.id == id) {
+            None if self.cold_snapshots.is_some_and(|count| count > 0) => Err(Cold),
+            found => Ok(found),
+        }
+    }
+
+    /// Returns the number of snapshots, with the cold ones.
+    pub fn snapshot_count(&self) -> u64 {
+        self.snapshots.len() as u64 + self.cold_snapshots.unwrap_or(0)
     }
 
     /// Returns the schema for new data.

@@ -1,36 +1,26 @@
-//! Commits: changes of existing tables and views, and the end of staged creations.
+//! Commits: changes of existing tables and views.
 
 use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
-use quorate_guest::{Evaluation, Reply};
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::create::{LOGGED_BYTES_MAX, staged_document};
-use super::given::given;
 use super::metadata::{Before, Metadata, effects};
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
-use crate::iceberg::command::{Action, Command, Swap, Target};
-use crate::iceberg::delegation::Keys;
+use crate::iceberg::command::{Action, Swap, Target};
 use crate::iceberg::keys::RECENT;
 use crate::iceberg::maintenance::settings::{self, SWITCH};
 use crate::iceberg::metadata::properties::deletes_old_documents;
-use crate::iceberg::metadata::{Commit, Identifier, Need, Origin, PropertyChange, Table, columns};
+use crate::iceberg::metadata::{Commit, Need, PropertyChange, Table};
 use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
-use crate::iceberg::outcome::LIFETIME_US;
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{answer, folders, keys, moments, owners};
+use crate::iceberg::{folders, keys, moments, owners};
 use crate::shared::grants::Securable;
 
-/// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
-/// for a request.
-const TABLES_MAX: usize = 128;
-/// The size of metadata that the module itself puts into an answer, in bytes.
-pub const SHOWN_BYTES_MAX: usize = 24 << 20;
 /// The privileges of which a caller needs one for any update.
 const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];
 
 /// The result of one commit.
-enum Step {
+pub(super) enum Step {
     /// The document must be read first.
     Read(String),
     /// The pointer changes to this document.
@@ -68,86 +58,6 @@ impl Scope<'_> {
         })
     }
 
-    /// Prepares commits to several tables, all or none. Returns `None` if they change nothing.
-    ///
-    /// # Errors
-    /// As [`commit`](Self::commit).
-    pub fn transaction(
-        &self,
-        warehouse: &str,
-        commits: &[(Identifier, Commit<'_>)],
-    ) -> Result<Option<Prepared>, Refusal> {
-        if commits.len() > TABLES_MAX {
-            let message = format!("A transaction can change at most {TABLES_MAX} tables");
-            return Err(Refusal::new(Reason::TooLarge, message));
-        }
-        let mut random = self.random();
-        let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut unchanged, mut refusal) = (Vec::new(), None);
-        let mut is_repeated = false;
-        for (table, commit) in commits {
-            let table = (warehouse, &table.namespace[..], table.name.as_str());
-            match self.step(Kind::Table, table, commit, &mut random, DELETIONS_MAX / commits.len())
-            {
-                Ok(Step::Read(location)) => missing.push(location),
-                Ok(Step::Unchanged(object)) => match self.check_load(&object) {
-                    Ok(()) => unchanged.push((object.id, object.version)),
-                    Err(why) => refusal = refusal.or(Some(why)),
-                },
-                // All tables of a transaction change together, so the others were changed too.
-                Ok(Step::Repeated(object)) if self.is_recent(&object, commit) => return Ok(None),
-                Ok(Step::Repeated(_)) => is_repeated = true,
-                Ok(Step::Swap(swap, document)) => {
-                    documents.push((swap.metadata.location.clone(), document));
-                    swaps.push(*swap);
-                }
-                Err(why) => refusal = refusal.or(Some(why)),
-            }
-        }
-        let lists = swaps.iter().filter_map(|swap| swap.summary.columns.as_deref());
-        if lists.map(columns::bytes).sum::<usize>() > columns::BYTES_MAX {
-            let message = "The tables of the transaction have too many columns; split it";
-            return Err(Refusal::new(Reason::TooLarge, message));
-        }
-        Ok(match (missing.is_empty(), refusal) {
-            (false, _) => Some(Prepared::Read(missing)),
-            (true, _) if is_repeated && swaps.iter().any(|swap| !swap.summary.added.is_empty()) => {
-                let message = "Only some tables of the transaction have its snapshots already";
-                return Err(Refusal::new(Reason::Argument, message));
-            }
-            (true, _) if is_repeated => None,
-            (true, Some(refusal)) => return Err(refusal),
-            (true, None) if swaps.is_empty() => None,
-            (true, None) => {
-                Some(Prepared::Write(documents, Action::Transaction { swaps, unchanged }))
-            }
-        })
-    }
-
-    /// Answers with the metadata of a table without the snapshots to which no branch or tag refers.
-    ///
-    /// # Errors
-    /// Fails if the document is gone or damaged.
-    pub fn without_history(
-        &self,
-        object: &Object,
-        keys: Option<&Keys>,
-    ) -> Result<Evaluation<Command>, Refusal> {
-        let location = &object.metadata.location;
-        let document = match self.metadata(&object.metadata)? {
-            Found::Content(document) => document,
-            Found::Missing => return Ok(Evaluation::Read(vec![location.clone()])),
-        };
-        let table = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
-        let metadata = String::from_utf8(table.without_history().to_json()?).unwrap_or_default();
-        if metadata.len() > SHOWN_BYTES_MAX {
-            return Ok(Evaluation::Reply(Reply::http(answer::loaded(object, keys))));
-        }
-        let etag = answer::etag(object, true);
-        let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
-        Ok(Evaluation::Reply(Reply::http(answer)))
-    }
-
     /// Returns whether the caller has any privilege with which a table or view can be changed.
     pub fn may_write(&self, on: Securable) -> bool {
         let access = self.access();
@@ -155,7 +65,7 @@ impl Scope<'_> {
     }
 
     /// Prepares one commit, after which the host deletes at most `deletions_max` old documents.
-    fn step(
+    pub(super) fn step(
         &self,
         kind: Kind,
         (warehouse, levels, name): (&str, &[String], &str),
@@ -312,50 +222,9 @@ impl Scope<'_> {
 
     /// Returns whether one of the last commits to a table or view was the same request of the same
     /// user.
-    fn is_recent(&self, object: &Object, commit: &Commit<'_>) -> bool {
+    pub(super) fn is_recent(&self, object: &Object, commit: &Commit<'_>) -> bool {
         let recent = RECENT.get(self.store, &object.id).unwrap_or_default();
         recent.requests.contains(&commit.fingerprint(self.context.caller.id))
-    }
-
-    /// Creates a table from the updates of a commit.
-    fn end_staging(
-        &self,
-        place: &Place,
-        name: &str,
-        commit: &Commit<'_>,
-        random: &mut Random,
-    ) -> Result<Step, Refusal> {
-        let existing = keys::object(self.store, place.namespace.id, name);
-        if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
-            // The creator may lack SELECT, so it gets the answer only for a while.
-            let is_young = self.context.time_us < object.created.time_us + LIFETIME_US;
-            let is_recent = self.is_recent(&object, commit);
-            return match is_recent || commit.assigns(&object.uuid) {
-                true if is_recent && is_young => Ok(Step::Repeated(Box::new(object))),
-                true => self.check_load(&object).map(|()| Step::Repeated(Box::new(object))),
-                false => {
-                    let full = place.full_name(name);
-                    let message = format!("Requirement failed: table already exists: {full}");
-                    Err(Refusal::new(Reason::Exists, message))
-                }
-            };
-        }
-        self.check_free(place, name)?;
-        let location = self.new_location(place, None, name, random)?;
-        let given = given(&place.warehouse);
-        let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
-        let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
-        let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
-        let (kind, namespace) = (Kind::Table, place.namespace.id);
-        let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
-        let (mut swap, document) =
-            Metadata::Table(table).swap(&place.warehouse, target, 0, Before::Nothing, random)?;
-        if is_long {
-            delete_after_command(self.store, &staged_document(&swap));
-        }
-        effects(&mut swap).origin = origin;
-        effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(Step::Swap(Box::new(swap), document))
     }
 
     /// Fails if a table or view has this name.

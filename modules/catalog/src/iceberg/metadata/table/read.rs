@@ -103,6 +103,7 @@ impl<'a> Table<'a> {
             snapshot_log: snapshot_log.into_iter().map(logged).collect::<Result<_>>()?,
             metadata_log: metadata_log.into_iter().map(Cow::Borrowed).collect(),
             others: object.others(&KNOWN),
+            cold_snapshots: None,
         })
     }
 }

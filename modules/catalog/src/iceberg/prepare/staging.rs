@@ -1,0 +1,59 @@
+//! The commit that ends a staged creation.
+
+use quorate_guest::documents::delete_after_command;
+
+use super::commit::Step;
+use super::create::{LOGGED_BYTES_MAX, staged_document};
+use super::given::given;
+use super::metadata::{Before, Metadata, effects};
+use super::{Place, Scope};
+use crate::iceberg::command::Target;
+use crate::iceberg::keys;
+use crate::iceberg::metadata::{Commit, Origin};
+use crate::iceberg::model::Kind;
+use crate::iceberg::outcome::LIFETIME_US;
+use crate::iceberg::random::Random;
+use crate::iceberg::refusal::{Reason, Refusal};
+
+impl Scope<'_> {
+    /// Creates a table from the updates of a commit.
+    pub(super) fn end_staging(
+        &self,
+        place: &Place,
+        name: &str,
+        commit: &Commit<'_>,
+        random: &mut Random,
+    ) -> Result<Step, Refusal> {
+        let existing = keys::object(self.store, place.namespace.id, name);
+        if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
+            // The creator may lack SELECT, so it gets the answer only for a while.
+            let is_young = self.context.time_us < object.created.time_us + LIFETIME_US;
+            let is_recent = self.is_recent(&object, commit);
+            return match is_recent || commit.assigns(&object.uuid) {
+                true if is_recent && is_young => Ok(Step::Repeated(Box::new(object))),
+                true => self.check_load(&object).map(|()| Step::Repeated(Box::new(object))),
+                false => {
+                    let full = place.full_name(name);
+                    let message = format!("Requirement failed: table already exists: {full}");
+                    Err(Refusal::new(Reason::Exists, message))
+                }
+            };
+        }
+        self.check_free(place, name)?;
+        let location = self.new_location(place, None, name, random)?;
+        let given = given(&place.warehouse);
+        let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
+        let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
+        let (kind, namespace) = (Kind::Table, place.namespace.id);
+        let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
+        let (mut swap, document) =
+            Metadata::Table(table).swap(&place.warehouse, target, 0, Before::Nothing, random)?;
+        if is_long {
+            delete_after_command(self.store, &staged_document(&swap));
+        }
+        effects(&mut swap).origin = origin;
+        effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
+        Ok(Step::Swap(Box::new(swap), document))
+    }
+}

@@ -1,0 +1,72 @@
+//! Commits to several tables, all or none.
+
+use quorate_guest::documents::DELETIONS_MAX;
+
+use super::commit::Step;
+use super::{Prepared, Scope};
+use crate::iceberg::command::Action;
+use crate::iceberg::metadata::{Commit, Identifier, columns};
+use crate::iceberg::model::Kind;
+use crate::iceberg::refusal::{Reason, Refusal};
+
+/// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
+/// for a request.
+const TABLES_MAX: usize = 128;
+
+impl Scope<'_> {
+    /// Prepares commits to several tables, all or none. Returns `None` if they change nothing.
+    ///
+    /// # Errors
+    /// As [`commit`](Self::commit).
+    pub fn transaction(
+        &self,
+        warehouse: &str,
+        commits: &[(Identifier, Commit<'_>)],
+    ) -> Result<Option<Prepared>, Refusal> {
+        if commits.len() > TABLES_MAX {
+            let message = format!("A transaction can change at most {TABLES_MAX} tables");
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        let mut random = self.random();
+        let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut unchanged, mut refusal) = (Vec::new(), None);
+        let mut is_repeated = false;
+        for (table, commit) in commits {
+            let table = (warehouse, &table.namespace[..], table.name.as_str());
+            match self.step(Kind::Table, table, commit, &mut random, DELETIONS_MAX / commits.len())
+            {
+                Ok(Step::Read(location)) => missing.push(location),
+                Ok(Step::Unchanged(object)) => match self.check_load(&object) {
+                    Ok(()) => unchanged.push((object.id, object.version)),
+                    Err(why) => refusal = refusal.or(Some(why)),
+                },
+                // All tables of a transaction change together, so the others were changed too.
+                Ok(Step::Repeated(object)) if self.is_recent(&object, commit) => return Ok(None),
+                Ok(Step::Repeated(_)) => is_repeated = true,
+                Ok(Step::Swap(swap, document)) => {
+                    documents.push((swap.metadata.location.clone(), document));
+                    swaps.push(*swap);
+                }
+                Err(why) => refusal = refusal.or(Some(why)),
+            }
+        }
+        let lists = swaps.iter().filter_map(|swap| swap.summary.columns.as_deref());
+        if lists.map(columns::bytes).sum::<usize>() > columns::BYTES_MAX {
+            let message = "The tables of the transaction have too many columns; split it";
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        Ok(match (missing.is_empty(), refusal) {
+            (false, _) => Some(Prepared::Read(missing)),
+            (true, _) if is_repeated && swaps.iter().any(|swap| !swap.summary.added.is_empty()) => {
+                let message = "Only some tables of the transaction have its snapshots already";
+                return Err(Refusal::new(Reason::Argument, message));
+            }
+            (true, _) if is_repeated => None,
+            (true, Some(refusal)) => return Err(refusal),
+            (true, None) if swaps.is_empty() => None,
+            (true, None) => {
+                Some(Prepared::Write(documents, Action::Transaction { swaps, unchanged }))
+            }
+        })
+    }
+}
