@@ -95,6 +95,7 @@ mod http;
 mod index;
 mod key;
 mod machine;
+pub mod parts;
 pub mod requests;
 mod result_set;
 pub mod rules;
@@ -106,6 +107,7 @@ pub mod testing;
 mod tokens;
 mod topic;
 pub mod trace;
+pub mod turns;
 
 pub use quorate_wire::*;
 

@@ -166,7 +166,7 @@ pub struct Document {
     pub content: Option<Vec<u8>>,
 }
 
-/// Documents to write, and what follows. At most 256 folders and documents, with 128 MiB together.
+/// Documents to write, and what follows. At most 256 folders and documents, with 512 MiB together.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Writing<C> {
     /// Folders that the module begins to use, as URLs. The host marks each with the id of the

@@ -12,12 +12,13 @@
 mod accounts;
 mod cleanup;
 mod documents;
+mod evaluate;
 mod golden;
 mod harness;
 mod memory;
 mod replay;
 mod requests;
-mod rules;
+mod round;
 
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,9 @@ pub use harness::Harness;
 pub use memory::{Event, MemoryStore};
 pub use replay::{Log, assert_same_digest};
 pub use requests::History;
+#[doc(hidden)]
+pub use round::Round;
+pub use round::{Asked, Copied, Given};
 
 /// Returns the value of [`Context::seed`](crate::Context::seed) on native targets. Splitmix64
 /// derives it from the LSN of the entry and the index of the command.

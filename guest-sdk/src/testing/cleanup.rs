@@ -7,6 +7,7 @@ use quorate_wire::Codec;
 
 use super::documents::MemoryDocuments;
 use super::requests::History;
+use super::round::{Asked, Given, Round};
 use crate::documents::{DELETIONS_MAX, LOCATION_BYTES_MAX};
 use crate::machine::{Evaluation, Then, Writing};
 use crate::requests::FOLLOW_UP_BYTES_MAX;
@@ -15,19 +16,33 @@ use crate::store::{Page, ReadStore};
 
 /// The store for one call of `evaluate` without a [`Harness`](super::Harness). It accepts
 /// [`delete_after_command`](crate::documents::delete_after_command), and the functions of
-/// [`requests`](crate::requests), which panic on other stores.
+/// [`requests`](crate::requests), [`parts`](crate::parts) and [`turns`](crate::turns), which panic
+/// on other stores.
 pub struct EvaluationStore<'a> {
     store: &'a dyn ReadStore,
     named: RefCell<Vec<String>>,
     follow_up: RefCell<Option<String>>,
     history: History,
+    round: Round<'a>,
 }
 
 impl<'a> EvaluationStore<'a> {
     /// Creates a store that reads `store`.
     pub fn new(store: &'a dyn ReadStore) -> Self {
-        let (named, follow_up, history) = Default::default();
-        Self { store, named, follow_up, history }
+        let (named, follow_up, history, round) = Default::default();
+        Self { store, named, follow_up, history, round }
+    }
+
+    /// Sets the documents and the turn of the request.
+    #[must_use]
+    pub fn with(mut self, given: Given<'a>) -> Self {
+        self.round.given = given;
+        self
+    }
+
+    /// Returns what the call has asked of the host so far.
+    pub fn asked(&self) -> Asked {
+        self.round.asked.borrow().clone()
     }
 
     /// Sets the generation and the positions that the call knows.
@@ -43,7 +58,8 @@ impl<'a> EvaluationStore<'a> {
 
     /// Returns the result of the call as the host takes it, and the documents that the host deletes
     /// if its command is applied.
-    pub fn finish<C>(self, evaluation: Evaluation<C>) -> (Evaluation<C>, Vec<String>) {
+    pub fn finish<C>(self, mut evaluation: Evaluation<C>) -> (Evaluation<C>, Vec<String>) {
+        self.round.fill(&mut evaluation);
         let mut named = self.named.into_inner();
         match evaluation {
             Evaluation::Command(command) if !named.is_empty() => {
@@ -80,8 +96,8 @@ impl ReadStore for EvaluationStore<'_> {
         named.push(location.to_owned());
     }
 
-    fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
-        self.store.native_judge(rule, change, settings)
+    fn native_round(&self) -> &Round<'_> {
+        &self.round
     }
 
     fn native_continue_with(&self, statement: &str) {
@@ -118,7 +134,7 @@ impl Cleanups {
     /// Deletes the documents of a command that was applied, if they are in claimed folders.
     pub fn run(&self, command: &impl Codec, documents: &mut MemoryDocuments) {
         for location in self.0.borrow_mut().remove(&command.pack()).unwrap_or_default() {
-            if documents.read(vec![location.clone()], &mut Vec::new()).is_ok() {
+            if documents.is_claimed(&location) {
                 documents.remove(&location);
             }
         }

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_wire::{Failure, errors};
 
 use crate::machine::Document;
+use crate::parts::{self, Reading};
 
 /// The maximum number of documents that one request can read, and that it can write at once.
 const DOCUMENTS_MAX: usize = 256;
 /// The maximum bytes of these documents.
-const DOCUMENT_BYTES_MAX: usize = 128 << 20;
+const DOCUMENT_BYTES_MAX: usize = 2 * parts::DOCUMENT_BYTES_MAX;
 
 /// The documents of a test, and the folders that the module has claimed.
 ///
@@ -48,27 +49,29 @@ impl MemoryDocuments {
         self.folders.insert(format!("{}/", folder.trim_end_matches('/')));
     }
 
-    fn is_claimed(&self, location: &str) -> bool {
+    pub(super) fn is_claimed(&self, location: &str) -> bool {
         self.folders.iter().any(|folder| location.starts_with(folder))
     }
 
-    /// Adds the wanted documents to those that the request has read.
+    /// Adds a document to those that the request has read, and returns it as the module gets it.
     pub(super) fn read(
         &self,
-        wanted: Vec<String>,
+        location: String,
+        how: Reading,
         documents: &mut Vec<Document>,
-    ) -> Result<(), Failure> {
-        for location in wanted {
-            if !self.is_claimed(&location) {
-                let message = format!("'{location}' is in no folder of this cluster");
-                return Err(Failure::of(errors::OTHER_OWNER, message));
-            }
-            let content = self.documents.get(&location).cloned();
-            documents.push(Document { location, content });
+    ) -> Result<Document, Failure> {
+        let is_claimed = self.is_claimed(&location);
+        if !is_claimed && how.optional_bytes_max.is_none() {
+            let message = format!("'{location}' is in no folder of this cluster");
+            return Err(Failure::of(errors::OTHER_OWNER, message));
         }
+        let bytes_max = how.optional_bytes_max.unwrap_or(u64::MAX);
+        let content = self.get(&location).filter(|all| is_claimed && all.len() as u64 <= bytes_max);
+        documents.push(Document { location: location.clone(), content: content.map(Vec::from) });
         let contents = documents.iter().map(|document| document.content.as_ref());
         check_limits(documents.len(), contents.map(|content| content.map_or(0, Vec::len)).sum());
-        Ok(())
+        let content = content.map(|all| if how.is_held { Vec::new() } else { all.to_vec() });
+        Ok(Document { location, content })
     }
 
     /// Claims folders and writes new documents.

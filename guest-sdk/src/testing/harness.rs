@@ -16,14 +16,11 @@ use super::documents::MemoryDocuments;
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
 use super::requests::History;
-use crate::machine::{Caller, Context, Evaluation, Machine, Request, Session, Then, Writing};
+use super::round::Copied;
+use crate::machine::{Caller, Context, Machine, Request, Session, Then, Writing};
 
 /// The maximum number of pages, steps or jobs in a row. More are considered an endless loop.
 pub(super) const PAGES_MAX: usize = 100_000;
-/// The maximum number of times that one request can ask for documents.
-const ROUNDS_MAX: usize = 8;
-/// The number of times that a request is evaluated again after a conflict.
-const CONFLICTS_MAX: usize = 32;
 /// Noon on 1 January 2026, in microseconds since 1970.
 pub(super) const NOON_US: u64 = 1_767_268_800_000_000;
 
@@ -61,8 +58,9 @@ pub struct Harness<M> {
     migrating: Option<(u32, Option<Vec<u8>>)>,
     pub(super) log: Log,
     /// The number of calls of `evaluate` so far. Each has another seed.
-    evaluations: Cell<u64>,
-    cleanups: Cleanups,
+    pub(super) evaluations: Cell<u64>,
+    pub(super) copied: Cell<Copied>,
+    pub(super) cleanups: Cleanups,
     machine: PhantomData<M>,
 }
 
@@ -93,6 +91,7 @@ impl<M: Machine> Harness<M> {
             migrating: None,
             log: Log::new(),
             evaluations: Cell::new(0),
+            copied: Cell::default(),
             cleanups: Cleanups::default(),
             machine: PhantomData,
         }
@@ -122,11 +121,7 @@ impl<M: Machine> Harness<M> {
     pub fn http(&mut self, request: &HttpRequest) -> HttpAnswer {
         let unpacked = HttpRequest::unpack(&request.pack());
         assert_eq!(unpacked.as_ref(), Ok(request), "the request must survive packing");
-        match self.request(Request::Http(request)) {
-            Ok(Reply { body: Body::Http(answer), .. }) => answer,
-            Ok(reply) => panic!("expected an HTTP answer, got {reply:?}"),
-            Err(failure) => M::http_failure(&failure),
-        }
+        Self::http_answer(self.request(Request::Http(request)))
     }
 
     /// Returns the body of an answer with its documents, as the client gets it. In place of keys it
@@ -150,25 +145,8 @@ impl<M: Machine> Harness<M> {
     }
 
     fn request(&mut self, request: Request<'_>) -> Result<Reply, Failure> {
-        let mut conflicts = 0;
-        let reply = loop {
-            let result = match self.evaluate(request)? {
-                Evaluation::Reply(reply) => Ok(packed(reply)),
-                Evaluation::Command(command) => self.apply(&command),
-                Evaluation::Listing(listing) => self.list(listing),
-                Evaluation::Read(_) => unreachable!("evaluate() reads all documents"),
-                Evaluation::Write(writing) => {
-                    let result = self.write(&writing);
-                    let conflict = result.as_ref().is_err_and(|why| errors::CONFLICT.is(why));
-                    if conflict && conflicts < CONFLICTS_MAX {
-                        conflicts += 1;
-                        continue;
-                    }
-                    result
-                }
-            };
-            break result?;
-        };
+        self.copied.take();
+        let reply = self.run(request, None, &[]).0?;
         for change in &reply.session {
             let SessionChange::Database(name) = change;
             self.session.database = Some(name.clone());
@@ -177,37 +155,12 @@ impl<M: Machine> Harness<M> {
     }
 
     /// Reads all rows of a listing, as the host does.
-    fn list(&self, listing: Listing) -> Result<Reply, Failure> {
+    pub(super) fn list(&self, listing: Listing) -> Result<Reply, Failure> {
         let unpacked = Listing::unpack(&listing.pack());
         assert_eq!(unpacked.as_ref(), Ok(&listing), "the listing must survive packing");
         assert!(!listing.columns.is_empty(), "a listing must have columns");
         let rows = self.pages(&listing.relation, listing.columns.len(), &[])?;
         Ok(packed(Reply::from(Body::Rows(listing.answer(rows)))))
-    }
-
-    /// Only evaluates a request, as a frontend does before it proposes a command. Reads the
-    /// documents that the machine asks for.
-    ///
-    /// # Errors
-    /// Returns the refusal of the machine.
-    pub fn evaluate(&self, request: Request<'_>) -> Result<Evaluation<M::Command>, Failure> {
-        let (mut documents, mut rounds) = (Vec::new(), 0);
-        loop {
-            let evaluations = self.evaluations.get() + 1;
-            self.evaluations.set(evaluations);
-            // Differs from the seeds of all commands.
-            let native_seed = Some(super::seed(evaluations, u32::MAX));
-            let context = Context { native_seed, ..self.context() };
-            let store = self.reading();
-            let evaluated = M::evaluate(&self.session, &context, &store, request, &documents);
-            self.follow_up.replace(store.follow_up().filter(|_| evaluated.is_ok()));
-            match evaluated? {
-                Evaluation::Read(wanted) => self.documents.read(wanted, &mut documents)?,
-                evaluation => return Ok(self.cleanups.note(store, evaluation)),
-            }
-            rounds += 1;
-            assert!(rounds <= ROUNDS_MAX, "documents were read {rounds} times");
-        }
     }
 
     /// Writes documents and applies the command that follows, or returns the reply that follows. To
@@ -430,7 +383,7 @@ impl<M: Machine> Harness<M> {
         assert_same_digest::<M>(&self.log)
     }
 
-    fn context(&self) -> Context {
+    pub(super) fn context(&self) -> Context {
         let (lsn, time_us, schema) = (self.lsn, self.time_us, self.schema);
         let (caller, native_accounts) = (self.caller.clone(), self.accounts.native());
         Context { lsn, time_us, schema, caller, native_accounts, ..Context::default() }

@@ -1,0 +1,172 @@
+//! Evaluates requests as a frontend does: in rounds, in turns, and again after a conflict.
+
+use std::collections::BTreeSet;
+
+use quorate_wire::{Body, Failure, HttpAnswer, HttpRequest, Reply, errors};
+
+use super::harness::{Harness, packed};
+use super::round::{Copied, Given};
+use crate::machine::{Context, Document, Evaluation, Machine, Request, Then};
+use crate::turns::WAITING_MAX;
+
+/// The maximum number of times that one request can ask for documents.
+const ROUNDS_MAX: usize = 8;
+/// The number of times that a request is evaluated again after a conflict.
+const CONFLICTS_MAX: usize = 32;
+
+/// The end of the rounds of one evaluation.
+enum Ended<C> {
+    /// The request needs the turn of this key.
+    Waits(Vec<u8>),
+    /// The result, and the indexes of the waiting requests that it serves.
+    Decided(Result<Evaluation<C>, Failure>, BTreeSet<usize>),
+}
+
+impl<M: Machine> Harness<M> {
+    /// Only evaluates a request, as a frontend does before it proposes a command. Reads the
+    /// documents that the machine asks for, and gives it its [turn](crate::turns) at once. Spliced
+    /// documents have their contents in the result.
+    ///
+    /// # Errors
+    /// Returns the refusal of the machine.
+    pub fn evaluate(&self, request: Request<'_>) -> Result<Evaluation<M::Command>, Failure> {
+        self.copied.take();
+        self.in_turn(request, &mut None, &[]).0
+    }
+
+    /// Returns what the last request has copied, in all calls of `evaluate`.
+    pub fn copied(&self) -> Copied {
+        self.copied.get()
+    }
+
+    /// Sends HTTP requests that arrive together, and returns their answers in the same order. Those
+    /// that need no [turn](crate::turns) run first. The others wait, and each sees those behind it.
+    ///
+    /// # Panics
+    /// Also panics if a reply is no HTTP answer.
+    pub fn http_together(&mut self, requests: &[HttpRequest]) -> Vec<HttpAnswer> {
+        let (mut answers, mut queue) = (vec![None; requests.len()], Vec::new());
+        for (index, request) in requests.iter().enumerate() {
+            match self.rounds(Request::Http(request), None, &[]) {
+                Ended::Waits(key) => queue.push((index, key)),
+                Ended::Decided(..) => answers[index] = Some(self.http(request)),
+            }
+        }
+        self.copied.take();
+        while !queue.is_empty() {
+            let (first, key) = queue.remove(0);
+            let behind = queue.iter().filter(|(_, other)| *other == key).take(WAITING_MAX);
+            let behind: Vec<usize> = behind.map(|(index, _)| *index).collect();
+            let waiting: Vec<_> = behind.iter().map(|index| requests[*index].clone()).collect();
+            let (result, served) = self.run(Request::Http(&requests[first]), Some(key), &waiting);
+            let answer = Self::http_answer(result);
+            for index in served.into_iter().map(|index| behind[index]).chain([first]) {
+                answers[index] = Some(answer.clone());
+            }
+            queue.retain(|(index, _)| answers[*index].is_none());
+        }
+        answers.into_iter().flatten().collect()
+    }
+
+    pub(super) fn http_answer(result: Result<Reply, Failure>) -> HttpAnswer {
+        match result {
+            Ok(Reply { body: Body::Http(answer), .. }) => answer,
+            Ok(reply) => panic!("expected an HTTP answer, got {reply:?}"),
+            Err(failure) => M::http_failure(&failure),
+        }
+    }
+
+    /// Runs a request to its end. Also returns which of the waiting requests share its answer.
+    pub(super) fn run(
+        &mut self,
+        request: Request<'_>,
+        mut turn: Option<Vec<u8>>,
+        mut waiting: &[HttpRequest],
+    ) -> (Result<Reply, Failure>, BTreeSet<usize>) {
+        let mut conflicts = 0;
+        loop {
+            let (evaluated, served) = self.in_turn(request, &mut turn, waiting);
+            let (result, may_repeat) = match evaluated {
+                Ok(Evaluation::Command(command)) => (self.apply(&command), false),
+                Ok(Evaluation::Write(writing)) if matches!(writing.then, Then::Command(_)) => {
+                    (self.write(&writing), conflicts < CONFLICTS_MAX)
+                }
+                Ok(Evaluation::Write(writing)) => return (self.write(&writing), BTreeSet::new()),
+                Ok(Evaluation::Reply(reply)) => return (Ok(packed(reply)), BTreeSet::new()),
+                Ok(Evaluation::Listing(listing)) => return (self.list(listing), BTreeSet::new()),
+                Ok(Evaluation::Read(_)) => unreachable!("the rounds read all documents"),
+                Err(failure) => return (Err(failure), BTreeSet::new()),
+            };
+            match &result {
+                Ok(_) => return (result, served),
+                Err(why) if errors::CONFLICT.is(why) && may_repeat => conflicts += 1,
+                Err(why) if !errors::CONFLICT.is(why) && !served.is_empty() => waiting = &[],
+                Err(_) => return (result, BTreeSet::new()),
+            }
+        }
+    }
+
+    /// Evaluates a request, and again from its beginning if it takes a turn.
+    fn in_turn(
+        &self,
+        request: Request<'_>,
+        turn: &mut Option<Vec<u8>>,
+        waiting: &[HttpRequest],
+    ) -> (Result<Evaluation<M::Command>, Failure>, BTreeSet<usize>) {
+        loop {
+            match self.rounds(request, turn.as_deref(), waiting) {
+                Ended::Waits(key) => *turn = Some(key),
+                Ended::Decided(result, served) => return (result, served),
+            }
+        }
+    }
+
+    fn rounds(
+        &self,
+        request: Request<'_>,
+        turn: Option<&[u8]>,
+        waiting: &[HttpRequest],
+    ) -> Ended<M::Command> {
+        // The documents as the host has them, and as the module gets them.
+        let (mut documents, mut passed) = (Vec::new(), Vec::<Document>::new());
+        for _ in 0..=ROUNDS_MAX {
+            let evaluations = self.evaluations.get() + 1;
+            self.evaluations.set(evaluations);
+            // Differs from the seeds of all commands.
+            let native_seed = Some(super::seed(evaluations, u32::MAX));
+            let context = Context { native_seed, ..self.context() };
+            let store = self.reading().with(Given { documents: &documents, turn, waiting });
+            let evaluated = M::evaluate(&self.session, &context, &store, request, &passed);
+            self.follow_up.replace(store.follow_up().filter(|_| evaluated.is_ok()));
+            let asked = store.asked();
+            self.count(asked.copied, &passed, evaluated.as_ref().ok());
+            let wanted = match (asked.turn, evaluated) {
+                (Some(key), _) => return Ended::Waits(key),
+                (None, Ok(Evaluation::Read(wanted))) => wanted,
+                (None, result) => {
+                    let result = result.map(|evaluation| self.cleanups.note(store, evaluation));
+                    return Ended::Decided(result, asked.served);
+                }
+            };
+            for location in wanted {
+                let how = asked.readings.get(&location).copied().unwrap_or_default();
+                match self.documents.read(location, how, &mut documents) {
+                    Ok(document) => passed.push(document),
+                    Err(failure) => return Ended::Decided(Err(failure), BTreeSet::new()),
+                }
+            }
+        }
+        panic!("documents were read more than {ROUNDS_MAX} times");
+    }
+
+    fn count(&self, more: Copied, passed: &[Document], result: Option<&Evaluation<M::Command>>) {
+        let Copied { mut bytes_in, mut bytes_out } = self.copied.get();
+        let contents = passed.iter().filter_map(|document| document.content.as_ref());
+        bytes_in += more.bytes_in + contents.map(Vec::len).sum::<usize>();
+        bytes_out += more.bytes_out;
+        if let Some(Evaluation::Write(writing)) = result {
+            bytes_out += writing.documents.iter().map(|(_, content)| content.len()).sum::<usize>();
+        }
+        self.copied.set(Copied { bytes_in, bytes_out });
+    }
+}
