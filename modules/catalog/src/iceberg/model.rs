@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
+use super::metadata::outline::Outline;
 use super::metadata::{Column, Extent, Size, SnapshotSummary, columns};
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
@@ -107,7 +108,7 @@ codec!(struct Entry { id, kind });
 pub struct Pointer {
     /// The URL of the document.
     pub location: String,
-    /// The [digest](super::digest::digest) of its content.
+    /// The [digest](super::metadata::outline::has_digest) of its content.
     pub digest: [u8; 16],
 }
 codec!(struct Pointer { location, digest });
@@ -175,15 +176,33 @@ pub struct Recent {
     pub snapshots: u64,
     /// The facts about the document of a table. Earlier releases did not record them.
     pub size: Option<Size>,
+    /// The outline of a large document. It counts only for a pointer with its digest.
+    pub outline: Option<Outline>,
 }
-versioned!(struct Recent {
-    2 = { requests, partitioned_us, snapshots, size },
-    was 1 = (Vec<u64>, u64, u64)
-});
 
-impl From<(Vec<u64>, u64, u64)> for Recent {
-    fn from((requests, partitioned_us, snapshots): (Vec<u64>, u64, u64)) -> Self {
-        Self { requests, partitioned_us, snapshots, size: None }
+/// Version 2 adds the size, and 3 an outline.
+impl Codec for Recent {
+    fn encode(&self, out: &mut Writer) {
+        out.byte(2 + u8::from(self.outline.is_some()));
+        self.requests.encode(out);
+        self.partitioned_us.encode(out);
+        self.snapshots.encode(out);
+        self.size.encode(out);
+        self.outline.iter().for_each(|outline| outline.encode(out));
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let version = input.byte()?;
+        if !(1..=3).contains(&version) {
+            return Err(DecodeError::Unknown(version));
+        }
+        Ok(Self {
+            requests: Codec::decode(input)?,
+            partitioned_us: Codec::decode(input)?,
+            snapshots: Codec::decode(input)?,
+            size: if version > 1 { Codec::decode(input)? } else { None },
+            outline: (version > 2).then(|| Codec::decode(input)).transpose()?,
+        })
     }
 }
 

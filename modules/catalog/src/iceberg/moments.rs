@@ -36,7 +36,7 @@ pub mod undo;
 
 pub use past::{Changed, Past, changed};
 pub use resolve::{Moment, is_kept, resolve};
-pub use tables::{held_until, keep, needed, newest, record_commit, table_at};
+pub use tables::{held_until, keep, may_remove, needed, newest, record_commit, table_at};
 pub use undo::Recorder;
 
 /// The property of a catalog with the time for which it keeps all moments.

@@ -9,8 +9,8 @@ use quorate_guest::{Codec, Context, Document, Evaluation, ReadStore, Reply, Then
 use quorate_sql::ObjectPrivilege;
 
 use super::command::{Action, Client, Command, Target};
-use super::digest::digest;
 use super::keys::{self, NAMESPACES, WAREHOUSES};
+use super::metadata::outline::has_digest;
 use super::metadata::plain;
 use super::model::{Kind, Namespace, Object, Pointer, Warehouse};
 use super::names::dotted;
@@ -30,6 +30,7 @@ mod load;
 mod metadata;
 mod register;
 mod restore;
+mod source;
 mod staging;
 mod transaction;
 
@@ -37,9 +38,9 @@ pub use documents::obsolete_documents;
 pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 pub use load::SHOWN_BYTES_MAX;
 
-/// The maximum size of a metadata document, in bytes. It must fit several times into the memory of
-/// a call.
-pub const DOCUMENT_BYTES_MAX: usize = 64 << 20;
+/// The maximum size of a metadata document, in bytes. The old and the new one must fit into the
+/// memory of a call.
+pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 /// The maximum size of a command, of its answer, of its events and of each value that it stores, in
 /// bytes. The host accepts 1 MiB of each.
 const COMMAND_BYTES_MAX: usize = 900_000;
@@ -208,12 +209,15 @@ impl<'a> Scope<'a> {
     ) -> Result<Found<'a>, Refusal> {
         let read = self.documents.iter().find(|document| document.location == *location);
         let Some(document) = read else { return Ok(Found::Missing) };
-        let Some(content) = &document.content else { return Err(no_file(location)) };
-        if digest(content) != *wanted {
+        let Some(content) = self.bytes_of(document) else { return Err(no_file(location)) };
+        if !has_digest(&content, wanted) {
             let message = format!("The metadata file was changed by another program: {location}");
             return Err(Refusal::new(Reason::Damaged, message));
         }
-        Ok(Found::Content(plain(content, DOCUMENT_BYTES_MAX)?))
+        if let Cow::Owned(json) = plain(&content, DOCUMENT_BYTES_MAX)? {
+            return Ok(Found::Content(Cow::Owned(json)));
+        }
+        Ok(Found::Content(content))
     }
 
     /// Returns a prepared request as an evaluation. Answers with `unchanged` if nothing changes.
@@ -249,7 +253,7 @@ impl<'a> Scope<'a> {
         &self,
         client: Client,
         action: Action,
-        documents: Vec<(String, Vec<u8>)>,
+        mut documents: Vec<(String, Vec<u8>)>,
     ) -> Result<Evaluation<Command>, Refusal> {
         let claims = match &action {
             Action::CreateWarehouse { location, .. } => vec![location.clone()],
@@ -272,6 +276,7 @@ impl<'a> Scope<'a> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        self.hand_over(&mut documents);
         Ok(Evaluation::Write(Writing { claims, owned, documents, then: Then::Command(command) }))
     }
 

@@ -21,7 +21,7 @@ use quorate_guest::{Document, Evaluation, Failure, ReadStore, errors};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::Command;
-use super::digest::digest;
+use super::metadata::outline::has_digest;
 use super::model::{Definition, Kind, Namespace, Object, Pointer, Warehouse};
 use super::moments::shown::{Shown, read_only};
 use super::prepare::DOCUMENT_BYTES_MAX;
@@ -152,7 +152,7 @@ impl<'a> Lake<'a> {
         let (kind, pointer) = (object.kind.name(), self.source(object));
         let content = match self.document(&pointer.location)?.content.as_deref() {
             None => Err("gone"),
-            Some(content) if digest(content) != pointer.digest => Err("damaged"),
+            Some(content) if !has_digest(content, &pointer.digest) => Err("damaged"),
             Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
         };
         let message =

@@ -148,6 +148,7 @@ impl Change<'_> {
         let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
         recent.snapshots = effects.snapshots;
         recent.size.clone_from(&effects.size);
+        recent.outline.clone_from(&effects.outline);
         recent.requests.extend(effects.request);
         recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
         if effects.is_repartitioned || is_replaced {

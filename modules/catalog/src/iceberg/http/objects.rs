@@ -127,7 +127,7 @@ impl Call<'_> {
         if self.scope.documents.is_empty() {
             match self.object(kind) {
                 Ok(object) if self.scope.may_write(object.securable(self.warehouse_id()?)) => {
-                    return Ok(Evaluation::Read(vec![object.metadata.location]));
+                    return Ok(Evaluation::Read(vec![self.scope.to_read(&object)]));
                 }
                 Err(why) if why.reason == Reason::Denied && self.place_to_create(kind).is_err() => {
                     return Err(why);

@@ -150,8 +150,9 @@ fn expire(
     order: &Order,
     step: impl FnOnce(Round) -> Step,
 ) -> Evaluated {
-    match prepare::Scope::of(scope).expire(place, object, order)? {
-        None => Ok(Evaluation::Read(vec![object.metadata.location.clone()])),
+    let prepare = prepare::Scope::of(scope);
+    match prepare.expire(place, object, order)? {
+        None => Ok(Evaluation::Read(vec![prepare.to_read(object)])),
         Some((round, documents)) => log(scope, step(round), documents),
     }
 }

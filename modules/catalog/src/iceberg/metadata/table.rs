@@ -15,6 +15,7 @@ mod write;
 
 pub(super) use check::find;
 pub(super) use read::{FORMAT_VERSION_MAX, UNPARTITIONED, UNSORTED, without_slash};
+pub(super) use write::Items;
 
 /// The metadata document of a table. Parts that the catalog does not interpret are slices of the
 /// text from which they were read, so a change copies them as they are.
@@ -126,6 +127,11 @@ impl Table<'_> {
             None if self.cold_snapshots.is_some_and(|count| count > 0) => Err(Cold),
             found => Ok(found),
         }
+    }
+
+    /// Returns whether the table may lack cold items.
+    pub fn is_thin(&self) -> bool {
+        self.cold_snapshots.is_some()
     }
 
     /// Returns the number of snapshots, with the cold ones.

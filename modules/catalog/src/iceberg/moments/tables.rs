@@ -90,10 +90,7 @@ pub fn keep<'a>(
 ) -> Result<Option<Box<Earlier>>, Refusal> {
     new.check_reserved(old)?;
     let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
-    let may_release = old.holds().next().is_some()
-        && (object.version.is_multiple_of(HOLD_COMMITS)
-            || journal.as_ref().is_none_or(|journal| object.changed.lsn <= journal.version));
-    let removes = may_release || journal.is_some() && new.lacks_parts_of(old);
+    let removes = removes(journal.as_ref(), object, old, new);
     if removes {
         new.keep(old, &needed(store, (warehouse, object), old, 0))?;
     }
@@ -102,6 +99,24 @@ pub fn keep<'a>(
         let allowed_by = removes.then_some(journal.version);
         Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })
     }))
+}
+
+/// Returns whether [`keep`] looks at the whole history of a table, because the commit may remove
+/// something that moments need, or a hold may end.
+pub fn may_remove(
+    store: &dyn ReadStore,
+    (warehouse, object): (u64, &Object),
+    old: &Table<'_>,
+    new: &Table<'_>,
+) -> bool {
+    removes(JOURNALS.get(store, &warehouse).filter(Journal::is_on).as_ref(), object, old, new)
+}
+
+fn removes(journal: Option<&Journal>, object: &Object, old: &Table<'_>, new: &Table<'_>) -> bool {
+    let may_release = old.holds().next().is_some()
+        && (object.version.is_multiple_of(HOLD_COMMITS)
+            || journal.is_none_or(|journal| object.changed.lsn <= journal.version));
+    may_release || journal.is_some() && new.lacks_parts_of(old)
 }
 
 /// Stores the earlier values of a commit to a table as undo rows.

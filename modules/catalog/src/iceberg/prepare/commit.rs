@@ -3,11 +3,13 @@
 use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::metadata::{Before, Metadata, effects};
+use super::metadata::{Metadata, effects};
+use super::source::Source;
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
-use crate::iceberg::command::{Action, Swap, Target};
+use crate::iceberg::command::{Action, Swap};
 use crate::iceberg::keys::RECENT;
 use crate::iceberg::maintenance::settings::{self, SWITCH};
+use crate::iceberg::metadata::outline::Wanted;
 use crate::iceberg::metadata::properties::deletes_old_documents;
 use crate::iceberg::metadata::{Commit, Need, PropertyChange, Table};
 use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
@@ -23,7 +25,7 @@ const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];
 pub(super) enum Step {
     /// The document must be read first.
     Read(String),
-    /// The pointer changes to this document.
+    /// The pointer changes to this document. It is empty if the host splices it.
     Swap(Box<Swap>, Vec<u8>),
     /// The commit changes nothing.
     Unchanged(Box<Object>),
@@ -31,6 +33,16 @@ pub(super) enum Step {
     /// again if the answer was lost. After a 409 the client would delete files that the table
     /// needs.
     Repeated(Box<Object>),
+}
+
+/// A commit to an existing table or view.
+#[derive(Clone, Copy)]
+struct Asked<'r, 'm> {
+    warehouse: &'r Warehouse,
+    object: &'r Object,
+    commit: &'r Commit<'m>,
+    /// The number of old documents that the host may delete after it.
+    deletions_max: usize,
 }
 
 impl Scope<'_> {
@@ -90,45 +102,87 @@ impl Scope<'_> {
         if commit.adds_snapshots() && self.is_recent(&object, commit) {
             return Ok(Step::Repeated(Box::new(object)));
         }
+        let asked = Asked { warehouse: &warehouse, object: &object, commit, deletions_max };
+        if let Some(step) = self.thinly(asked, random)? {
+            return Ok(step);
+        }
         let document = match self.metadata(&object.metadata)? {
             Found::Content(document) => document,
-            Found::Missing => return Ok(Step::Read(object.metadata.location)),
+            Found::Missing => return Ok(Step::Read(self.to_read(&object))),
         };
-        let old = Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
-        let (mut new, needs) = match self.change(&object, on, &old, commit) {
-            Ok(Some(changed)) => changed,
-            Ok(None) if !self.is_recent(&object, commit) => {
-                return Ok(Step::Unchanged(Box::new(object)));
+        let metadata = &Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
+        let outline = self.outlined(&object).map(|(outline, _)| outline);
+        let source = Source { metadata, outline: outline.as_ref(), thin: None };
+        Ok(self.attempt(asked, &source, random)?.expect("whole metadata decides each commit"))
+    }
+
+    /// Prepares a commit without the cold items of the table, and if need be with its recent
+    /// snapshots. Returns `None` if only the whole document can decide it.
+    fn thinly(&self, asked: Asked<'_, '_>, random: &mut Random) -> Result<Option<Step>, Refusal> {
+        let Asked { object, commit, .. } = asked;
+        let outlined = self.outlined(object).filter(|_| !self.is_recent(object, commit));
+        let Some((outline, held)) = outlined else { return Ok(None) };
+        let wanted = outline.wanted_by(commit);
+        for recent in [false, true] {
+            let Some(thin) = outline.thin(&held, Wanted { recent, ..wanted }) else { break };
+            let Some(table) = thin.table() else { break };
+            let is_outdated = commit.check_requirements(&table).is_err();
+            let (metadata, thin) = (&Metadata::Table(table), Some((&thin, &held)));
+            let source = Source { metadata, outline: Some(&outline), thin };
+            if !source.decides(commit) {
+                break;
             }
-            Err(why) if !self.is_repetition(&object, &old, commit, &why) => return Err(why),
-            _ => return Ok(Step::Repeated(Box::new(object))),
+            match self.attempt(asked, &source, random) {
+                Ok(None) => {}
+                Err(_) if !is_outdated => break,
+                decided => return decided,
+            }
+        }
+        Ok(None)
+    }
+
+    /// Applies a commit. Returns `None` if the source is thin and lacks something that it needs.
+    /// Only an attempt that succeeds may ask anything of the host.
+    fn attempt<'m>(
+        &self,
+        Asked { warehouse, object, commit, deletions_max }: Asked<'_, 'm>,
+        source: &Source<'_, 'm>,
+        random: &mut Random,
+    ) -> Result<Option<Step>, Refusal> {
+        let (old, on) = (source.metadata, object.securable(warehouse.id));
+        let (mut new, needs) = match self.change(object, on, old, commit) {
+            Ok(Some(changed)) => changed,
+            Ok(None) if !self.is_recent(object, commit) => {
+                return Ok(Some(Step::Unchanged(Box::new(object.clone()))));
+            }
+            Err(why) if !self.is_repetition(object, old, commit, &why) => return Err(why),
+            _ => return Ok(Some(Step::Repeated(Box::new(object.clone())))),
         };
-        let (mut is_repartitioned, mut earlier) = (false, None);
-        if let (Metadata::Table(old), Metadata::Table(new)) = (&old, &mut new) {
-            earlier = moments::keep(self.store, (warehouse.id, &object), old, new)?;
+        let (mut is_repartitioned, mut earlier, mut obsolete) = (false, None, Vec::new());
+        if let (Metadata::Table(old), Metadata::Table(new)) = (old, &mut new) {
+            let table = (warehouse.id, object);
+            if old.is_thin() && moments::may_remove(self.store, table, old, new) {
+                return Ok(None);
+            }
+            earlier = moments::keep(self.store, table, old, new)?;
             let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
             is_repartitioned = old.default_spec_id != new.default_spec_id || last(old) < last(new);
-            let obsolete = self.obsolete(&warehouse, &object, old, new);
-            obsolete
-                .iter()
-                .take(deletions_max)
-                .for_each(|url| delete_after_command(self.store, url));
+            obsolete = self.obsolete(warehouse, object, old, new);
         }
-        let (id, version) = (object.id, object.version);
-        let target = Target::Existing { id, version };
-        let (mut swap, document) =
-            new.swap(&warehouse, target, version + 1, Before::Document(&old), random)?;
+        let exchanged = self.exchange((warehouse, object), source, &new, random)?;
+        let Some((mut swap, document)) = exchanged else { return Ok(None) };
+        obsolete.iter().take(deletions_max).for_each(|url| delete_after_command(self.store, url));
         // Setting a path again has it checked, if the catalog 1.0.0 has accepted it.
         for url in commit.paths().iter().filter_map(|value| folders::resolve(value).ok()) {
             let paths = effects(&mut swap).paths.iter_mut();
             paths.for_each(|path| path.is_new |= path.url == url);
         }
-        self.switch_again((warehouse.id, id), commit, new.properties(), &mut swap);
+        self.switch_again((warehouse.id, object.id), commit, new.properties(), &mut swap);
         effects(&mut swap).needs = needs;
         effects(&mut swap).earlier = earlier;
         effects(&mut swap).is_repartitioned = is_repartitioned;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(Step::Swap(Box::new(swap), document))
+        Ok(Some(Step::Swap(Box::new(swap), document)))
     }
 
     /// Lists the switch of maintenance as changed if a commit sets a stored value that has no

@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 
 use super::commit::damaged;
-use super::metadata::{Before, Metadata, effects};
+use super::metadata::{Metadata, effects};
+use super::source::Source;
 use super::{Found, Place, Scope};
-use crate::iceberg::command::Target;
 use crate::iceberg::maintenance::model::{Order, Round};
 use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -74,11 +74,11 @@ impl Scope<'_> {
         let obsolete = self.obsolete(warehouse, object, &old, &new);
         obsolete.iter().take(DELETIONS_MAX).for_each(|url| delete_after_command(self.store, url));
 
-        let (id, version) = (object.id, object.version);
-        let (old, new) = (Metadata::Table(old.clone()), Metadata::Table(new));
-        let (target, before) = (Target::Existing { id, version }, Before::Document(&old));
-        let (mut swap, document) =
-            new.swap(warehouse, target, version + 1, before, &mut self.random())?;
+        let (metadata, new) = (&Metadata::Table(old.clone()), Metadata::Table(new));
+        let outline = self.outlined(object).map(|(outline, _)| outline);
+        let source = Source { metadata, outline: outline.as_ref(), thin: None };
+        let exchanged = self.exchange((warehouse, object), &source, &new, &mut self.random())?;
+        let (mut swap, document) = exchanged.expect("whole metadata can be written");
         effects(&mut swap).needs = vec![Need::Alter];
         effects(&mut swap).earlier = earlier;
         let documents = vec![(swap.metadata.location.clone(), document)];

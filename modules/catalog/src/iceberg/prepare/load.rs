@@ -8,6 +8,7 @@ use crate::iceberg::answer;
 use crate::iceberg::command::Command;
 use crate::iceberg::delegation::Keys;
 use crate::iceberg::metadata::Table;
+use crate::iceberg::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
 use crate::iceberg::model::Object;
 use crate::iceberg::refusal::Refusal;
 
@@ -25,17 +26,46 @@ impl Scope<'_> {
         keys: Option<&Keys>,
     ) -> Result<Evaluation<Command>, Refusal> {
         let location = &object.metadata.location;
-        let document = match self.metadata(&object.metadata)? {
-            Found::Content(document) => document,
-            Found::Missing => return Ok(Evaluation::Read(vec![location.clone()])),
+        let outlined = self.outlined(object);
+        let json = match outlined.and_then(|(outline, held)| without_cold(&outline, &held)) {
+            Some(shown) => shown,
+            None => {
+                let Found::Content(document) = self.metadata(&object.metadata)? else {
+                    return Ok(Evaluation::Read(vec![self.to_read(object)]));
+                };
+                let table = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
+                Some(table.without_history().to_json()?)
+            }
         };
-        let table = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
-        let metadata = String::from_utf8(table.without_history().to_json()?).unwrap_or_default();
-        if metadata.len() > SHOWN_BYTES_MAX {
+        let Some(json) = json.filter(|json| json.len() <= SHOWN_BYTES_MAX) else {
             return Ok(Evaluation::Reply(Reply::http(answer::loaded(object, keys))));
-        }
+        };
+        let metadata = String::from_utf8(json).unwrap_or_default();
         let etag = answer::etag(object, true);
         let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
         Ok(Evaluation::Reply(Reply::http(answer)))
     }
+}
+
+/// Returns the same JSON without reading cold snapshots, or `Some(None)` if it is too long. The
+/// other cold items are copied unparsed. Returns `None` if the whole document must be read.
+fn without_cold(outline: &Outline, held: &dyn Held) -> Option<Option<Vec<u8>>> {
+    let thin = outline.thin(held, Wanted::default())?;
+    let table = thin.table().filter(|table| table.has_heads(true))?;
+    let runs: Vec<_> =
+        thin.runs.iter().filter(|run| run.list != List::Snapshots).copied().collect();
+    let draft = Draft::new(&table, &table.clone().without_history(), &runs).ok()??;
+    if draft.bytes() > SHOWN_BYTES_MAX as u64 {
+        return Some(None);
+    }
+    let mut json = Vec::with_capacity(draft.bytes() as usize);
+    for piece in draft.pieces() {
+        match piece {
+            Piece::New(bytes) => json.extend(bytes),
+            Piece::Old(run) => {
+                json.extend(Some(held.slice(run.range())).filter(|all| run.has(all))?)
+            }
+        }
+    }
+    Some(Some(json))
 }

@@ -160,23 +160,37 @@ impl<'a> Metadata<'a> {
         before: Before<'_, 'a>,
         random: &mut Random,
     ) -> Result<(Swap, Vec<u8>), Refusal> {
-        let folder = in_warehouse(warehouse, self.location())?;
-        let name = format!("{number:05}-{}", random.uuid());
-        let location = documents::location(warehouse, &folder, self.properties(), &name);
         // The comparison comes first, so that its memory is free again for the document.
-        let metadata = Pointer { location, digest: [0; 16] };
-        let mut swap = self.swap_to(warehouse, target, metadata, folder, before)?;
+        let mut swap = self.announce(warehouse, target, number, before, random)?;
         let mut document = match self {
             Self::Table(table) => table.to_json()?,
             Self::View(view) => view.to_json(),
         };
-        check_size(&document)?;
+        check_size(document.len())?;
         self.measure(&mut swap, document.len());
         if is_compressed(self.properties()) {
             document = compressed(&document);
         }
         swap.metadata.digest = digest(&document);
         Ok((swap, document))
+    }
+
+    /// Works as [`swap`](Self::swap), but writes no document. Digest and size are still missing.
+    ///
+    /// # Errors
+    /// Fails if the location is not in the warehouse, or if the content is invalid.
+    pub fn announce(
+        &self,
+        warehouse: &Warehouse,
+        target: Target,
+        number: u64,
+        before: Before<'_, 'a>,
+        random: &mut Random,
+    ) -> Result<Swap, Refusal> {
+        let folder = in_warehouse(warehouse, self.location())?;
+        let name = format!("{number:05}-{}", random.uuid());
+        let location = documents::location(warehouse, &folder, self.properties(), &name);
+        self.swap_to(warehouse, target, Pointer { location, digest: [0; 16] }, folder, before)
     }
 
     /// Notes the facts for maintenance in the swap to a document of this size.
@@ -217,13 +231,13 @@ pub fn effects(swap: &mut Swap) -> &mut Effects {
     swap.summary.effects.get_or_insert_default()
 }
 
-fn check_size(document: &[u8]) -> Result<(), Refusal> {
-    if document.len() <= DOCUMENT_BYTES_MAX {
+/// Fails if a document of this size is too large.
+pub fn check_size(bytes: usize) -> Result<(), Refusal> {
+    if bytes <= DOCUMENT_BYTES_MAX {
         return Ok(());
     }
     let message = format!(
-        "The metadata has {} bytes, at most {DOCUMENT_BYTES_MAX} are possible; {SHRINK}",
-        document.len()
+        "The metadata has {bytes} bytes, at most {DOCUMENT_BYTES_MAX} are possible; {SHRINK}"
     );
     Err(Refusal::new(Reason::TooLarge, message))
 }

@@ -2,8 +2,6 @@
 
 use std::borrow::Cow;
 
-use quorate_guest::Document;
-
 use super::given::given;
 use super::metadata::{Before, Metadata, SHRINK, effects};
 use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
@@ -18,8 +16,8 @@ use crate::iceberg::names::{check_name, document_number};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::rules::{self, Switches};
 
-/// The number of values in a registered document. Real ones of the largest size have a third.
-const VALUES_MAX: usize = 12_000_000;
+/// The number of values in a registered document. Real ones of the largest size have two thirds.
+const VALUES_MAX: usize = 24_000_000;
 
 impl Scope<'_> {
     /// Prepares the registration of a document under a name. With `overwrite`, an object of the
@@ -60,9 +58,10 @@ impl Scope<'_> {
         wanted.dedup();
         wanted.retain(|url| read(url).is_none());
         if !wanted.is_empty() {
+            wanted.iter().for_each(|url| self.hold(url));
             return Ok(Prepared::Read(wanted));
         }
-        let Some(Document { content: Some(document), .. }) = read(&location) else {
+        let Some(document) = &read(&location).and_then(|read| self.bytes_of(read)) else {
             return Err(no_file(&location));
         };
         if document.len() > DOCUMENT_BYTES_MAX {

@@ -94,6 +94,17 @@ pub fn request(
     Ok((format!(r#"{{"version":{version},"requirements":[],"updates":[{updates}]}}"#), warnings))
 }
 
+/// Returns the names that the actions give to columns.
+pub fn new_names(actions: &[AlterAction]) -> Vec<&str> {
+    let names = actions.iter().flat_map(|action| match action {
+        AlterAction::AddColumn { column, .. } => vec![&*column.name],
+        AlterAction::AddColumns(columns) => columns.iter().map(|column| &*column.name).collect(),
+        AlterAction::RenameColumn { to, .. } => vec![to.as_str()],
+        _ => Vec::new(),
+    });
+    names.collect()
+}
+
 /// Returns the version of the format that the actions set. It holds for all of them.
 fn stated_version(actions: &[AlterAction]) -> Result<Option<u8>, Failure> {
     let set = actions.iter().flat_map(|action| match action {

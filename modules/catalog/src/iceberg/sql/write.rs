@@ -11,6 +11,7 @@ use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
 use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
 use crate::iceberg::maintenance::statements::execute;
+use crate::iceberg::metadata::outline::Thin;
 use crate::iceberg::metadata::{Commit, Table, plain};
 use crate::iceberg::model::{Kind, Properties};
 use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
@@ -136,18 +137,25 @@ impl Lake<'_> {
         // The document and its errors are only for callers who may change the table.
         let on = object.securable(self.warehouse.id);
         self.scope.access().check(ObjectPrivilege::Alter, on, &name)?;
-        let location = object.metadata.location;
-        let Some(read) = self.document(&location) else {
-            return Ok(Evaluation::Read(vec![location]));
-        };
         let prepare = prepare::Scope::of(self.scope);
-        // The commit reports a missing or damaged document.
-        let content = read.content.as_deref().unwrap_or_default();
-        let content = plain(content, DOCUMENT_BYTES_MAX).unwrap_or_default();
-        let table = Table::parse(&content);
-        let (body, warnings) = match &table {
-            Ok(table) => alter::request(&name, (table, object.version), &alter.actions)?,
-            Err(_) => (r#"{"updates":[]}"#.to_owned(), Vec::new()),
+        let Some(read) = self.document(&object.metadata.location) else {
+            return Ok(Evaluation::Read(vec![prepare.to_read(&object)]));
+        };
+        let request =
+            |table: &Table<'_>| alter::request(&name, (table, object.version), &alter.actions);
+        let thin = prepare.thin_for_columns(&object, &alter::new_names(&alter.actions));
+        let table = thin.as_ref().and_then(Thin::table).filter(|table| table.has_heads(false));
+        let (body, warnings) = match table {
+            Some(table) => request(&table)?,
+            None => {
+                // The commit reports a missing or damaged document.
+                let content = prepare.bytes_of(read).unwrap_or_default();
+                let content = plain(&content, DOCUMENT_BYTES_MAX).unwrap_or_default();
+                match Table::parse(&content) {
+                    Ok(table) => request(&table)?,
+                    Err(_) => (r#"{"updates":[]}"#.to_owned(), Vec::new()),
+                }
+            }
         };
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());

@@ -330,7 +330,7 @@ fn the_history_says_how_many_snapshots_it_lacks() {
 }
 
 #[test]
-fn a_metadata_file_may_have_64_mib() {
+fn a_metadata_file_may_have_256_mib() {
     let mut client = Client::with_table();
     let text = smallest("t").to_string();
     let padded = |bytes: usize| text.clone() + &" ".repeat(bytes - text.len());
@@ -339,7 +339,7 @@ fn a_metadata_file_may_have_64_mib() {
         let register = foreign(&mut client, "t", content);
         assert_eq!(client.ask("POST", REGISTER, &register).status, 413);
     }
-    let register = foreign(&mut client, "t", padded(64 << 20));
+    let register = foreign(&mut client, "t", padded(256 << 20));
     client.done("POST", REGISTER, &register);
     let levels = json!({ "namespace": vec![""; 1_000_002] });
     assert_eq!(client.ask("POST", NAMESPACES, &levels).status, 413);

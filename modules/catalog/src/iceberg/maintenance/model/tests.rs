@@ -58,7 +58,7 @@ fn records_are_stored_in_these_bytes() {
 #[test]
 fn the_size_of_a_document_is_added_to_earlier_layouts() {
     let size = Some(Size { bytes: 1, delete_files: Some(2), oldest_ms: Some(-1), age_ms: None });
-    let old = Recent { requests: vec![7], partitioned_us: 8, snapshots: 9, size: None };
+    let old = Recent { requests: vec![7], partitioned_us: 8, snapshots: 9, ..Recent::default() };
     assert_eq!(Recent::unpack(b"\x01\x01\x07\x08\x09"), Ok(old.clone()));
     let recent = Recent { size: size.clone(), ..old };
     assert_golden(&recent, b"\x02\x01\x07\x08\x09\x01\x01\x01\x01\x02\x01\x01\x00");

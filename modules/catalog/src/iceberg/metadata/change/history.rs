@@ -172,11 +172,14 @@ impl<'a> Change<'a> {
         let ids: std::collections::BTreeSet<_> =
             self.table.snapshots.iter().map(|snapshot| snapshot.id).collect();
         let mut log = std::mem::take(&mut self.table.snapshot_log);
-        let gap = log.iter().rposition(|(_, id)| !ids.contains(id));
+        // The log of a thin table names only snapshots that the whole one has.
+        let is_thin = self.table.is_thin();
+        let exists = |id: &i64| ids.contains(id) || is_thin && !self.removed.contains(id);
+        let gap = log.iter().rposition(|(_, id)| !exists(id));
         if let Some(gap) = gap.filter(|_| !self.removed.is_empty()) {
             log.drain(..=gap);
         }
-        log.retain(|(_, id)| ids.contains(id) && !self.new_currents.contains(id));
+        log.retain(|(_, id)| exists(id) && !self.new_currents.contains(id));
         self.table.snapshot_log = log;
     }
 }

@@ -1,11 +1,17 @@
 //! Writes a metadata document.
 
+use std::ops::Range;
+
 use super::{Result, Table, check};
 use crate::iceberg::metadata::json::Output;
+use crate::iceberg::metadata::outline::List;
 use crate::iceberg::metadata::partition::PartitionSpec;
 
 /// Room for the fields of a document beside those that are copied, in bytes.
 const FIELDS_BYTES: usize = 2048;
+
+/// The offsets of the items of each [`List`] in a document.
+pub(in super::super) type Items = [Vec<Range<usize>>; 5];
 
 impl Table<'_> {
     /// Returns the document as JSON. Parts that were not changed are copied as they were read.
@@ -13,7 +19,12 @@ impl Table<'_> {
     /// # Errors
     /// Fails in format version 1 if the partition spec that is in use is invalid.
     pub fn to_json(&self) -> Result<Vec<u8>> {
-        let mut out = Output::with_capacity(self.size());
+        self.written().map(|(json, _)| json)
+    }
+
+    /// Returns the document and the places of its items.
+    pub(in super::super) fn written(&self) -> Result<(Vec<u8>, Items)> {
+        let (mut out, mut items) = (Output::with_capacity(self.size()), Items::default());
         out.open('{');
         out.field("format-version").number(self.format_version);
         if let Some(uuid) = &self.uuid {
@@ -25,14 +36,14 @@ impl Table<'_> {
         }
         out.field("last-updated-ms").number(self.last_updated_ms);
         out.field("last-column-id").number(self.last_column_id);
-        self.write_layout(&mut out)?;
+        self.write_layout(&mut out, &mut items)?;
         out.field("properties").map(&self.properties);
-        self.write_snapshots(&mut out);
+        self.write_snapshots(&mut out, &mut items);
         for (name, json) in &self.others {
             out.field(name).raw(json);
         }
         out.close('}');
-        Ok(out.into_bytes())
+        Ok((out.into_bytes(), items))
     }
 
     /// Estimates the length of the document, so that the output rarely grows.
@@ -57,12 +68,13 @@ impl Table<'_> {
 
     /// Writes schemas, partition specs and sort orders. Readers of format version 1 also want the
     /// ones that are in use in fields of their own.
-    fn write_layout(&self, out: &mut Output) -> Result<()> {
+    fn write_layout(&self, out: &mut Output, items: &mut Items) -> Result<()> {
         if self.format_version == 1 {
             out.field("schema").raw(check::find(&self.schemas, self.current_schema_id, "schema")?);
         }
         out.field("current-schema-id").number(self.current_schema_id);
-        out.field("schemas").list(self.schemas.iter().map(|schema| &*schema.json));
+        let schemas = self.schemas.iter().map(|schema| &*schema.json);
+        items[List::Schemas as usize] = listed(out.field("schemas"), schemas);
         if self.format_version == 1 {
             let spec = check::find(&self.partition_specs, self.default_spec_id, "partition spec")?;
             out.field("partition-spec").raw(&PartitionSpec::parse(spec)?.fields_to_json());
@@ -75,7 +87,7 @@ impl Table<'_> {
         Ok(())
     }
 
-    fn write_snapshots(&self, out: &mut Output) {
+    fn write_snapshots(&self, out: &mut Output, items: &mut Items) {
         match self.current_snapshot_id {
             Some(id) => out.field("current-snapshot-id").number(id),
             None if self.format_version < 3 => out.field("current-snapshot-id").number(-1),
@@ -93,18 +105,35 @@ impl Table<'_> {
             reference.write(out);
         }
         out.close('}');
-        out.field("snapshots").list(self.snapshots.iter().map(|snapshot| &*snapshot.json));
-        out.field("statistics").list(self.statistics.iter().map(|(_, file)| &**file));
+        let snapshots = self.snapshots.iter().map(|snapshot| &*snapshot.json);
+        items[List::Snapshots as usize] = listed(out.field("snapshots"), snapshots);
+        let files = self.statistics.iter().map(|(_, file)| &**file);
+        items[List::Statistics as usize] = listed(out.field("statistics"), files);
         let files = self.partition_statistics.iter().map(|(_, file)| &**file);
-        out.field("partition-statistics").list(files);
+        items[List::PartitionStatistics as usize] =
+            listed(out.field("partition-statistics"), files);
         out.field("snapshot-log").open('[');
         for (time, snapshot) in &self.snapshot_log {
             out.open('{');
+            let start = out.len() - 1;
             out.field("timestamp-ms").number(*time);
             out.field("snapshot-id").number(*snapshot);
             out.close('}');
+            items[List::SnapshotLog as usize].push(start..out.len());
         }
         out.close(']');
         out.field("metadata-log").list(self.metadata_log.iter().map(|entry| &**entry));
     }
+}
+
+/// Writes an array of values that are JSON already. Returns their offsets.
+fn listed<'t>(out: &mut Output, texts: impl Iterator<Item = &'t str>) -> Vec<Range<usize>> {
+    out.open('[');
+    let write = |text: &str| {
+        out.raw(text);
+        out.len() - text.len()..out.len()
+    };
+    let items = texts.map(write).collect();
+    out.close(']');
+    items
 }

@@ -1,0 +1,162 @@
+//! Documents that stay with the host, and the tables that requests read of them.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use quorate_guest::parts::{self, Part, Reading};
+use quorate_guest::{Document, ReadStore};
+
+use super::Scope;
+use super::metadata::{Before, Metadata, check_size, effects};
+use crate::iceberg::command::{Swap, Target};
+use crate::iceberg::digest::digest;
+use crate::iceberg::keys::RECENT;
+use crate::iceberg::metadata::Commit;
+use crate::iceberg::metadata::outline::{
+    Draft, Fields, Held, LARGE_BYTES, Outline, Piece, Thin, Wanted,
+};
+use crate::iceberg::metadata::properties::is_compressed;
+use crate::iceberg::model::{Object, Warehouse};
+use crate::iceberg::random::Random;
+use crate::iceberg::refusal::Refusal;
+
+/// A document that the host has read for the request.
+pub(super) struct Remote<'r> {
+    store: &'r dyn ReadStore,
+    location: &'r str,
+}
+
+impl Held for Remote<'_> {
+    fn size(&self) -> u64 {
+        parts::size(self.store, self.location).unwrap_or(0)
+    }
+
+    fn slice(&self, range: Range<u64>) -> Vec<u8> {
+        parts::slice(self.store, self.location, range)
+    }
+
+    fn has(&self, range: Range<u64>, text: &str) -> bool {
+        parts::find(self.store, self.location, range, text.as_bytes()).is_some()
+    }
+}
+
+/// The metadata that a commit changes: whole, or a thin table.
+pub(super) struct Source<'s, 'm> {
+    pub(super) metadata: &'s Metadata<'m>,
+    /// The outline of the document, if it has one.
+    pub(super) outline: Option<&'s Outline>,
+    /// The text from which a thin table was read, and the document.
+    pub(super) thin: Option<(&'s Thin, &'s Remote<'s>)>,
+}
+
+impl Source<'_, '_> {
+    /// Returns whether a commit may be applied to this metadata: see [`Thin::decides`].
+    pub(super) fn decides(&self, commit: &Commit<'_>) -> bool {
+        match (self.thin, self.metadata) {
+            (Some((thin, held)), Metadata::Table(table)) => thin.decides(held, table, commit),
+            _ => true,
+        }
+    }
+}
+
+impl<'a> Scope<'a> {
+    /// Returns the location of the document of a table or view, for [`Read`](super::Prepared::Read).
+    /// A large one will stay with the host.
+    pub fn to_read(&self, object: &Object) -> String {
+        let size = RECENT.get(self.store, &object.id).and_then(|recent| recent.size);
+        if size.is_some_and(|size| size.bytes >= LARGE_BYTES) {
+            self.hold(&object.metadata.location);
+        }
+        object.metadata.location.clone()
+    }
+
+    /// Lets a document stay with the host. The module then needs memory for one copy at most.
+    pub(super) fn hold(&self, location: &str) {
+        parts::read_as(self.store, location, Reading { is_held: true, ..Reading::default() });
+    }
+
+    /// Returns all bytes of a document, whether or not it stays with the host.
+    pub fn bytes_of(&self, document: &'a Document) -> Option<Cow<'a, [u8]>> {
+        let content = document.content.as_deref()?;
+        if !content.is_empty() {
+            return Some(Cow::Borrowed(content));
+        }
+        let held = Remote { store: self.store, location: &document.location };
+        Some(Cow::Owned(held.slice(0..held.size())))
+    }
+
+    /// Returns the outline of the document of a table, if that has one and is held by the host.
+    pub(super) fn outlined<'o>(&'o self, object: &'o Object) -> Option<(Outline, Remote<'o>)> {
+        let location = &object.metadata.location;
+        let read = self.documents.iter().find(|document| document.location == *location)?;
+        read.content.as_ref().filter(|content| content.is_empty())?;
+        let outline = RECENT.get(self.store, &object.id)?.outline;
+        let outline = outline.filter(|outline| outline.digest == object.metadata.digest)?;
+        Some((outline, Remote { store: self.store, location }))
+    }
+
+    /// Returns a table without its cold items, as a change of its columns needs it. `names` are
+    /// those that columns get. Returns `None` if the whole document must be read.
+    pub fn thin_for_columns(&self, object: &Object, names: &[&str]) -> Option<Thin> {
+        let (outline, held) = self.outlined(object)?;
+        let schemas = names.iter().any(|name| outline.fields.may_be_former(name));
+        outline.thin(&held, Wanted { schemas, ..Wanted::default() })
+    }
+
+    /// Returns the exchange of the pointer of `object` to a document with the content `new`, and
+    /// that document. A large one is left to the host, and is empty here. Returns `None` if the
+    /// source is thin and the change reaches into its cold items.
+    pub(super) fn exchange<'m>(
+        &self,
+        (warehouse, object): (&Warehouse, &Object),
+        source: &Source<'_, 'm>,
+        new: &Metadata<'m>,
+        random: &mut Random,
+    ) -> Result<Option<(Swap, Vec<u8>)>, Refusal> {
+        let Object { id, version, .. } = *object;
+        let (target, before) =
+            (Target::Existing { id, version }, Before::Document(source.metadata));
+        let (old, table) = match (source.metadata, new) {
+            (Metadata::Table(old), Metadata::Table(new)) if !is_compressed(&new.properties) => {
+                (old, new)
+            }
+            _ if source.thin.is_some() => return Ok(None),
+            _ => return new.swap(warehouse, target, version + 1, before, random).map(Some),
+        };
+        let mut swap = new.announce(warehouse, target, version + 1, before, random)?;
+        let runs = source.thin.map_or(&[][..], |(thin, _)| &thin.runs);
+        let Some(draft) = Draft::new(old, table, runs)? else { return Ok(None) };
+        let bytes = usize::try_from(draft.bytes()).unwrap_or(usize::MAX);
+        check_size(bytes)?;
+        new.measure(&mut swap, bytes);
+        if draft.bytes() < LARGE_BYTES || !table.has_closed_log() {
+            swap.metadata.digest = digest(&draft.text);
+            return Ok(runs.is_empty().then_some((swap, draft.text)));
+        }
+        let fields = Fields::after(source.outline.map(|outline| &outline.fields), old, table);
+        let outline = draft.outline(table, &swap.metadata.location, fields);
+        swap.metadata.digest = outline.digest;
+        effects(&mut swap).outline = Some(outline);
+        if runs.is_empty() {
+            return Ok(Some((swap, draft.text)));
+        }
+        let part = |piece| match piece {
+            Piece::New(bytes) => Part::Bytes(bytes.to_vec()),
+            Piece::Old(run) => {
+                Part::Copy { location: object.metadata.location.clone(), range: run.range() }
+            }
+        };
+        let pieces = draft.pieces().into_iter().map(part).collect();
+        parts::splice(self.store, &swap.metadata.location, pieces);
+        Ok(Some((swap, Vec::new())))
+    }
+
+    /// Passes large documents to the host at once, which saves their copy in the result.
+    pub(super) fn hand_over(&self, documents: &mut [(String, Vec<u8>)]) {
+        for (location, content) in documents {
+            if content.len() as u64 >= LARGE_BYTES {
+                parts::splice(self.store, location, vec![Part::Bytes(std::mem::take(content))]);
+            }
+        }
+    }
+}
