@@ -4,6 +4,7 @@
 mod mysql;
 
 use catalog::iceberg::metadata::{Commit, NewTable, NewView, Table, View, plain};
+use quorate_avro::{Budget, lists};
 use quorate_lake::{manifests, metadata::Metadata};
 
 pub use self::mysql::mysql;
@@ -61,10 +62,16 @@ pub fn metadata(input: &[u8]) {
     }
 }
 
-/// Reads a manifest list, and the fields of a manifest.
+/// Reads the fields of a manifest, and a manifest list, which it writes again.
 pub fn avro(input: &[u8]) {
     /// The ids of `status` and `file_path` in a manifest.
     const FIELDS: [i64; 2] = [0, 100];
     let _ = manifests::list(input);
     let _ = quorate_lake::avro::read(input, FIELDS, |_| Ok(()));
+    let (mut budget, mut writer) = (Budget::small(1 << 20), lists::Writer::new(3, [0; 16]));
+    if lists::read(input, &mut budget, |entry| writer.add(entry)).is_ok() {
+        let written = writer.list(&[]).expect("a list can be compressed");
+        let mut budget = Budget::small(1 << 30);
+        lists::read(&written, &mut budget, |_| Ok(())).expect("a written list can be read");
+    }
 }

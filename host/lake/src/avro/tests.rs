@@ -119,7 +119,7 @@ fn hostile_lengths_and_depths_are_errors() {
     }
     let deep = format!("{}\"int\"{}", "[".repeat(100), "]".repeat(100));
     let named = SKIPPED.replace("\"r\"", &format!("\"{}\"", "r".repeat(2000)));
-    let large = format!("{SKIPPED}{}", " ".repeat(SCHEMA_BYTES_MAX));
+    let large = format!("{SKIPPED}{}", " ".repeat(1 << 20));
     for schema in [deep, "[".repeat(100_000), named, large] {
         assert!(paths(&avro(&schema, "null", &[])).is_err());
     }

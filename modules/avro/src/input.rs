@@ -1,11 +1,11 @@
 //! Reads the binary encoding of Avro.
 
-use std::io::{BufRead, Read};
+use std::io::BufRead;
 
 use anyhow::{Context, bail, ensure};
 
 /// Maximum length of a text in bytes. The longest ones are paths.
-const TEXT_BYTES_MAX: usize = 64 << 10;
+pub const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Maximum number of values: see [`Input::count_value`].
 const EMPTY_VALUES_MAX: u64 = 1000;
 const VALUES_PER_BYTE_MAX: u64 = 8;
@@ -28,9 +28,9 @@ impl<R: BufRead> Input<R> {
         Self { bytes_max, ..self }
     }
 
-    /// Returns the number of bytes that were read.
-    pub fn position(&self) -> u64 {
-        self.position
+    /// Returns the number of bytes that were read, or of values if that is higher.
+    pub fn work(&self) -> u64 {
+        self.position.max(self.values)
     }
 
     /// Counts bytes before they are read.
@@ -51,6 +51,7 @@ impl<R: BufRead> Input<R> {
         self.values += 1;
         let max = EMPTY_VALUES_MAX + VALUES_PER_BYTE_MAX * self.position;
         ensure!(self.values <= max, "it has too many empty values");
+        ensure!(self.values <= self.bytes_max, "it is too large without compression");
         Ok(())
     }
 
@@ -88,14 +89,20 @@ impl<R: BufRead> Input<R> {
         Ok((count.unsigned_abs(), bytes))
     }
 
-    pub fn skip(&mut self, mut bytes: u64) -> anyhow::Result<()> {
+    pub fn skip(&mut self, bytes: u64) -> anyhow::Result<()> {
+        self.pass(bytes, |_| ())
+    }
+
+    /// Reads a number of bytes, and passes them to a function in pieces.
+    pub fn pass(&mut self, mut bytes: u64, mut take: impl FnMut(&[u8])) -> anyhow::Result<()> {
         self.advance(bytes)?;
         while bytes > 0 {
-            let here = self.reader.fill_buf()?.len();
-            ensure!(here > 0, "it is torn");
-            let skipped = usize::try_from(bytes).unwrap_or(usize::MAX).min(here);
-            self.reader.consume(skipped);
-            bytes -= skipped as u64;
+            let here = self.reader.fill_buf()?;
+            ensure!(!here.is_empty(), "it is torn");
+            let length = usize::try_from(bytes).unwrap_or(usize::MAX).min(here.len());
+            take(&here[..length]);
+            self.reader.consume(length);
+            bytes -= length as u64;
         }
         Ok(())
     }
@@ -108,13 +115,16 @@ impl<R: BufRead> Input<R> {
 
     /// Reads bytes with their length, which is at most `max`.
     pub fn bytes(&mut self, max: usize) -> anyhow::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.append(&mut bytes, max)?;
+        Ok(bytes)
+    }
+
+    /// Works as [`bytes`](Self::bytes), and adds them to `out`.
+    pub fn append(&mut self, out: &mut Vec<u8>, max: usize) -> anyhow::Result<()> {
         let length = self.length()?;
         ensure!(length <= max as u64, "a value has {length} bytes");
-        self.advance(length)?;
-        let mut bytes = Vec::new();
-        self.reader.by_ref().take(length).read_to_end(&mut bytes)?;
-        ensure!(bytes.len() as u64 == length, "it is torn");
-        Ok(bytes)
+        self.pass(length, |piece| out.extend_from_slice(piece))
     }
 
     pub fn text(&mut self) -> anyhow::Result<String> {
