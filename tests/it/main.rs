@@ -51,6 +51,7 @@ mod module_new;
 mod observers;
 mod old_modules;
 mod outsiders;
+mod own_rules;
 mod package;
 mod prove;
 mod readiness;

@@ -133,8 +133,16 @@ async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -
     let beside = PathBuf::from(format!("{}.minisig", file.display()));
     let signature = signature.or(Some(&*beside).filter(|path| path.exists()));
     let signature = signature.map(read_signature).transpose()?;
-    let module = upload(&mut endpoints.connect().await?, &component, signature).await?;
-    table::print_error(&format!("next: quorate module activate {module}"));
+    let mut client = endpoints.connect().await?;
+    let module = upload(&mut client, &component, signature).await?;
+    let statement = format!("SHOW MODULE {}", quorate_sql::quote_string(&module));
+    let shown = rows(&mut client, &statement, TIMEOUT).await.ok();
+    let is_rule = |shown| activate::property(shown, "Kind").is_some_and(|kind| kind == "rule");
+    table::print_error(&if shown.as_ref().is_some_and(is_rule) {
+        format!("next: CREATE COMMIT RULE name USING '{module}' ON CATALOG catalog")
+    } else {
+        format!("next: quorate module activate {module}")
+    });
     Ok(())
 }
 
