@@ -101,6 +101,11 @@ impl Founding {
             let (file, deadline) = (self.module.clone(), Instant::now() + COMMAND_TIMEOUT);
             install::install(&self.cluster, &Caller::HOST, file, None, deadline).await?;
         }
+        if self.cluster.machine().view().description(digest).is_some_and(|it| it.is_rule()) {
+            let message = "the file is a rule, not a module; start with the catalog, and install \
+                           the rule then";
+            return Err(Failure::of(errors::UNUSABLE_MODULE, message));
+        }
         let order = ActivationRequest::new(digest, None);
         // A voter that has not loaded the module may be down, and each refusal takes a log entry.
         let waits =
