@@ -56,9 +56,10 @@ endif
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over
 	@$(quorate) dev --frontends 3 $(args)
 
-demo: build       ## the main job shown: SQL, a restore, failover, hot swap
-	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog
-	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)"
+demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule
+	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
+		$(target)/modules/needs-owner-1.0.0.wasm
 
 # Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
 # tool that compiles for four minutes. The second tests the simulation instead of the program. The

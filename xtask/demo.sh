@@ -2,16 +2,17 @@
 # Demonstrates Iceberg tables on a cluster of three frontends. A MySQL client creates a table,
 # Python appends rows and DuckDB reads them, each through another frontend. A job damages two
 # tables, and one statement restores them. Then the leader is killed, and the catalog module
-# replaced, while Python appends more rows. The new module has a rule that forbids to drop columns.
+# replaced, while Python appends more rows. At last a rule of our own refuses a table without owner.
 # Prints all statements and answers.
 #
-# Usage: xtask/demo.sh PROGRAM CATALOG_2.WASM CLIENTS
+# Usage: xtask/demo.sh PROGRAM CATALOG_2.WASM CLIENTS RULE.WASM
 # CLIENTS is the folder that `xtask/setup.sh lake` prints.
 set -euo pipefail
 
 program=$1
 catalog_2=$2
 clients=$3
+rule=$4
 work=$(mktemp -d)
 base_port=${DEMO_BASE_PORT:-27000}
 dev=
@@ -233,10 +234,16 @@ until_ok agree "$third" || die "the frontends do not agree"
 on "$third" "SELECT Role, EditLogPort, Alive, Term, AppliedLsn, StateDigest, Module FROM quorate.frontends"
 on "$third" "SHOW MODULE HISTORY"
 
-say "10. The new catalog has a commit rule: a column that others may read must stay"
-refused=$(on "$third" "ALTER TABLE lake.shop.orders DROP COLUMN total" 2>&1) &&
-    die "the column was dropped"
+say "10. Add a commit rule of our own: each table needs an owner"
+sed '/^#\[cfg(test)\]/,$d' "$(dirname "$0")/../modules/needs-owner/src/lib.rs"
+printf '$ quorate module --endpoints %s publish %s\n' "$endpoints" "$(basename "$rule")"
+"$program" module --endpoints "$endpoints" publish "$rule"
+on "$third" "CREATE COMMIT RULE owner USING 'needs-owner@1.0.0' ON DATABASE lake.shop"
+refused=$(on "$third" "CREATE TABLE lake.shop.returns (id BIGINT)" 2>&1) &&
+    die "the table was created"
 printf '%s\n' "$refused"
-[[ $refused == *rule.columns* ]] || die "the rule was not the reason"
+[[ $refused == *"needs the property 'owner'"* ]] || die "the rule was not the reason"
+on "$third" "CREATE TABLE lake.shop.returns (id BIGINT) PROPERTIES ('owner' = 'jill')"
+on "$third" "CHECK COMMIT RULE owner"
 
 say "done"

@@ -14,6 +14,7 @@ use crate::store::{Deletion, Job, Page, ReadStore, WriteStore};
 #[allow(unsafe_code, missing_docs, clippy::all)]
 #[rustfmt::skip]
 pub mod bindings;
+mod build_mark;
 
 use bindings::exports::quorate::machine::machine as exported;
 use bindings::quorate::machine::{context, events, jobs, store, trace as host_trace, types};
@@ -85,7 +86,9 @@ pub struct Exported<M>(PhantomData<M>);
 impl<M: Machine> exported::Guest for Exported<M> {
     fn describe() -> Vec<u8> {
         report_panics();
-        M::describe().pack()
+        let mut description = M::describe();
+        description.version = build_mark::marked(description.version);
+        description.pack()
     }
 
     fn evaluate(

@@ -1,6 +1,6 @@
-//! Writes diagnostics to the local log of the frontend that runs the module. Each call of the
-//! module can write 64 lines of 1 KiB; the rest is dropped. On native targets all lines are
-//! dropped.
+//! Writes diagnostics to the local log of the frontend that runs the module. `quorate module logs`
+//! shows them. Each call of the module can write 64 lines of 1 KiB; the rest is dropped. On native
+//! targets all lines are dropped.
 
 macro_rules! levels {
     ($($(#[$doc:meta])* $name:ident $level:ident;)*) => {$(

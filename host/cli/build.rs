@@ -8,12 +8,18 @@ use std::{env, fs};
 use anyhow::{Context, Result};
 
 /// Folders of the workspace that `quorate module new` copies, and their paths in the new crate.
-const TEMPLATE: [(&str, &str); 5] = [
+const MODULE: [(&str, &str); 5] = [
     ("guest-sdk/template", ""),
     ("guest-sdk/src", "sdk/guest-sdk/src/"),
     ("guest-sdk/wasi", "sdk/guest-sdk/wasi/"),
     ("guest-sdk/wire/src", "sdk/guest-sdk/wire/src/"),
     ("wit", "sdk/wit/"),
+];
+/// The same for `quorate module new --rule`.
+const RULE: [(&str, &str); 3] = [
+    ("guest-sdk/rule-template", ""),
+    ("guest-sdk/rule/src", "sdk/rule/src/"),
+    ("guest-sdk/wasi", "sdk/wasi/"),
 ];
 
 fn main() -> Result<()> {
@@ -21,7 +27,8 @@ fn main() -> Result<()> {
     for source in xtask::SOURCES {
         println!("cargo:rerun-if-changed={}", xtask::workspace().join(source).display());
     }
-    template(&out)?;
+    template(&MODULE, &out.join("module_template.rs"))?;
+    template(&RULE, &out.join("rule_template.rs"))?;
     version()?;
     // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
     let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
@@ -47,9 +54,9 @@ fn version() -> Result<()> {
 }
 
 /// Writes a Rust array with path and content of each template file.
-fn template(out: &Path) -> Result<()> {
+fn template(folders: &[(&str, &str)], out: &Path) -> Result<()> {
     let mut table = String::from("&[\n");
-    for (folder, place) in TEMPLATE {
+    for (folder, place) in folders {
         let folder = xtask::workspace().join(folder);
         let mut files = Vec::new();
         list(&folder, &mut files)?;
@@ -61,7 +68,7 @@ fn template(out: &Path) -> Result<()> {
         }
     }
     table.push_str("]\n");
-    Ok(fs::write(out.join("module_template.rs"), table)?)
+    Ok(fs::write(out, table)?)
 }
 
 /// Adds the files of a folder and its subfolders, except cargo's output in `target`.

@@ -136,6 +136,8 @@ pub struct Config {
     /// The way in which modules are executed. Default `native`; only observers may use another
     /// value.
     pub module_engine: ModuleEngine,
+    /// True if `quorate module dev` may publish each saved file to this cluster. Default false.
+    pub development: bool,
     /// The maximum number of open client sessions, over all protocols. Default 4096. Further
     /// clients get error 1040.
     pub qe_max_connection: usize,
@@ -295,6 +297,7 @@ impl Config {
             rest_port: get("rest_port").optional_port()?,
             election_profile,
             module_engine,
+            development: get("development").parsed("true or false")?,
             qe_max_connection: get("qe_max_connection")
                 .parsed::<NonZeroUsize>("a number above 0")?
                 .get(),

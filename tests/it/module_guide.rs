@@ -131,6 +131,6 @@ fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
         }
     }
     assert!(commands > 6 && reader.cluster.is_some(), "the guide has more than these: {commands}");
-    let refused = Ended::of(&mut reader.shell("quorate sql 'DONE 9'"));
+    let refused = Ended::of(&mut reader.shell("quorate sql --module tasks 'DONE 9'"));
     assert_ne!(refused.code, Some(0), "a task that does not exist was done: {}", refused.out);
 }

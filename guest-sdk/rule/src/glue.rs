@@ -7,6 +7,9 @@ use crate::{Change, Judge};
 #[allow(unsafe_code, missing_docs, clippy::all)]
 #[rustfmt::skip]
 pub mod bindings;
+mod build_mark;
+
+pub use build_mark::marked;
 
 /// The maximum length of the text of a panic, in bytes. The rest is cut off.
 const PANIC_BYTES_MAX: usize = 1 << 10;
@@ -47,7 +50,8 @@ macro_rules! export {
 
             impl judging::Guest for Exported {
                 fn describe() -> (String, String) {
-                    (env!("CARGO_PKG_NAME").to_owned(), env!("CARGO_PKG_VERSION").to_owned())
+                    let version = $crate::glue::marked(env!("CARGO_PKG_VERSION").to_owned());
+                    (env!("CARGO_PKG_NAME").to_owned(), version)
                 }
 
                 fn judge(change: String, settings: Vec<(String, String)>) -> Option<String> {

@@ -152,7 +152,7 @@ impl Member {
         self.dir.join("fe.log")
     }
 
-    fn settings(&self) -> [String; 6] {
+    fn settings(&self) -> [String; 7] {
         let [edit_log, rpc, query, http, rest] = self.ports;
         [
             format!("meta_dir={}", self.dir.join("meta").display()),
@@ -161,6 +161,7 @@ impl Member {
             format!("query_port={query}"),
             format!("http_port={http}"),
             format!("rest_port={rest}"),
+            "development=true".to_owned(),
         ]
     }
 

@@ -124,6 +124,7 @@ pub const KEYS: &[Key] = &[
     start(Int, "rest_port", "", "port for HTTP clients of the module, such as Iceberg; empty: off"),
     start(Text, "election_profile", "", "election timing: fast (for one machine), lan or wan"),
     start(Text, "module_engine", "native", "how modules run: native, unoptimised or interpreter"),
+    start(Flag, "development", "false", "whether quorate module dev may publish builds here"),
     running(Int, "qe_max_connection", "4096", "maximum number of client sessions on a frontend"),
     running(Long, "query_mem_limit", "268435456", "maximum memory of one SELECT or SHOW, in bytes"),
     start(

@@ -1,4 +1,4 @@
-//! `quorate module new`: creates the Rust crate of a new module.
+//! `quorate module new`: creates the Rust crate of a new module or commit rule.
 //!
 //! The SDK sources are embedded in this program and written into the crate. So the crate needs no
 //! Quorate checkout and no registry that has the SDK, and it matches the clusters of this release.
@@ -9,13 +9,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::Args;
 
+use super::template::{MODULE, RULE, SDK, Template};
 use crate::{Exit, table};
 
-/// Path and content of each file. The contents have `my-module` and `my_module` where the name of
-/// the new module belongs.
-const TEMPLATE: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/module_template.rs"));
-/// The folder of the SDK. Its files are written unchanged.
-const SDK: &str = "sdk/";
 const NAME_BYTES_MAX: usize = 64;
 
 /// Names that a module cannot have, because cargo, the compiler or the template uses them.
@@ -37,20 +33,31 @@ pub(super) struct Arguments {
     /// Directory to create (default: the name of the module)
     #[arg(long, value_name = "DIR")]
     path: Option<PathBuf>,
+    /// Create a commit rule for Iceberg tables instead of a module
+    #[arg(long)]
+    rule: bool,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
     let name = &arguments.name;
     let folder = arguments.path.clone().unwrap_or_else(|| PathBuf::from(name));
-    write(name, &folder).map_err(Exit::usage)?;
-    table::print(&format!("wrote module '{name}' to {}", folder.display()))?;
-    table::print_error(&format!("next: cd {} && cargo test", folder.display()));
+    let template = if arguments.rule { &RULE } else { &MODULE };
+    write(template, name, &folder).map_err(Exit::usage)?;
+    table::print(&format!("wrote {} '{name}' to {}", template.kind, folder.display()))?;
+    let folder = folder.display();
+    table::print_error(&format!("next: cd {folder} && cargo test && quorate module publish"));
     Ok(())
 }
 
 /// Writes the crate. If a write fails, removes everything again.
-fn write(name: &str, folder: &Path) -> anyhow::Result<()> {
+fn write(template: &Template, name: &str, folder: &Path) -> anyhow::Result<()> {
     check_name(name)?;
+    let package = format!("\nname = \"{}\"\n", name.replace('_', "-"));
+    let locks = template.files.iter().filter(|(path, _)| *path == "Cargo.lock");
+    let mut locks = locks.map(|(_, lock)| String::from_utf8_lossy(lock).replace('_', "-"));
+    if name.replace('_', "-") != "my-module" && locks.any(|lock| lock.contains(&package)) {
+        bail!("'{name}' cannot name a {}: the SDK uses a crate with that name", template.kind);
+    }
     let is_empty = fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none());
     if folder.symlink_metadata().is_ok() && !is_empty {
         bail!("{} exists already; nothing was written", folder.display());
@@ -59,7 +66,7 @@ fn write(name: &str, folder: &Path) -> anyhow::Result<()> {
     let named = |text: &[u8]| {
         String::from_utf8_lossy(text).replace("my-module", name).replace("my_module", &identifier)
     };
-    let written = TEMPLATE.iter().try_for_each(|(path, content)| {
+    let written = template.files.iter().try_for_each(|(path, content)| {
         let content = match *path {
             path if path.starts_with(SDK) => content.to_vec(),
             "Cargo.lock" => sorted(&named(content)).into_bytes(),
@@ -125,22 +132,22 @@ mod tests {
     fn what_is_there_is_never_overwritten() {
         let dir = tempfile::tempdir().unwrap();
         let folder = dir.path().join("greeter");
-        write("greeter", &folder).unwrap();
+        write(&MODULE, "greeter", &folder).unwrap();
         fs::write(folder.join("src/lib.rs"), "mine").unwrap();
-        let error = write("greeter", &folder).unwrap_err();
+        let error = write(&MODULE, "greeter", &folder).unwrap_err();
         assert!(error.to_string().contains("exists already"), "{error}");
         assert_eq!(fs::read_to_string(folder.join("src/lib.rs")).unwrap(), "mine");
         let file = dir.path().join("file");
         fs::write(&file, "mine").unwrap();
-        assert!(write("greeter", &file).is_err());
-        assert!(write("greeter", &file.join("below")).is_err());
+        assert!(write(&MODULE, "greeter", &file).is_err());
+        assert!(write(&MODULE, "greeter", &file.join("below")).is_err());
         assert_eq!(fs::read_to_string(&file).unwrap(), "mine");
     }
 
     #[test]
     fn the_name_is_everywhere_and_the_sdk_is_as_it_was() {
         let dir = tempfile::tempdir().unwrap();
-        write("the-greeter", dir.path()).unwrap();
+        write(&MODULE, "the-greeter", dir.path()).unwrap();
         let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
         assert!(read("Cargo.toml").contains("name = \"the-greeter\""));
         assert!(read("src/lib.rs").contains("the_greeter.entries"));
@@ -151,6 +158,16 @@ mod tests {
         let sdk = include_str!("../../../../guest-sdk/src/lib.rs");
         assert_eq!(read("sdk/guest-sdk/src/lib.rs"), sdk);
         assert_eq!(read("sdk/wit/world.wit"), include_str!("../../../../wit/world.wit"));
+    }
+
+    #[test]
+    fn a_rule_is_short_and_cannot_have_the_name_of_a_crate_that_it_uses() {
+        let dir = tempfile::tempdir().unwrap();
+        assert!(write(&RULE, "serde-json", dir.path()).is_err());
+        write(&RULE, "owned", dir.path()).unwrap();
+        let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
+        assert!(read("Cargo.lock").contains("name = \"owned\""));
+        assert!(read("src/lib.rs").lines().count() < 25);
     }
 
     #[test]

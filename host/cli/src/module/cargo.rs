@@ -1,0 +1,132 @@
+//! Builds the crate of a module or rule with the author's own Rust.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use anyhow::{Context, bail, ensure};
+use serde_json::Value;
+use tokio::process::Command;
+
+use crate::table;
+
+/// The target of `cargo component build`.
+const WASI: &str = "wasm32-wasip1";
+/// The target of a build that `quorate module pack` completes.
+const PLAIN: &str = "wasm32-unknown-unknown";
+
+/// A component that was built.
+pub(super) struct Built {
+    pub component: PathBuf,
+    /// The file in which Cargo lists the sources.
+    pub sources: PathBuf,
+}
+
+/// The facts of a crate that decide how it is built.
+#[derive(Debug, PartialEq, Eq)]
+struct Package {
+    name: String,
+    library: String,
+    target_dir: PathBuf,
+    /// True if the manifest names the adapter that keeps WASI out of the component.
+    has_adapter: bool,
+}
+
+/// Returns the absolute path of the crate's manifest.
+pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
+    folder.join("Cargo.toml").canonicalize().with_context(|| {
+        format!(
+            "{} has no Cargo.toml; name the folder of a crate, or create one with `quorate module \
+             new`",
+            folder.display()
+        )
+    })
+}
+
+/// Builds the crate in a folder with all optimisations. Cargo shows its progress and its errors.
+pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
+    let package = package(folder).await?;
+    let has_tool = answer(command("cargo", folder).args(["component", "--version"])).await.is_some();
+    let (target, words) = if has_tool && package.has_adapter && has_target(folder, WASI).await {
+        (WASI, &["component", "build"][..])
+    } else if has_target(folder, PLAIN).await {
+        (PLAIN, &["build"][..])
+    } else {
+        bail!("the Rust target {PLAIN} is missing: install it with `rustup target add {PLAIN}`");
+    };
+    let words = [words, &["--release", "--lib", "--target", target]].concat();
+    table::print_error(&format!("building {}: cargo {}", package.name, words.join(" ")));
+    let status = command("cargo", folder).args(words).status().await.context("cannot run cargo")?;
+    ensure!(status.success(), "{} does not build; the errors are above", package.name);
+
+    let output = package.target_dir.join(target).join("release").join(&package.library);
+    let (wasm, sources) = (output.with_extension("wasm"), output.with_extension("d"));
+    if target == WASI {
+        return Ok(Built { component: wasm, sources });
+    }
+    let core = std::fs::read(&wasm).with_context(|| format!("cannot read {}", wasm.display()))?;
+    let packed = quorate_pack::component(&core)
+        .with_context(|| format!("cannot convert {}", wasm.display()))?;
+    let component = output.with_extension("component.wasm");
+    std::fs::write(&component, packed)
+        .with_context(|| format!("cannot write {}", component.display()))?;
+    Ok(Built { component, sources })
+}
+
+async fn package(folder: &Path) -> anyhow::Result<Package> {
+    let manifest = manifest(folder)?;
+    let mut cargo = command("cargo", folder);
+    let output = cargo.args(["metadata", "--no-deps", "--format-version", "1"]).output().await;
+    let output = output.context("cannot run cargo; install Rust, for example with rustup")?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+    let metadata = serde_json::from_slice(&output.stdout).context("cargo has printed no JSON")?;
+    Package::of(&metadata, &manifest).with_context(|| {
+        format!(
+            "{} describes no module or rule, which is a package with `crate-type = [\"cdylib\"]` \
+             under [lib]",
+            manifest.display()
+        )
+    })
+}
+
+impl Package {
+    /// Finds the package of a manifest in the output of `cargo metadata`.
+    fn of(metadata: &Value, manifest: &Path) -> Option<Self> {
+        let is_ours = |package: &&Value| {
+            let path = Path::new(package["manifest_path"].as_str().unwrap_or_default());
+            path.canonicalize().is_ok_and(|path| path == manifest)
+        };
+        let is_component = |target: &&Value| {
+            target["crate_types"].as_array().is_some_and(|all| all.iter().any(|it| it == "cdylib"))
+        };
+        let package = metadata["packages"].as_array()?.iter().find(is_ours)?;
+        let library = package["targets"].as_array()?.iter().find(is_component)?;
+        Some(Self {
+            name: package["name"].as_str()?.to_owned(),
+            library: library["name"].as_str()?.replace('-', "_"),
+            target_dir: metadata["target_directory"].as_str()?.into(),
+            has_adapter: package["metadata"]["component"]["adapter"].is_string(),
+        })
+    }
+}
+
+/// Returns whether the compiler has the standard library of a target.
+async fn has_target(folder: &Path, target: &str) -> bool {
+    let mut rustc = command(&std::env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned()), folder);
+    let libraries = answer(rustc.args(["--print", "target-libdir", "--target", target])).await;
+    let files = libraries.and_then(|path| std::fs::read_dir(path.trim()).ok());
+    let mut files = files.into_iter().flatten().flatten();
+    files.any(|file| file.file_name().to_string_lossy().starts_with("libstd-"))
+}
+
+/// Returns a command that runs in the crate's folder, which decides on toolchain and configuration.
+fn command(program: &str, folder: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
+    command
+}
+
+/// Returns the output of a command that succeeds.
+async fn answer(command: &mut Command) -> Option<String> {
+    let output = command.output().await.ok().filter(|output| output.status.success())?;
+    String::from_utf8(output.stdout).ok()
+}

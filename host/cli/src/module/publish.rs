@@ -1,0 +1,193 @@
+//! `quorate module publish`: builds a module or rule, installs it, and puts it in force.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::Args;
+use quorate::proto::client::Rows;
+use quorate_sql::quote_string;
+
+use super::activate::{self, GateArguments};
+use super::{TIMEOUT, bindings, cargo, check};
+use crate::client::{Client, Endpoints, latest_rows, rows};
+use crate::{Exit, table};
+
+/// The subjects of a check's findings that the token of the activation approves.
+const BREAKS: [&str; 3] = ["name", "statements", "relations"];
+
+#[derive(Args)]
+pub(super) struct Arguments {
+    /// Folder of the crate, or a component file that is built already
+    #[arg(default_value = ".")]
+    folder: PathBuf,
+    /// Minisign signature file (default: the component file's name followed by .minisig, if it
+    /// exists)
+    #[arg(long)]
+    signature: Option<PathBuf>,
+    /// Replace the default module, such as the catalog, instead of running beside it
+    #[arg(long)]
+    default: bool,
+    /// Confirm a breaking change with the token that the plan shows
+    #[arg(long, value_name = "TOKEN")]
+    breaking: Option<String>,
+    #[command(flatten)]
+    gate: GateArguments,
+    /// Let the check replay at most this many of the newest log entries
+    #[arg(long, value_name = "ENTRIES")]
+    limit: Option<u64>,
+    /// Time limit of the check in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT.as_secs())]
+    timeout: u64,
+    /// For a rule: move the bindings of its other versions to this one
+    #[arg(long)]
+    move_bindings: bool,
+}
+
+/// The way in which an installed module or rule is put in force.
+pub(super) struct Order<'a> {
+    pub as_default: bool,
+    pub approval: Approval<'a>,
+    /// The words of the activation that say which frontends must be able to run the module.
+    pub gate: &'static str,
+    pub replay_limit: Option<u64>,
+    pub check_timeout: Duration,
+    pub moves_bindings: bool,
+}
+
+/// The breaking changes that the user accepts.
+pub(super) enum Approval<'a> {
+    Nothing,
+    Token(&'a str),
+    All,
+}
+
+/// A module or rule in the list of a cluster.
+pub(super) struct Listed {
+    pub name: String,
+    pub version: String,
+    state: String,
+    place: String,
+}
+
+pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
+    let folder = &arguments.folder;
+    let connector = endpoints.login.connector().await?;
+    let file = if folder.is_file() {
+        folder.clone()
+    } else {
+        cargo::manifest(folder).map_err(Exit::usage)?;
+        cargo::build(folder).await?.component
+    };
+    let (component, signature) = super::read_signed(&file, arguments.signature.as_deref())?;
+    let (mut client, _) = endpoints.reach(&connector).await?;
+    table::print_error(&format!("installing {}", file.display()));
+    let uploaded = super::upload(&mut client, &component, signature).await;
+    let module = uploaded.map_err(|Exit { code, error }| {
+        let own = "raise the version in Cargo.toml, or use `quorate module dev`";
+        let text = format!("{error:#}").replace("give the new file another version", own);
+        Exit::new(code, anyhow!(text))
+    })?;
+    let order = Order {
+        as_default: arguments.default,
+        approval: arguments.breaking.as_deref().map_or(Approval::Nothing, Approval::Token),
+        gate: arguments.gate.words(),
+        replay_limit: arguments.limit,
+        check_timeout: Duration::from_secs(arguments.timeout),
+        moves_bindings: arguments.move_bindings,
+    };
+    let all = Listed::all(&mut client).await?;
+    put_in_force(&mut client, &module, &all, &order).await
+}
+
+/// Checks and activates an installed module, or sees to the bindings of a rule. `all` is the list of
+/// the cluster.
+pub(super) async fn put_in_force(
+    client: &mut Client,
+    module: &str,
+    all: &[Listed],
+    order: &Order<'_>,
+) -> Result<(), Exit> {
+    let own = all.iter().find(|listed| listed.module() == module);
+    let own = own.ok_or_else(|| anyhow!("the cluster does not list {module}; publish it again"))?;
+    if own.is_rule() {
+        if order.as_default {
+            return Err(Exit::usage(anyhow!("{module} is a rule, so --default does not apply")));
+        }
+        return bindings::renew(client, &own.name, module, order.moves_bindings).await;
+    }
+    let default = all.iter().find(|listed| listed.is_default());
+    let is_beside = !order.as_default && default.is_some_and(|default| default.name != own.name);
+    if order.as_default && all.iter().any(|it| it.name == own.name && it.is_beside()) {
+        let name = quote_string(&own.name);
+        let advice = format!("to make it the default one, run DEACTIVATE MODULE {name} first");
+        return Err(anyhow!("{} is active beside the default module; {advice}", own.name).into());
+    }
+    if own.is_active() {
+        table::print(&format!("{module} is active already"))?;
+        return activate::watch_migration(client).await;
+    }
+
+    table::print_error(&format!("checking {module} on a copy of the state"));
+    let checked = check::check(client, module, order.replay_limit, order.check_timeout, &BREAKS);
+    checked.await.inspect_err(|_| {
+        if order.replay_limit != Some(0) {
+            table::print_error("if old commands may end differently now, publish with --limit 0");
+        }
+    })?;
+
+    table::print_error(&format!("activating {module}"));
+    let what = format!("ACTIVATE MODULE {}", quote_string(module));
+    let what = if is_beside { what + " BESIDE" } else { what };
+    let token = match order.approval {
+        Approval::Nothing => None,
+        Approval::Token(token) => Some(token.to_owned()),
+        Approval::All => {
+            activate::property(&rows(client, &format!("EXPLAIN {what}"), TIMEOUT).await?, "Token")
+        }
+    };
+    let breaking = token.map(|token| format!(" BREAKING {}", quote_string(&token)));
+    let how = format!("{}{}", order.gate, breaking.unwrap_or_default());
+    activate::at_once(client, (&what, &how)).await?;
+    if is_beside {
+        table::print_error(&format!("next: quorate sql --module {} STATEMENT", own.name));
+    }
+    Ok(())
+}
+
+impl Listed {
+    /// Returns the modules and rules that are installed and not retired.
+    pub async fn all(client: &mut Client) -> anyhow::Result<Vec<Self>> {
+        Ok(Self::of(&latest_rows(client, "SHOW MODULES", TIMEOUT).await?))
+    }
+
+    fn of(rows: &Rows) -> Vec<Self> {
+        let all = rows.rows.iter().map(|row| {
+            let cell = |column| table::cell(rows, row, column).unwrap_or_default();
+            let (name, version) = (cell("Name"), cell("Version"));
+            Self { name, version, state: cell("State"), place: cell("Place").to_lowercase() }
+        });
+        all.filter(|listed| listed.state != "RETIRED").collect()
+    }
+
+    /// Returns `name@version`.
+    pub fn module(&self) -> String {
+        format!("{}@{}", self.name, self.version)
+    }
+
+    pub fn is_active(&self) -> bool {
+        ["ACTIVE", "MIGRATING"].contains(&self.state.as_str())
+    }
+
+    fn is_beside(&self) -> bool {
+        self.is_active() && self.place == "beside"
+    }
+
+    fn is_default(&self) -> bool {
+        self.is_active() && !self.is_beside() && !self.is_rule()
+    }
+
+    fn is_rule(&self) -> bool {
+        self.place == "rule"
+    }
+}
