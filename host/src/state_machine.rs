@@ -95,7 +95,9 @@ pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
 pub use mark::read_mark;
 pub use modules::{LoadError, READY_MAX};
-pub use place::{Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, Place, limits_at};
+pub use place::{
+    Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, ModuleStanding, Place, limits_at,
+};
 pub use position::DIGESTS_KEPT;
 pub use quarantine::Quarantine;
 pub use recovery::Recovery;

@@ -8,6 +8,7 @@ mod backup;
 mod backup_places;
 mod backup_schedule;
 mod bench;
+mod beside;
 mod catalog;
 mod catalog_limits;
 mod claims;

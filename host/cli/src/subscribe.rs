@@ -41,6 +41,9 @@ pub struct Arguments {
     /// Print only keys and events whose key starts with this prefix; \xNN is a byte, \\ a backslash
     #[arg(long, value_parser = prefix, default_value = "")]
     prefix: Prefix,
+    /// Print the keys and events of this module, or of all with '*' (default: the default module)
+    #[arg(long, value_name = "NAME")]
+    module: Option<String>,
     /// Form of the output. There is only one, but scripts may name it
     #[arg(long = "format", value_name = "FORMAT", value_parser = ["json"], hide = true)]
     _format: Option<String>,

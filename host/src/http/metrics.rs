@@ -8,6 +8,7 @@
 mod process;
 
 mod backups;
+mod modules;
 
 use std::fmt::{Display, Write};
 use std::time::Duration;
@@ -231,6 +232,7 @@ impl Facts {
         text.metric(name, "gauge", "1 if this part of the program waits for `quorate upgrade`.");
         text.value(name, &[("part", "level")], u8::from(waiting.level.is_some()));
         text.value(name, &[("part", "catalog")], u8::from(waiting.module));
+        modules::of_modules(&self.frontend.modules, text);
         of_stages(&self.frontend.stages, text);
         of_documents(&self.frontend.documents, text);
         backups::of_backups(&self.frontend.backups, text);

@@ -90,6 +90,7 @@ impl FrontendServices for LocalServices {
             documents: self.health.documents().counts(),
             backups: Record::of(&cluster.machine().view()).status(&self.config().backups),
             tls: self.tls.status(),
+            modules: cluster.machine().view().standings(),
             level: cluster.machine().view().level(),
             waiting: crate::cluster::upgrade::Waiting::of(&cluster.machine().view()),
         }

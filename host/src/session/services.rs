@@ -223,6 +223,8 @@ pub struct FrontendStatus {
     pub tls: TlsStatus,
     /// The level in force.
     pub level: Level,
+    /// The active modules.
+    pub modules: Vec<crate::state_machine::ModuleStanding>,
     /// The parts of this program that are not in force yet.
     pub waiting: crate::cluster::upgrade::Waiting,
 }

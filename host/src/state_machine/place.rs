@@ -11,7 +11,7 @@ use std::sync::Arc;
 use quorate_wire::{Codec, Limits};
 
 use super::registry::{Migration, Registry, Scheduled};
-use super::{keys, rows};
+use super::{MachineView, keys, rows};
 use crate::types::{JobId, Lsn, ModuleDigest, View, ViewError};
 use crate::wasm::Module;
 
@@ -106,6 +106,35 @@ impl Place {
     /// Returns the digest of the active module.
     pub fn digest(&self) -> Option<ModuleDigest> {
         self.active.as_ref().map(|active| active.digest)
+    }
+}
+
+/// How an active module stands, for monitoring.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModuleStanding {
+    /// The name of the module.
+    pub name: String,
+    /// The version of the module.
+    pub version: String,
+    /// False for the default module.
+    pub is_beside: bool,
+    /// True if a step of its migration has failed.
+    pub has_stopped: bool,
+}
+
+impl MachineView {
+    /// Returns how the active modules stand, the default one first.
+    pub fn standings(&self) -> Vec<ModuleStanding> {
+        let standing = |active: &Active| {
+            let migration = self.place(active.place()).migration.as_ref();
+            ModuleStanding {
+                name: active.name().to_owned(),
+                version: active.module.description().version.clone(),
+                is_beside: active.is_beside,
+                has_stopped: migration.is_some_and(|migration| migration.stopped.is_some()),
+            }
+        };
+        self.active_modules().map(standing).collect()
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod accounts;
 mod activation;
+mod beside;
 mod changes;
 mod cluster;
 mod determinism;

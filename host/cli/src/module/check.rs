@@ -15,6 +15,9 @@ const ERROR: &str = "ERROR";
 pub struct Arguments {
     /// Module, as name@version
     module: String,
+    /// Check it as a module beside the default one, if no version of it is active there yet
+    #[arg(long)]
+    beside: bool,
     /// Replay at most this many of the newest log entries
     #[arg(long, value_name = "ENTRIES")]
     limit: Option<u64>,
@@ -24,9 +27,9 @@ pub struct Arguments {
 }
 
 pub async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
-    let Arguments { module, limit, timeout } = arguments;
+    let Arguments { module, beside, limit, timeout } = arguments;
     let timeout = Duration::from_secs(*timeout);
-    check(&mut endpoints.connect().await?, module, *limit, timeout, &[]).await
+    check_at(&mut endpoints.connect().await?, (module, *beside), *limit, timeout, &[]).await
 }
 
 /// Prints the findings about an installed module, and fails if one of them is an error whose
@@ -38,8 +41,20 @@ pub async fn check(
     timeout: Duration,
     accepted: &[&str],
 ) -> Result<(), Exit> {
+    check_at(client, (module, false), limit, timeout, accepted).await
+}
+
+/// Works as [`check`]. With `beside`, checks the module as one beside the default module.
+pub async fn check_at(
+    client: &mut Client,
+    (module, beside): (&str, bool),
+    limit: Option<u64>,
+    timeout: Duration,
+    accepted: &[&str],
+) -> Result<(), Exit> {
+    let beside = if beside { " BESIDE" } else { "" };
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
-    let statement = format!("CHECK MODULE {}{limit}", quorate_sql::quote_string(module));
+    let statement = format!("CHECK MODULE {}{beside}{limit}", quorate_sql::quote_string(module));
     let found = latest_rows(client, &statement, timeout).await.map_err(|error| {
         let advice = format!("allow the check more than {} s", timeout.as_secs());
         anyhow!(format!("{error:#}").replace("raise query_timeout or lower LIMIT", &advice))

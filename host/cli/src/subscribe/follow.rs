@@ -142,6 +142,7 @@ impl Follower {
             start: Some(start),
             kinds: kinds(&self.arguments.kinds),
             prefix: self.arguments.prefix.0.clone().into(),
+            module: self.arguments.module.clone().unwrap_or_default(),
             cluster_id: self.position.cluster,
             generation: self.position.generation,
         }

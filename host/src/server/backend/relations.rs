@@ -249,7 +249,7 @@ fn recoveries(view: &MachineView) -> Result<Rows, Failure> {
     Ok(Rows { columns, rows: rows.collect() })
 }
 
-/// Returns the active module's jobs, ordered by due time.
+/// Returns the first jobs of each active module, ordered by due time.
 fn jobs(view: &MachineView) -> Result<Rows, Failure> {
     let columns = vec![
         Column::text("Key"),
@@ -257,14 +257,22 @@ fn jobs(view: &MachineView) -> Result<Rows, Failure> {
         Column::new("PutAtLsn", ColumnType::UInt),
         Column::new("Failures", ColumnType::UInt),
         Column::text("Error"),
+        Column::text("Module"),
     ];
-    let rows = view.jobs(JOBS_MAX).map_err(unreadable)?.into_iter().map(|job| {
+    let mut all = Vec::new();
+    for active in view.active_modules() {
+        let jobs = view.jobs_of(active, JOBS_MAX).map_err(unreadable)?;
+        all.extend(jobs.into_iter().map(|job| (job, active.name())));
+    }
+    all.sort_by_key(|(job, _)| job.id.due_us);
+    let rows = all.into_iter().map(|(job, module)| {
         vec![
             job.id.key.escape_ascii().to_string().into(),
             format_time(job.id.due_us.cast_signed()).into(),
             job.id.since.0.into(),
             u64::from(job.failures).into(),
             job.error.map_or(Value::Null, Value::from),
+            module.into(),
         ]
     });
     Ok(Rows { columns, rows: rows.collect() })

@@ -35,6 +35,14 @@ use crate::wasm::{CompilePriority, EntryContext, Fault, Module};
 /// replaces the oldest.
 pub const HISTORY_MAX: usize = 256;
 
+/// Completes the advice to cancel an activation, for a module beside the default one.
+pub fn with_name(advice: String, place: Option<&str>) -> String {
+    match place {
+        None => advice,
+        Some(name) => format!("{advice}, with '{name}' after ACTIVATION"),
+    }
+}
+
 impl Host<'_> {
     /// Activates a module or schedules its activation. Records an attempt in the history if the
     /// module was to be activated at once, or if it could not be scheduled.
@@ -173,13 +181,12 @@ impl Host<'_> {
     fn schedule(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
         self.registry.check_activation(self.beside.as_deref(), order).map_err(Halt::Refused)?;
         if let Some(earlier) = &self.place().scheduled {
-            let of = self.beside.as_ref().map_or_else(String::new, |name| format!(" '{name}'"));
-            return Err(refuse(format!(
-                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION{of} \
-                 first",
+            let message = format!(
+                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION first",
                 self.registry.module_name(earlier.order.to),
                 earlier.due()
-            )));
+            );
+            return Err(refuse(with_name(message, self.beside.as_deref())));
         }
         let time_us = match order.when {
             ActivationTime::AtLsn(lsn) if lsn <= self.context.lsn => {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_wire::{Codec, Description, errors};
 
+use super::activation::with_name;
 use super::frontends::check_version;
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
@@ -162,15 +163,15 @@ impl Host<'_> {
         let name = self.registry.module_name(digest);
         let used = |by: &str| Err(refuse(format!("{name} is {by}")));
         if let Some(active) = self.registry.find_active(digest) {
-            let advice = active.place().map(|it| format!("; run DEACTIVATE MODULE '{it}' first"));
-            return used(&format!("active{}", advice.unwrap_or_default()));
+            return match active.place() {
+                None => used("active"),
+                Some(name) => used(&format!("active; run DEACTIVATE MODULE '{name}' first")),
+            };
         }
         for (at, place) in self.registry.places() {
             if place.scheduled.as_ref().is_some_and(|one| one.order.to == digest) {
-                let of = at.map_or_else(String::new, |name| format!(" '{name}'"));
-                return used(&format!(
-                    "scheduled to be activated; run CANCEL MODULE ACTIVATION{of} first"
-                ));
+                let advice = "scheduled to be activated; run CANCEL MODULE ACTIVATION first";
+                return used(&with_name(advice.to_owned(), at));
             }
         }
         if let Some(user) = self.registry.rules.users(digest).next() {

@@ -39,8 +39,7 @@ use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
     Runtime, Tracer,
 };
-pub use results::{ComparedOutcome, Migrated, Written};
-use steps::Steps;
+use steps::{Steps, told};
 use stoppable::Stoppable;
 
 /// A callback that returns whether a shadow run should continue.
@@ -433,19 +432,6 @@ impl Shadow {
             written.bytes += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
         }
         Ok(written)
-    }
-}
-
-/// Returns a refusal as a message, and any other failure as an error.
-fn told(
-    ended: Result<(), Halt>,
-    goes_on: &ShouldContinue,
-) -> Result<Result<(), String>, ShadowEnd> {
-    match ended {
-        Ok(()) => Ok(Ok(())),
-        Err(Halt::Refused(failure)) => Ok(Err(failure.message)),
-        Err(Halt::Fault(_)) if !goes_on() => Err(ShadowEnd::Stopped),
-        Err(Halt::Fault(fault)) => Err(ShadowEnd::Fault(fault)),
     }
 }
 

@@ -1,6 +1,7 @@
-//! Counts the steps of a migration in a shadow run.
+//! Counts the steps of a migration in a shadow run, and tells how they ended.
 
-use super::ShadowEnd;
+use super::{ShadowEnd, ShouldContinue};
+use crate::state_machine::apply::host::Halt;
 use crate::wasm::Tracer;
 
 /// Totals over the calls of a migration.
@@ -24,5 +25,18 @@ impl Steps {
     pub fn refused(&self, message: &str) -> ShadowEnd {
         let why = self.ended.as_ref().map_or_else(String::new, |why| format!("{why}; "));
         ShadowEnd::Refused(format!("{why}{message}"))
+    }
+}
+
+/// Returns a refusal as a message, and any other failure as an error.
+pub fn told(
+    ended: Result<(), Halt>,
+    goes_on: &ShouldContinue,
+) -> Result<Result<(), String>, ShadowEnd> {
+    match ended {
+        Ok(()) => Ok(Ok(())),
+        Err(Halt::Refused(failure)) => Ok(Err(failure.message)),
+        Err(Halt::Fault(_)) if !goes_on() => Err(ShadowEnd::Stopped),
+        Err(Halt::Fault(fault)) => Err(ShadowEnd::Fault(fault)),
     }
 }
