@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Makes a Debian package and a tarball of a built program.
 #
-# Usage: xtask/package.sh [--draft] [--version VERSION] PROGRAM OUT
+# Usage: xtask/package.sh [--draft] [--version VERSION] [--lease FILE] PROGRAM OUT
 #
 # Writes quorate_VERSION_ARCHITECTURE.deb and quorate-VERSION-ARCHITECTURE.tar.gz into the folder OUT.
 # A draft, for tests, is hardly compressed and has no licence texts of libraries. VERSION is that of
 # the program by default. DEBFULLNAME and DEBEMAIL name the maintainer, as for Debian's tools.
+# FILE is the built module `lease`. Without it, the script builds the module.
 set -euo pipefail
 
 die() {
@@ -13,16 +14,17 @@ die() {
     exit 1
 }
 
-draft= version=
+draft= version= lease=
 while [[ ${1:-} == --* ]]; do
     case $1 in
     --draft) draft=yes ;;
     --version) version=${2:?--version needs a value} && shift ;;
+    --lease) lease=$(realpath "${2:?--lease needs a file}") && shift ;;
     *) die "unknown option $1" ;;
     esac
     shift
 done
-[ $# = 2 ] || die "usage: xtask/package.sh [--draft] [--version VERSION] PROGRAM OUT"
+[ $# = 2 ] || die "usage: xtask/package.sh [--draft] [--version VERSION] [--lease FILE] PROGRAM OUT"
 program=$(realpath "$1")
 mkdir -p "$2"
 out=$(realpath "$2")
@@ -44,6 +46,7 @@ files="
 644 conf/quorate.service  usr/lib/systemd/system/quorate.service  conf/quorate.service
 644 conf/dashboard.json   usr/share/quorate/dashboard.json        conf/dashboard.json
 644 conf/alerts.yml       usr/share/quorate/alerts.yml            conf/alerts.yml
+644 LEASE                 usr/share/quorate/modules/lease.wasm    modules/lease.wasm
 644 conf/debian/copyright usr/share/doc/quorate/copyright         -
 644 LICENSE               -                                       LICENSE
 644 CHANGELOG.md          usr/share/doc/quorate/CHANGELOG.md      CHANGELOG.md
@@ -68,11 +71,15 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || 
 export SOURCE_DATE_EPOCH
 
 # Without debug information, but with the names of functions, which crash reports contain.
-strip --strip-debug -o "$work/stripped" "$program"
-"$work/stripped" precompile "$work/program"
+strip --strip-debug -o "$work/program" "$program"
+if [ -z "$lease" ]; then
+    cargo run --locked -q -p xtask -- modules --out "$work" lease@0.1.0 >/dev/null
+    lease=$work/lease-0.1.0.wasm
+fi
 while read -r mode source in_deb in_tarball; do
     [ -n "$mode" ] || continue
     [ "$source" = PROGRAM ] && source=$work/program
+    [ "$source" = LEASE ] && source=$lease
     [ "$in_deb" = - ] || install -D -m "$mode" "$source" "$deb/$in_deb"
     [ "$in_tarball" = - ] || install -D -m "$mode" "$source" "$tarball/$in_tarball"
 done <<<"$files"

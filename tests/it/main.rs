@@ -61,6 +61,7 @@ mod refusals;
 mod releases;
 mod repair_guide;
 mod rest;
+mod routing;
 mod secure_clients;
 mod sessions;
 mod settings;

@@ -24,8 +24,8 @@ const EXPOSURE_MAX: u32 = 20;
 /// Makes the packages of the program under test in a folder.
 pub(crate) fn make(out: &Path) {
     let mut script = Command::new(xtask::workspace().join("xtask/package.sh"));
-    script.env(COMPILED_MODULES, compiled_modules());
-    Ended::of(script.arg("--draft").arg(binary()).arg(out)).expect(0, &[".deb", ".tar.gz"]);
+    script.args(["--draft", "--lease", modules::LEASE]);
+    Ended::of(script.arg(binary()).arg(out)).expect(0, &[".deb", ".tar.gz"]);
 }
 
 /// A Debian package that was unpacked, but not installed.
@@ -67,6 +67,8 @@ fn the_debian_package_has_program_configuration_and_a_manual_for_each_command() 
     let files_kept = ["default/quorate", "needrestart/conf.d/quorate.conf", "quorate/fe.conf"];
     let files_kept = files_kept.map(|file| format!("/etc/{file}\n")).concat();
     assert_eq!(package.text("DEBIAN/conffiles"), files_kept);
+    let lease = fs::read(package.root().join("usr/share/quorate/modules/lease.wasm"));
+    assert!(lease.is_ok_and(|file| file.starts_with(b"\0asm")));
     let control = package.text("DEBIAN/control");
     assert!(control.contains("Depends: libc6 (>= "), "{control}");
     assert_eq!(control.matches('@').count(), 1, "only the maintainer's address has one: {control}");

@@ -46,6 +46,10 @@ pub mod modules {
     /// Version 2.0.0 of the key/value module, with another schema. It can also serve rows of the
     /// first schema.
     pub const KV_2: &str = env!("MODULE_KV_2_0_0");
+    /// The module for locks with expiry, version 0.1.0.
+    pub const LEASE: &str = env!("MODULE_LEASE");
+    /// The same as version 0.2.0, which migrates in steps.
+    pub const LEASE_2: &str = env!("MODULE_LEASE_0_2_0");
     /// A module that misbehaves on request.
     pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.

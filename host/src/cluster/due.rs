@@ -48,7 +48,16 @@ pub(in crate::cluster) async fn propose_in_places(
     };
     let turns = Mutex::new(Turns::default());
     let of_beside = |view: &MachineView| {
-        let waiting = view.places().filter_map(|(at, place)| Some((at?, next(place)?)));
+        let waiting = view.places().filter_map(|(at, place)| {
+            let (name, (command, mut at_us)) = (at?, next(place)?);
+            if matches!(command, PlaceCommand::RunJob(_))
+                && let Some(pause) = cluster.job_pause(name)
+            {
+                let pause_us = u64::try_from(pause.as_micros()).unwrap_or(u64::MAX);
+                at_us = at_us.max(now_us(cluster, view).saturating_add(pause_us));
+            }
+            Some((name, (command, at_us)))
+        });
         turns.lock().choose(waiting.collect(), || now_us(cluster, view))
     };
     let served = |view: &MachineView| {

@@ -12,13 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use quorate_wire::{Description, Failure, errors};
+use quorate_wire::{Failure, errors};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::budget::Budget;
 use crate::cluster::Cluster;
-use crate::state_machine::{BYTE_WORK, Spent, WorkKind};
+use crate::state_machine::{Active, BYTE_WORK, Spent, WorkKind};
 
 /// The work for the commands of one module in a second, in units of fuel: 5 to 10 % of the time of
 /// the thread `apply`, or 4 MB of the log.
@@ -62,13 +62,13 @@ impl Cluster {
     /// 1040 if too many commands of the module wait, or if it is not this one's turn in time.
     pub async fn admit(
         &self,
-        module: &Description,
+        module: &Active,
         bytes: usize,
         deadline: Instant,
     ) -> Result<Admitted, Failure> {
-        let (name, share) = (&module.name, self.share(&module.name));
+        let (name, share) = (module.name(), self.share(module.name()));
         let spent = || self.machine().spent(name, WorkKind::Command);
-        let admitted = share.admit(spent, module.limits.fuel, bytes as u64);
+        let admitted = share.admit(spent, module.limits().fuel, bytes as u64);
         let latest = deadline.min(Instant::now() + WAITING_TIME_MAX);
         timeout_at(latest, admitted).await.ok().flatten().ok_or_else(|| {
             let message = format!(
@@ -79,11 +79,12 @@ impl Cluster {
         })
     }
 
-    /// Returns how long the next job of a module beside must wait. Jobs are proposed one at a time.
-    pub(in crate::cluster) fn job_pause(&self, module: &str) -> Duration {
+    /// Returns how long the next job of a module beside must wait, if it must. Jobs are proposed
+    /// one at a time.
+    pub(in crate::cluster) fn job_pause(&self, module: &str) -> Option<Duration> {
         let share = self.share(module);
         let mut budget = share.jobs.lock();
-        budget.pause(self.machine().spent(module, WorkKind::Job).total).unwrap_or_default()
+        budget.pause(self.machine().spent(module, WorkKind::Job).total)
     }
 
     fn share(&self, module: &str) -> Arc<Share> {

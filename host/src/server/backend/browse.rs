@@ -7,11 +7,10 @@
 
 mod question;
 
-use quorate_wire::{Body, ErrorCode, Failure, Reply, errors};
+use quorate_wire::{Body, Description, ErrorCode, Failure, Reply, Value, errors};
 
 pub use self::question::Question;
 use super::Services;
-use super::choice::is_beside;
 use super::permission::check_module;
 use crate::query::string;
 use crate::session::{Answer, Request, StatementContext};
@@ -49,7 +48,7 @@ impl Services {
             let view = self.cluster.machine().view();
             let failure = match result {
                 Ok(mut answer) => {
-                    let others = view.active_modules().filter(|it| is_beside(&view, it));
+                    let others = view.active_modules().filter(|it| it.is_beside);
                     add_databases(&mut answer.reply, &question, usable(&view, &context, others))?;
                     return Ok(answer);
                 }
@@ -96,7 +95,7 @@ fn usable<'v>(
     view: &'v MachineView,
     context: &'v StatementContext,
     modules: impl Iterator<Item = &'v Active>,
-) -> impl Iterator<Item = &'v quorate_wire::Description> {
+) -> impl Iterator<Item = &'v Description> {
     let modules = modules.filter(move |it| check_module(view, &context.caller, it).is_ok());
     modules.map(|it| it.module.description())
 }
@@ -106,7 +105,7 @@ fn usable<'v>(
 fn add_databases<'d>(
     reply: &mut Reply,
     question: &Question,
-    modules: impl Iterator<Item = &'d quorate_wire::Description>,
+    modules: impl Iterator<Item = &'d Description>,
 ) -> Result<(), Failure> {
     let Body::Rows(own) = &mut reply.body else { return Ok(()) };
     let mut modules = modules.peekable();
@@ -114,7 +113,7 @@ fn add_databases<'d>(
         return Ok(());
     }
     let Body::Rows(mut added) = question.databases(modules)?.body else { return Ok(()) };
-    let name = |row: &Vec<_>| row.first().map(string).unwrap_or_default().to_ascii_lowercase();
+    let name = |row: &Vec<Value>| row.first().map(string).unwrap_or_default().to_ascii_lowercase();
     let names: Vec<_> = own.rows.iter().map(name).collect();
     added.rows.retain(|row| !names.contains(&name(row)));
     own.rows.append(&mut added.rows);

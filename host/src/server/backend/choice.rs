@@ -1,12 +1,19 @@
-//! Finds the module that a client has chosen.
+//! Finds the module that a client has chosen, and its share of this frontend.
+
+use std::sync::Arc;
 
 use quorate_wire::{Failure, Reply, errors};
 
 use super::Services;
+use super::evaluator::Evaluator;
 use super::permission::check_module;
+use crate::cluster::modules::shares::Admitted;
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Rejection};
+
+/// Maximum number of bytes of a name in an error. No module has a longer one.
+const NAME_BYTES_MAX: usize = 100;
 
 /// Returns the module with this name, or the default module, if the caller may use it.
 ///
@@ -27,14 +34,9 @@ pub fn chosen<'v>(
     Ok(active)
 }
 
-/// Returns whether a module is active beside the default module.
-pub fn is_beside(view: &MachineView, active: &Active) -> bool {
-    view.active().is_none_or(|default| default.digest != active.digest)
-}
-
 /// Returns the module with this name if it is active beside the default module.
 pub fn beside<'v>(view: &'v MachineView, name: Option<&str>) -> Option<&'v Active> {
-    view.module(name).filter(|active| is_beside(view, active))
+    view.module(name).filter(|active| active.is_beside)
 }
 
 /// Returns whether the path `/modules/NAME` chooses a module. If not, the default module gets the
@@ -43,7 +45,7 @@ pub fn has_path(view: &MachineView, name: &str) -> bool {
     let Some(default) = view.active() else { return true };
     view.shipped_with(default.digest).is_some()
         || beside(view, Some(name)).is_some()
-        || view.active_modules().any(|active| is_beside(view, active)) && is_installed(view, name)
+        || view.active_modules().any(|active| active.is_beside) && is_installed(view, name)
 }
 
 fn is_installed(view: &MachineView, name: &str) -> bool {
@@ -58,16 +60,33 @@ fn inactive(view: &MachineView, caller: &Caller, name: &str) -> Failure {
         false => "it is not installed",
     };
     let usable = view.active_modules().filter(|active| check_module(view, caller, active).is_ok());
-    let names: Vec<_> = usable.map(|active| active.module.description().name.as_str()).collect();
+    let names: Vec<_> = usable.map(Active::name).collect();
     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     let message = format!("the module '{name}' is not active: {reason}. You can use: {names}");
     Failure::of(errors::NOT_FOUND, message)
 }
 
-/// Maximum number of bytes of a name in an error. No module has a longer one.
-const NAME_BYTES_MAX: usize = 100;
-
 impl Services {
+    /// Returns the evaluator for the module with this name, or for the default module.
+    pub(super) fn evaluator_of(&self, name: Option<&str>) -> Result<Arc<Evaluator>, Failure> {
+        if name.is_none() {
+            return Ok(Arc::clone(&self.evaluator));
+        }
+        let view = self.cluster.machine().view();
+        self.evaluator.of(&view, view.module(name))
+    }
+
+    /// Waits until a command of the chosen module may be proposed. The default module never waits.
+    pub(super) async fn admit(
+        &self,
+        context: &StatementContext,
+        bytes: usize,
+    ) -> Result<Option<Admitted>, Failure> {
+        let find = |name| beside(&self.cluster.machine().view(), Some(name)).cloned();
+        let Some(active) = context.module.as_deref().and_then(find) else { return Ok(None) };
+        Box::pin(self.cluster.admit(&active, bytes, context.deadline)).await.map(Some)
+    }
+
     /// Checks that the caller can use the module of the context. Before a refusal, waits for the
     /// activations and grants that were acknowledged on other frontends.
     pub(super) async fn check_choice(&self, context: StatementContext) -> Result<Answer, Failure> {

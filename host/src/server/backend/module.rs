@@ -88,7 +88,7 @@ impl Services {
         if !is_deferred {
             self.barrier.wait(&context).await.map_err(passing)?;
         }
-        if self.cluster.machine().view().active().is_none() {
+        if self.cluster.machine().view().module(context.module.as_deref()).is_none() {
             // A frontend that has just joined may not have applied the first activation yet.
             self.barrier.catch_up(context.deadline).await?;
         }
@@ -144,6 +144,8 @@ impl Services {
             // A command without documents is refused as it is: see `NextStep` of the interface.
             let may_repeat = written.is_some() && conflicts < CONFLICTS_MAX;
             let written = written.unwrap_or_default();
+            let admitted = self.admit(&context, command.len()).await;
+            let _admitted = admitted.inspect_err(|_| self.discard(&written))?;
             is_proposed.store(true, Ordering::Relaxed);
             let ended = self.propose(&context, &request, digest, command, &written).await;
             match ended? {

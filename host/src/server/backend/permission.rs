@@ -13,8 +13,8 @@ use tokio::time::Instant;
 
 use super::Services;
 use crate::session::StatementContext;
-use crate::state_machine::MachineView;
 use crate::state_machine::privileges::{self, Access};
+use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, HostCommand};
 
 /// Maximum time that a refusal waits for newer grants of other frontends.
@@ -107,17 +107,16 @@ pub fn of_lifecycle(statement: &ModuleStatement) -> &'static [OneOf] {
     }
 }
 
-/// Checks that a caller may use the active module. Modules that guard their objects themselves are
+/// Checks that a caller may use an active module. Modules that guard their objects themselves are
 /// open to all users.
 ///
 /// # Errors
 /// 5203 without the privilege `USE MODULE`, and the errors of [`Accounts::admit`].
 ///
 /// [`Accounts::admit`]: crate::state_machine::Accounts::admit
-pub fn check_module(view: &MachineView, caller: &Caller) -> Result<(), Failure> {
+pub fn check_module(view: &MachineView, caller: &Caller, active: &Active) -> Result<(), Failure> {
     let caller = view.accounts().admit(caller)?;
-    let Some(active) = view.active() else { return Ok(()) };
-    privileges::check_module(view.accounts(), &caller, active.module.description())
+    privileges::check_active(view.accounts(), &caller, active)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use quorate_wire::{
 
 use super::accounts::relations::{RELATIONS, Reader};
 use super::blocking;
-use super::choice::{chosen, is_beside};
+use super::choice::chosen;
 use super::evaluator::Evaluator;
 use super::lifecycle::listing::{history, modules};
 use super::lifecycle::reasons::sees_panics;
@@ -147,7 +147,7 @@ impl Snapshot {
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
         let call = self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
-        let result = match is_beside(&self.view, active) {
+        let result = match active.is_beside {
             true => {
                 let evaluator = self.evaluator.of(&self.view, Some(active))?;
                 evaluator.page(self.deadline, &self.cancel, || work(call))

@@ -4,8 +4,9 @@ use super::entry::command_run;
 use super::host::{Host, outcome};
 use crate::state_machine::jobs;
 use crate::state_machine::place::Place;
+use crate::state_machine::work::WorkKind;
 use crate::types::{Caller, JobId, Lsn, Outcome, Range};
-use crate::wasm::{EntryContext, Fault, JobChange, Overlay};
+use crate::wasm::{Effects, EntryContext, Fault, JobChange, Overlay};
 
 impl Host<'_> {
     /// Runs a job if it still exists and is due. If the job fails, its writes are dropped, and it
@@ -22,7 +23,15 @@ impl Host<'_> {
         };
         let mut run = command_run(&active.module, active.place(), self.tracer.clone());
         let context = EntryContext { caller: Caller::HOST, ..self.context.clone() };
-        match run.run_job(self.overlay, context, &id.key, &job.payload)? {
+        let fuel = run.fuel_left();
+        let ended = run.run_job(self.overlay, context, &id.key, &job.payload)?;
+        if let Some(name) = active.place() {
+            let bytes = self.overlay.written_bytes() + ended.as_ref().map_or(0, Effects::bytes);
+            let (fuel, has_trapped) =
+                (fuel - run.fuel_left(), matches!(ended, Err(Outcome::Rejected(_))));
+            self.modules.work.note(name, WorkKind::Job, fuel, bytes, has_trapped);
+        }
+        match ended {
             Ok(effects) => {
                 self.events = effects.events;
                 self.registry.rules.change(self.overlay, &description.name, &effects.rules);

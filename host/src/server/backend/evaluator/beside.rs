@@ -40,10 +40,7 @@ impl Evaluator {
         view: &MachineView,
         active: Option<&Active>,
     ) -> Result<Arc<Self>, Failure> {
-        let name = active.map(|active| active.module.description().name.as_str());
-        let Some(name) = name.filter(|_| beside(view, name).is_some()) else {
-            return Ok(Arc::clone(self));
-        };
+        let Some(name) = active.and_then(Active::place) else { return Ok(Arc::clone(self)) };
         let mut all = self.beside.lock();
         if let Some(known) = all.get(name) {
             return Ok(Arc::clone(known));

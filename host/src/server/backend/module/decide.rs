@@ -10,11 +10,11 @@ use tokio::time::Instant;
 use super::Services;
 use super::documents::{Reading, Written};
 use super::failures::{lasting, passing};
+use crate::server::backend::choice::chosen;
 use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
-use crate::server::backend::permission::check_module;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::MachineView;
-use crate::types::{Caller, Cancel, ModuleDigest, Rejection};
+use crate::types::{Caller, Cancel, ModuleDigest};
 use crate::wasm::{ClientSession, Document, Evaluation, ReadError, Then};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
@@ -158,15 +158,14 @@ impl Services {
         let deadline = self.evaluator.limit(context.deadline);
         let session = ClientSession { id: context.session_id, database: context.database.clone() };
         let (caller, size, request) = (context.caller.clone(), request.size(), Arc::clone(request));
-        let cancel = context.cancel.clone();
+        let (cancel, module) = (context.cancel.clone(), context.module.clone());
+        let evaluator = self.evaluator_of(module.as_deref())?;
         let environment = self.cluster.environment();
         let (now_us, seed) = (environment.now_us(), environment.seed());
         let evaluation = move |(deadline, processor_time), view: Option<_>, documents: Vec<_>| {
             let view: MachineView = view.unwrap_or_else(|| machine.view());
-            let active = view.active().ok_or_else(|| Rejection::NoModule.failure())?;
-            check_module(&view, &caller)?;
-            let call = view.read_call(caller.clone(), deadline, &cancel);
-            let mut call = call.ok_or_else(|| Rejection::NoModule.failure())?;
+            let active = chosen(&view, &caller, module.as_deref())?;
+            let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);
             call.context.time_us = call.context.time_us.max(now_us);
             call.context.seed = seed;
             call.processor_time = processor_time;
@@ -177,7 +176,7 @@ impl Services {
         };
         let contents = documents.iter().filter_map(|document| document.content.as_ref());
         if size + contents.map(Bytes::len).sum::<usize>() <= SHORT_INPUT_BYTES_MAX
-            && let Some(short) = self.evaluator.short()
+            && let Some(short) = evaluator.short()
         {
             let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME));
             let evaluated = short.run(|| evaluation(limits, view.clone(), documents))?;
@@ -191,26 +190,28 @@ impl Services {
             documents = evaluated.documents;
         }
         let evaluation = move |limit| evaluation((limit, None), view, documents);
-        Box::pin(self.evaluator.run(context.caller.id, context.deadline, evaluation)).await
+        Box::pin(evaluator.run(context.caller.id, context.deadline, evaluation)).await
     }
 
-    /// Lets the active module turn a failure into the answer to an HTTP request. Returns `None` if
-    /// no module is active or the module fails.
+    /// Lets a module turn a failure into the answer to an HTTP request. Returns `None` if the
+    /// module is not active or fails.
     pub(in crate::server::backend) async fn render_failure(
         &self,
+        module: Option<String>,
         failure: Failure,
     ) -> Option<HttpAnswer> {
         let machine = self.cluster.machine().clone();
+        let evaluator = self.evaluator_of(module.as_deref()).ok()?;
         let rendering = move |deadline| {
             let view = machine.view();
-            let call = view.read_call(Caller::root(), deadline, &Cancel::default());
-            let Some((active, call)) = view.active().zip(call) else { return Ok(None) };
+            let Some(active) = view.module(module.as_deref()) else { return Ok(None) };
+            let call = view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
             let rendered = active.module.http_failure(call, &failure);
             rendered.map(Some).map_err(|error| error.failure())
         };
         // The evaluations of the client's user may wait, and this must not wait behind them.
         let deadline = Instant::now() + FAILURE_TIMEOUT;
-        self.evaluator.run(Caller::HOST.id, deadline, rendering).await.unwrap_or_else(|error| {
+        evaluator.run(Caller::HOST.id, deadline, rendering).await.unwrap_or_else(|error| {
             tracing::warn!(%error, "the module cannot answer a failed HTTP request");
             None
         })
