@@ -50,19 +50,19 @@ fn each_protocol_reaches_a_module_beside_the_catalog() {
 
 fn by_sql(frontend: &Frontend) {
     let root = frontend.mariadb();
-    let acquired = root.ok("SET module = 'Lease'; ACQUIRE tables ann 600");
+    let acquired = root.ok("SET module = 'Lease'; ACQUIRE nightly ann 600");
     assert_eq!((acquired.column("holder"), acquired.column("token")), (vec!["ann"], vec!["1"]));
     assert_eq!(root.ok("SET module = 'Lease'; SELECT @@module").rows(), [["lease"]]);
     root.error("ACQUIRE other ann 600", "ERROR 1064");
     root.error("SET GLOBAL module = 'lease'", "SESSION variable");
     root.error("SET module = 'leases'", "it is not installed. You can use: catalog, kv, lease");
-    let sql = ["sql", "--endpoints", &frontend.rpc(), "--module", "kv", "PUT tables paused"];
-    let then = ["SET module = 'lease'", "SHOW LEASE tables"];
+    let sql = ["sql", "--endpoints", &frontend.rpc(), "--module", "kv", "PUT nightly paused"];
+    let then = ["SET module = 'lease'", "SHOW LEASE nightly"];
     run_program([&sql[..], &then].concat()).expect(0, &["ann"]);
-    let joined = root.ok(
-        "SELECT DISTINCT l.holder, p.value FROM lease.leases l JOIN kv.pairs p ON p.key = l.name \
-         JOIN information_schema.tables t ON t.table_name = l.name",
-    );
+    root.ok("CREATE DATABASE nightly");
+    let joined = root
+        .ok("SELECT l.holder, p.`value` FROM lease.leases l JOIN kv.pairs p ON p.`key` = l.name \
+         JOIN information_schema.schemata s ON s.schema_name = l.name");
     assert_eq!(joined.rows(), [["ann", "paused"]]);
 }
 
@@ -72,7 +72,7 @@ fn by_http(frontend: &Frontend) {
     assert!(status == 200 && lease.starts_with(r#"{"holder":"bob","token":2,"#), "{lease}");
     let (status, refusal) = acquire();
     assert!(status == 409 && refusal.starts_with("'bob' holds the lease"), "{refusal}");
-    assert_eq!(frontend.ask("GET", "/modules/kv/pairs/tables", ""), (200, "paused".to_owned()));
+    assert_eq!(frontend.ask("GET", "/modules/kv/pairs/nightly", ""), (200, "paused".to_owned()));
     let (status, refusal) = frontend.ask("GET", "/leases/web", "");
     assert!(status == 404 && refusal.starts_with(r#"{"error""#), "the catalog answers: {refusal}");
     frontend.module(&["install", modules::FAULTY]).expect(0, &[]);
@@ -85,9 +85,7 @@ fn by_grpc(frontend: &Frontend) {
         let client = ClientClient::connect(format!("http://{}", frontend.rpc())).await;
         let mut client = client.expect("the frontend answers");
         let get = |module: &str| ExecuteRequest {
-            request: Some(Request::Payload(
-                quorate_wire::Codec::pack(&kv::Request::Get { key: b"tables" }).into(),
-            )),
+            request: Some(Request::Payload(kv::Request::Get { key: b"nightly" }.pack().into())),
             module: module.to_owned(),
             ..ExecuteRequest::default()
         };
@@ -160,7 +158,7 @@ fn a_module_that_loops_everywhere_gets_its_share_and_the_others_go_on() {
     thread::scope(|scope| {
         let _stop = Stop(&is_over);
         let (root, is_over, looped) = (&root, &is_over, &looped);
-        for statement in ["LOOP", "EVALUATE LOOP", "SELECT * FROM faulty.pairs"].repeat(12) {
+        let start = |statement: &'static str| {
             scope.spawn(move || {
                 let mut session = root.open();
                 session.run("SET module = faulty, query_timeout = 2");
@@ -170,8 +168,14 @@ fn a_module_that_loops_everywhere_gets_its_share_and_the_others_go_on() {
                     }
                 }
             });
-        }
+        };
+        ["LOOP"; 12].into_iter().for_each(start);
         eventually("commands loop", || (looped.load(Ordering::Relaxed) >= 20).then_some(()));
+        ["EVALUATE LOOP", "SELECT * FROM faulty.pairs"].repeat(12).into_iter().for_each(start);
+        eventually("queries loop", || {
+            let running = root.ok("SHOW PROCESSLIST").text;
+            (running.contains("EVALUATE LOOP") && running.contains("faulty.pairs")).then_some(())
+        });
         for number in 0..10 {
             root.ok(&format!(
                 "CREATE DATABASE d{number}; SET module = lease; ACQUIRE n{number} a 600"

@@ -93,6 +93,18 @@ pub struct Effects {
     pub rules: Vec<RuleChange>,
 }
 
+impl Effects {
+    /// Returns the number of bytes in the events and in the changes of jobs.
+    pub fn bytes(&self) -> u64 {
+        let events = self.events.iter().map(|it| it.topic.len() + it.key.len() + it.body.len());
+        let jobs = self.jobs.iter().map(|change| match change {
+            JobChange::Put { key, payload, .. } => key.len() + payload.len(),
+            JobChange::Delete(key) => key.len(),
+        });
+        events.chain(jobs).sum::<usize>() as u64
+    }
+}
+
 /// The kind of a call, which decides which imports it may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {

@@ -78,7 +78,7 @@ impl Services {
             .filter(|it| silent.contains(&it.digest) || !asked.contains(&it.digest));
         if question.lists_databases() {
             let modules: Vec<_> = usable(&view, &context, described).collect();
-            if modules.is_empty() {
+            if modules.is_empty() || refusal.is_some() && question.has_catalog() {
                 return Err(refusal.unwrap_or_else(|| question.unknown()));
             }
             return Ok(Answer::new(question.databases(modules)?, view.lsn().0));

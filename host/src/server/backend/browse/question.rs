@@ -79,6 +79,11 @@ impl Question {
         matches!(self.kind, Kind::Databases)
     }
 
+    /// Returns whether this is about another catalog than the one in which sessions begin.
+    pub fn has_catalog(&self) -> bool {
+        self.catalog.is_some()
+    }
+
     /// Answers `SHOW DATABASES` for several modules.
     pub fn databases<'d>(
         &self,
