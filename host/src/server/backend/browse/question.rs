@@ -113,7 +113,7 @@ impl Question {
                 return Some(Ok(Reply::done().with_session(SessionChange::Database(place.text()))));
             }
             Kind::Tables => {
-                let mut names = vec![Column::text(&format!("Tables_in_{}", first.schema))];
+                let mut names = vec![Column::text(format!("Tables_in_{}", first.schema))];
                 names.extend(self.is_full.then(|| Column::text("Table_type")));
                 let row = |it: &&Relation| {
                     let mut row = vec![Value::from(it.name.name.as_str())];
