@@ -205,7 +205,7 @@ pub enum Evaluation<C> {
     /// logged.
     Listing(Listing),
     /// The locations of documents that the module needs. The host reads them and calls `evaluate`
-    /// again. One request can read 256 documents with 128 MiB together, in 8 rounds. Nothing is
+    /// again. One request can read 256 documents with 512 MiB together, in 8 rounds. Nothing is
     /// logged.
     Read(Vec<String>),
     /// Documents to write, and then a reply or a command.

@@ -22,7 +22,8 @@ pub const WAITING_MAX: usize = 64;
 /// call, waits for the turn, and evaluates the request from its beginning on a state that has the
 /// commands of earlier turns. The turn ends with the outcome of the request.
 ///
-/// A request takes one turn: a second key traps.
+/// A request has one turn at a time. A second key in one call traps. If a later evaluation names
+/// another key, the request gives up its turn and waits for that one.
 pub fn take(store: &dyn ReadStore, key: &[u8]) -> bool {
     #[cfg(target_family = "wasm")]
     {

@@ -23,6 +23,7 @@ mod listing;
 mod location;
 mod marker;
 mod memory;
+mod optional;
 mod own_places;
 mod parts;
 mod store;
@@ -39,10 +40,11 @@ pub use large::{PART_BYTES, Upload};
 pub use listing::ListedPart;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
+pub use optional::OPTIONAL_TIME;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
 
 use client::limit;
 
 /// Maximum size of a document in bytes.
-pub const DOCUMENT_BYTES_MAX: usize = 64 << 20;
+pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;

@@ -41,6 +41,7 @@ mod snapshot;
 mod stages;
 mod state_machine;
 mod terms;
+mod turns;
 mod wire;
 
 #[cfg(test)]
@@ -64,5 +65,6 @@ pub use service::{PeerService, Service};
 pub use snapshot::{IDLE_TIMEOUT, RATE_MAX, TRANSFERS_MAX};
 pub use stages::{StageCounts, WriteStages};
 pub use state_machine::ExecutionMode;
+pub use turns::{Turn, TurnCounts, Turns};
 
 type Raft = openraft::Raft<crate::types::TypeConfig, state_machine::StateMachine>;

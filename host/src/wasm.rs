@@ -48,6 +48,7 @@ mod overlay;
 mod priority;
 mod program;
 mod read;
+mod round;
 mod rules;
 mod structure;
 mod tracer;
@@ -76,7 +77,7 @@ pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
 pub use read::{Page, ReadCall};
-pub use structure::imports_rules;
+pub use round::{Asked, Given, ReadAs};
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
 
 use compiler::start_compiler;

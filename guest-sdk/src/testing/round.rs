@@ -49,6 +49,8 @@ pub struct Copied {
 pub struct Round<'a> {
     pub(super) given: Given<'a>,
     pub(super) asked: RefCell<Asked>,
+    /// The key whose turn the call has asked for, whether it has the turn or not.
+    key: RefCell<Option<Vec<u8>>>,
     /// The number of parts so far, and the contents of the spliced documents.
     spliced: RefCell<(usize, BTreeMap<String, Vec<u8>>)>,
 }
@@ -104,13 +106,11 @@ impl<'a> Round<'a> {
 
     pub(crate) fn take(&self, key: &[u8]) -> bool {
         assert!(key.len() <= KEY_BYTES_MAX, "the key of a turn has {} bytes", key.len());
-        let mut asked = self.asked.borrow_mut();
-        let first = self.given.turn.or(asked.turn.as_deref());
-        assert!(first.is_none_or(|first| first == key), "a request took a second turn");
-        if self.given.turn.is_none() {
-            asked.turn = Some(key.to_vec());
-        }
-        self.given.turn.is_some()
+        let is_first = *self.key.borrow_mut().get_or_insert_with(|| key.to_vec()) == key;
+        assert!(is_first, "a request took a second turn");
+        let has_turn = self.given.turn == Some(key);
+        self.asked.borrow_mut().turn = (!has_turn).then(|| key.to_vec());
+        has_turn
     }
 
     pub(crate) fn waiting(&self) -> Vec<HttpRequest> {

@@ -53,13 +53,13 @@ pub(super) struct Inner {
     cache: Cache<(Location, Form), Bytes, Bytewise>,
     /// The documents that are being deleted. Each token is cancelled when the deletion has ended.
     pub discards: Mutex<BTreeMap<Location, CancellationToken>>,
-    counters: Counters,
+    pub counters: Counters,
 }
 
 #[derive(Default)]
-struct Counters {
-    answered: Counter,
-    read: Counter,
+pub(super) struct Counters {
+    pub answered: Counter,
+    pub read: Counter,
     written: Counter,
     discarded: Counter,
     failed: Counter,
@@ -186,6 +186,20 @@ impl Documents {
         self.inner.cache.get_or_insert_async(&key, make).await
     }
 
+    /// Returns a document if it is in memory.
+    pub(super) fn cached(&self, location: &Location) -> Option<Bytes> {
+        let content = self.inner.cache.get(&(location.clone(), Form::Stored))?;
+        self.inner.counters.answered.add(1);
+        Some(content)
+    }
+
+    /// Frees the memory of documents that newer versions have replaced. They can still be read.
+    pub fn uncache(&self, locations: &[String]) {
+        for location in locations.iter().filter_map(|location| Location::parse(location).ok()) {
+            self.inner.cache.remove(&(location, Form::Stored));
+        }
+    }
+
     async fn read_one(
         &self,
         location: &Location,
@@ -248,7 +262,8 @@ impl Documents {
         let parse = |(location, content): (String, Bytes)| {
             let location = Location::parse(&location)?;
             if content.len() > DOCUMENT_BYTES_MAX {
-                return Err(failed(&location, &StoreError::too_large(content.len() as u64)));
+                let error = StoreError::too_large(content.len() as u64, DOCUMENT_BYTES_MAX);
+                return Err(failed(&location, &error));
             }
             Ok((location, content))
         };

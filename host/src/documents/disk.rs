@@ -21,6 +21,11 @@ fn path(location: &Location) -> &Path {
 
 /// Returns the content of a file, or `None` if there is no regular file at the location.
 pub fn get(location: &Location) -> Result<Option<Bytes>, StoreError> {
+    get_small(location, DOCUMENT_BYTES_MAX)
+}
+
+/// Works as [`get`], and fails without reading a file of more than `bytes_max`.
+pub fn get_small(location: &Location, bytes_max: usize) -> Result<Option<Bytes>, StoreError> {
     // Without `NONBLOCK`, opening a named pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = match rustix::fs::open(path(location), flags, Mode::empty()) {
@@ -31,8 +36,8 @@ pub fn get(location: &Location) -> Result<Option<Bytes>, StoreError> {
     if !metadata.is_file() {
         return Ok(None);
     }
-    if metadata.len() > DOCUMENT_BYTES_MAX as u64 {
-        return Err(StoreError::too_large(metadata.len()));
+    if metadata.len() > bytes_max as u64 {
+        return Err(StoreError::too_large(metadata.len(), bytes_max));
     }
     let mut content = Vec::with_capacity(metadata.len() as usize);
     file.take(metadata.len()).read_to_end(&mut content).map_err(refused)?;

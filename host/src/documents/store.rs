@@ -5,7 +5,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
 
-use super::{DOCUMENT_BYTES_MAX, Location};
+use super::Location;
 
 /// A client of all kinds of stores: folders, and buckets of object stores.
 ///
@@ -13,7 +13,8 @@ use super::{DOCUMENT_BYTES_MAX, Location};
 /// take effect even if it is dropped.
 pub trait DocumentStore: Send + Sync + 'static {
     /// Returns the content of a document, or `None` if there is none at the location. Fails with
-    /// [`StoreErrorKind::TooLarge`] if it is larger than [`DOCUMENT_BYTES_MAX`].
+    /// [`StoreErrorKind::TooLarge`] if it is larger than
+    /// [`DOCUMENT_BYTES_MAX`](super::DOCUMENT_BYTES_MAX).
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>>;
 
     /// Writes a document if there is none at the location. It is durable when this returns, and no
@@ -32,6 +33,17 @@ pub trait DocumentStore: Send + Sync + 'static {
         location: &Location,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         self.get(location)
+    }
+
+    /// Works as [`get_in`](Self::get_in), but may fail with [`StoreErrorKind::TooLarge`] instead of
+    /// loading a document of more than `bytes_max`.
+    fn get_small_in(
+        &self,
+        folder: &Location,
+        location: &Location,
+        _bytes_max: usize,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        self.get_in(folder, location)
     }
 
     /// Works as [`create`](Self::create) for a document in a claimed folder. On a disk, checks the
@@ -124,7 +136,7 @@ pub enum StoreErrorKind {
     OutsideFolder,
     /// Nothing was read or written, because the place must not hold documents.
     Unsuitable,
-    /// The document is larger than [`DOCUMENT_BYTES_MAX`].
+    /// The document is larger than [`DOCUMENT_BYTES_MAX`](super::DOCUMENT_BYTES_MAX).
     TooLarge,
     /// Nothing was changed. A repetition may succeed.
     Unavailable,
@@ -141,8 +153,8 @@ impl StoreError {
     }
 
     /// Returns the error for a document that is too large.
-    pub(super) fn too_large(bytes: u64) -> Self {
-        let reason = format!("it has {bytes} bytes, at most {DOCUMENT_BYTES_MAX} are possible");
+    pub(super) fn too_large(bytes: u64, bytes_max: usize) -> Self {
+        let reason = format!("it has {bytes} bytes, at most {bytes_max} are possible");
         Self::new(StoreErrorKind::TooLarge, reason)
     }
 

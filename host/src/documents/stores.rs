@@ -172,22 +172,11 @@ fn refused(reason: impl ToString) -> StoreError {
 /// one may have taken effect.
 impl DocumentStore for Stores {
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
-        let (stores, location) = (self.clone(), location.clone());
-        if location.scheme() == Scheme::File {
-            return on_disk(move || disk::get(&location));
+        if location.scheme() != Scheme::File {
+            return get_object(self.clone(), location.clone(), DOCUMENT_BYTES_MAX).boxed();
         }
-        let get = async move {
-            let (client, path) = stores.client(&location, 0).await?;
-            let found = match client.get(&path).await {
-                Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => return Ok(None),
-                found => found.map_err(translated)?,
-            };
-            if found.meta.size > DOCUMENT_BYTES_MAX as u64 {
-                return Err(StoreError::too_large(found.meta.size));
-            }
-            found.bytes().await.map(Some).map_err(translated)
-        };
-        get.boxed()
+        let location = location.clone();
+        on_disk(move || disk::get(&location))
     }
 
     fn create(
@@ -213,14 +202,23 @@ impl DocumentStore for Stores {
         folder: &Location,
         location: &Location,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        self.get_small_in(folder, location, DOCUMENT_BYTES_MAX)
+    }
+
+    fn get_small_in(
+        &self,
+        folder: &Location,
+        location: &Location,
+        bytes_max: usize,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         if location.scheme() != Scheme::File {
-            return self.get(location);
+            return get_object(self.clone(), location.clone(), bytes_max).boxed();
         }
         let (own, folder, location) = (Arc::clone(&self.own), folder.clone(), location.clone());
         on_disk(move || {
             own.check_document(&folder, &location)?;
             disk::check_links(&folder, &location)?;
-            disk::get(&location)
+            disk::get_small(&location, bytes_max)
         })
     }
 
@@ -289,6 +287,23 @@ impl DocumentStore for Stores {
         let location = location.clone();
         on_disk(move || disk::resolve(&location))
     }
+}
+
+/// Returns a document in a bucket. Does not load one of more than `bytes_max`.
+async fn get_object(
+    stores: Stores,
+    location: Location,
+    bytes_max: usize,
+) -> Result<Option<Bytes>, StoreError> {
+    let (client, path) = stores.client(&location, 0).await?;
+    let found = match client.get(&path).await {
+        Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => return Ok(None),
+        found => found.map_err(translated)?,
+    };
+    if found.meta.size > bytes_max as u64 {
+        return Err(StoreError::too_large(found.meta.size, bytes_max));
+    }
+    found.bytes().await.map(Some).map_err(translated)
 }
 
 /// Returns whether the store lacks the whole bucket, which says nothing about a file: the bucket

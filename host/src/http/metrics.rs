@@ -235,6 +235,7 @@ impl Facts {
         modules::of_modules(&self.frontend.modules, text);
         of_stages(&self.frontend.stages, text);
         of_documents(&self.frontend.documents, text);
+        of_turns(&self.frontend, text);
         backups::of_backups(&self.frontend.backups, text);
         of_tls(&self.frontend.tls, text);
     }
@@ -289,6 +290,17 @@ fn of_documents(counts: &DocumentCounts, text: &mut Text) {
     }
     let help = "Bytes of documents in memory.";
     text.gauge("quorate_document_cache_bytes", help, counts.cached_bytes);
+}
+
+/// Writes the metric about requests that take turns at an object.
+fn of_turns(frontend: &FrontendStatus, text: &mut Text) {
+    let (name, counts) = ("quorate_turns_total", frontend.node.turns);
+    text.metric(name, "counter", "Requests that have waited for a turn, by the end of the wait.");
+    for (end, count) in
+        [("granted", counts.granted), ("ungranted", counts.ungranted), ("served", counts.served)]
+    {
+        text.value(name, &[("end", end)], count);
+    }
 }
 
 /// Writes the metrics about all frontends, from the leader's latest report.

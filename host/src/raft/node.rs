@@ -39,6 +39,7 @@ use super::route::RouteCheck;
 use super::service::{LeaderContact, PeerService, Service};
 use super::snapshot::{OVERHEAD, RATE_MAX, Receiver as SnapshotReceiver, Transfer};
 use super::state_machine::{ApplyStatus, ExecutionMode, StateMachine};
+use super::turns::Turns;
 use crate::storage::{Log, Snapshots};
 use crate::types::{BatchHeader, ClusterId, Generation, LogId, Lsn, NodeId, TypeConfig};
 
@@ -138,6 +139,7 @@ pub struct Node {
     applying: ApplyStatus,
     proposer: Proposer,
     reads: ReadIndex,
+    turns: Turns,
     service: Service,
     peers: Arc<Peers>,
     distance: Distance,
@@ -228,8 +230,10 @@ impl Node {
             called: LeaderContact::default(),
             majority,
             fence: fence.clone(),
+            turns: Arc::default(),
         };
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let turns = Turns::new((id, options.client), peers.clone(), &service, stop.clone());
         let (watch, batcher, asking) = (watch.run(), batcher.run(), asking.run());
         for task in [watch.boxed(), timers.boxed(), batcher.boxed(), asking.boxed()] {
             tasks.spawn(stop.clone().run_until_cancelled_owned(task));
@@ -242,6 +246,7 @@ impl Node {
             applying,
             proposer,
             reads,
+            turns,
             service,
             peers,
             distance,
@@ -364,6 +369,11 @@ impl Node {
         self.reads.clone()
     }
 
+    /// Returns the handle that asks the leader for turns.
+    pub fn turns(&self) -> &Turns {
+        &self.turns
+    }
+
     /// Returns the gRPC service for the other frontends. The caller adds it to a
     /// [`server`](super::server) at `edit_log_port`.
     pub fn service(&self) -> PeerService {
@@ -428,6 +438,7 @@ impl Node {
             snapshot_incoming: self.service.receiver.progress(),
             snapshots_made: self.snapshots_made.load(Ordering::Relaxed),
             snapshots_sent: self.transfer.sent(),
+            turns: self.turns.counts(),
             refused_calls: self.service.route.refused(),
             ..NodeStatus::of(&metrics, self.leadership.borrow().clone())
         }

@@ -32,13 +32,14 @@ use super::proposer::Queue;
 use super::route::RouteCheck;
 use super::snapshot::Receiver;
 use super::terms::TermLimit;
+use super::turns::Table;
 use super::wire::WireError;
 use super::{Raft, forward, read_index, wire};
 use crate::proto::peer::peer_server::{Peer, PeerServer};
 use crate::proto::peer::{
     AppendReply, AppendRequest, FeedPart, FeedRequest, ForwardReply, ForwardRequest,
     ReadIndexReply, ReadIndexRequest, SnapshotPart, SnapshotReply, TransferLeaderReply,
-    TransferLeaderRequest, VoteReply, VoteRequest as VoteMessage,
+    TransferLeaderRequest, TurnReply, TurnRequest, VoteReply, VoteRequest as VoteMessage,
 };
 use crate::types::{NodeId, TypeConfig, Vote};
 
@@ -70,6 +71,7 @@ pub struct Service {
     pub(super) called: LeaderContact,
     pub(super) majority: MajorityContact,
     pub(super) fence: Fence,
+    pub(super) turns: Arc<Table>,
 }
 
 /// The arrival time of the last heartbeat from a leader. Clones share it.
@@ -315,6 +317,14 @@ impl Peer for Service {
         let vote = wire::vote_in(request.into_inner().vote, TermLimit::here(&self.raft));
         let lsn = read_index::confirm_with(&self.raft, sender, vote.map_err(unusable)?).await?.0;
         Ok(Response::new(ReadIndexReply { lsn }))
+    }
+
+    async fn turn(&self, request: Request<TurnRequest>) -> Result<Response<TurnReply>, Status> {
+        let sender = self.route.check(request.metadata())?;
+        if !self.leadership.borrow().is_leader {
+            return Err(Status::unavailable("this frontend does not lead"));
+        }
+        self.turns.answer(sender, request.into_inner()).await.map(Response::new)
     }
 
     async fn feed(

@@ -59,6 +59,8 @@ pub struct Services {
     documents: Documents,
     /// The keys of object stores that modules let their clients have.
     engine_keys: EngineKeys,
+    /// The requests that wait for turns.
+    queues: module::Queues,
 }
 
 impl Services {
@@ -91,6 +93,7 @@ impl Services {
             memory,
             documents,
             engine_keys,
+            queues: module::Queues::default(),
         })
     }
 }

@@ -4,7 +4,7 @@
 #![allow(unsafe_code)]
 
 use quorate_wire::{Failure, errors};
-use wasmtime::component::{ComponentType, Lift, Lower};
+use wasmtime::component::{ComponentType, Lift, Lower, WasmList, WasmStr};
 
 /// The maximum length of a failure's message, in bytes. Longer messages are cut.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
@@ -72,6 +72,35 @@ impl<'a> From<&'a super::Document> for Document<'a> {
         let super::Document { location, content } = document;
         Self { location, content: content.as_deref() }
     }
+}
+
+/// See [`super::ReadAs`].
+#[derive(ComponentType, Lift)]
+#[component(record)]
+pub(super) struct Reading {
+    #[component(name = "is-held")]
+    pub is_held: bool,
+    #[component(name = "optional-bytes-max")]
+    pub optional_bytes_max: Option<u64>,
+}
+
+/// Some bytes of a document. The location stays in the module's memory until it is checked.
+#[derive(ComponentType, Lift)]
+#[component(record)]
+pub(super) struct DocumentRange {
+    pub location: WasmStr,
+    pub start: u64,
+    pub end: u64,
+}
+
+/// A part of a new document.
+#[derive(ComponentType, Lift)]
+#[component(variant)]
+pub(super) enum Part {
+    #[component(name = "bytes")]
+    Bytes(WasmList<u8>),
+    #[component(name = "copy")]
+    Copy(DocumentRange),
 }
 
 #[derive(ComponentType, Lift)]

@@ -13,6 +13,7 @@ use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::history::History;
 use super::installed_rules::{RuleChange, RuleLookup};
 use super::overlay::Overlay;
+use super::round::{Asked, Given, Splices};
 use super::rules::Prices;
 use super::tracer::Tracer;
 use crate::types::{Caller, Lsn};
@@ -44,13 +45,16 @@ pub struct EntryContext {
     pub history: Option<Arc<dyn History>>,
 }
 
-/// The names that a call of `evaluate` has given beside its result.
+/// The data of a call of `evaluate` beside its arguments and its result.
 #[derive(Debug, Default)]
 pub(super) struct Named {
     /// The documents that it wants deleted.
     pub deletions: Vec<String>,
-    /// The statement that follows.
-    pub follow_up: Option<String>,
+    pub given: Given,
+    pub asked: Asked,
+    pub splices: Splices,
+    /// The key whose turn it has asked for, whether it has the turn or not.
+    pub key: Option<Bytes>,
 }
 
 /// A notification for subscribers of the change feed.

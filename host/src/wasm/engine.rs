@@ -23,7 +23,7 @@ use crate::types::Level;
 pub const MEMORY_BYTES_MAX: u64 = 256 << 20;
 
 /// The maximum linear memory of a read-only call. It holds documents, and decides no outcome.
-pub(super) const READ_MEMORY_BYTES_MAX: u64 = 512 << 20;
+pub(super) const READ_MEMORY_BYTES_MAX: u64 = 1 << 30;
 
 /// The maximum fuel per command that a module can be granted: about ten seconds.
 pub const FUEL_MAX: u64 = 20_000_000_000;

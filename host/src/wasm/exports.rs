@@ -10,6 +10,7 @@ use super::call::Named;
 use super::dialect::{Dialect, Guest};
 use super::interfaces::{JUDGING, MACHINE};
 use super::program::{Answer, EvaluateArguments, RunningInstance};
+use super::round::Given;
 
 type Cursor<'a> = Option<&'a [u8]>;
 
@@ -107,18 +108,19 @@ impl Exports {
         &self,
         live: &mut RunningInstance,
         arguments: EvaluateArguments<'_>,
-    ) -> wasmtime::Result<Answer<(Evaluated, Named)>> {
+        given: Given,
+    ) -> wasmtime::Result<(Answer<Evaluated>, Named)> {
         let Some(dialect) = self.dialect else {
-            live.store.data_mut().named = Some(Named::default());
+            live.store.data_mut().named = Some(Named { given, ..Named::default() });
             let answer = live.evaluate(&self.evaluate, arguments)?;
-            let named = live.store.data_mut().named.take().unwrap_or_default();
-            return Ok(answer.map(|evaluated| (evaluated, named)));
+            return Ok((answer, live.store.data_mut().named.take().unwrap_or_default()));
         };
         let (session, request, _) = arguments;
-        Ok(dialect.evaluate(self.guest(live), session, request)?.map(|step| match step {
-            NextStep::Reply(packed) => (Evaluated::Reply(packed), Named::default()),
-            NextStep::Command(command) => (Evaluated::Command(command), Named::default()),
-        }))
+        let answer = dialect.evaluate(self.guest(live), session, request)?.map(|step| match step {
+            NextStep::Reply(packed) => Evaluated::Reply(packed),
+            NextStep::Command(command) => Evaluated::Command(command),
+        });
+        Ok((answer, Named::default()))
     }
 
     /// Calls `http-failure`. A module without it serves no HTTP, and the client gets the message.

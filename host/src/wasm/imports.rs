@@ -8,8 +8,9 @@
 
 pub(super) mod accounts;
 pub(super) mod cleanup;
+pub(super) mod parts;
 pub(super) mod requests;
-pub(super) mod rules;
+pub(super) mod turns;
 
 use bytes::Bytes;
 use quorate_wire::{Writer, pack_pair, unpack_keys};

@@ -87,18 +87,17 @@ const INTERFACES: &[Interface] = &[
         link: Some(imports::requests::link),
     },
     Interface {
-        name: "quorate:rules/rules@0.2.2",
+        name: "quorate:parts/parts@0.2.2",
         level: Level::FOURTH,
-        functions: &["judge", "retain", "release"],
-        link: Some(imports::rules::link),
+        functions: &["read-as", "size", "slice", "find", "splice"],
+        link: Some(imports::parts::link),
     },
     Interface {
-        name: JUDGING,
+        name: "quorate:turns/turns@0.2.2",
         level: Level::FOURTH,
-        functions: &["describe", "judge"],
-        link: None,
+        functions: &["take", "waiting", "serve"],
+        link: Some(imports::turns::link),
     },
-    Interface { name: PANICS, level: Level::FOURTH, functions: &["buffer"], link: None },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

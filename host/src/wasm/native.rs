@@ -14,6 +14,7 @@ use super::call_error::{Fault, ReadError};
 use super::evaluation::{Document, Evaluation};
 use super::overlay::Overlay;
 use super::read::{Page, ReadCall};
+use super::round::{Asked, Given};
 use crate::types::{Outcome, Range, Scan, ViewError};
 
 /// A module written in Rust as part of this program.
@@ -106,13 +107,14 @@ pub struct NativeStore<'a> {
     prefix: &'a [u8],
     effects: Effects,
     fault: parking_lot::Mutex<Option<Fault>>,
-    follow_up: parking_lot::Mutex<Option<String>>,
+    given: Given,
+    asked: parking_lot::Mutex<Asked>,
 }
 
 impl<'a> NativeStore<'a> {
     fn new(overlay: &'a mut Overlay, prefix: &'a [u8]) -> Self {
-        let (effects, fault, follow_up) = Default::default();
-        Self { overlay, prefix, effects, fault, follow_up }
+        let (effects, fault, given, asked) = Default::default();
+        Self { overlay, prefix, effects, fault, given, asked }
     }
 
     fn full(&self, key: &[u8]) -> Bytes {
@@ -205,7 +207,17 @@ impl<'a> NativeStore<'a> {
 
     /// Names the statement that follows this request. Has an effect only in `evaluate`.
     pub fn continue_with(&self, statement: String) {
-        *self.follow_up.lock() = Some(statement);
+        self.asked.lock().follow_up = Some(statement);
+    }
+
+    /// Returns the documents and the turn of the request. It is empty outside of `evaluate`.
+    pub fn given(&self) -> &Given {
+        &self.given
+    }
+
+    /// Replaces all wishes of the call, also its follow-up. Has an effect only in `evaluate`.
+    pub fn ask(&self, asked: Asked) {
+        *self.asked.lock() = asked;
     }
 
     fn end(self) -> Result<Effects, Fault> {
@@ -239,12 +251,16 @@ pub(super) fn evaluate(
     session: &ClientSession,
     request: &Request,
     documents: &[Document],
-) -> Result<(Evaluation, Option<String>), ReadError> {
+    given: Given,
+) -> (Result<Evaluation, ReadError>, Asked) {
     let ReadCall { view, prefix, context, .. } = call;
     let mut overlay = Overlay::new(view);
     let mut space = NativeStore::new(&mut overlay, &prefix);
+    space.given = given;
     let evaluated = native.evaluate(&mut space, &context, session, request, documents);
-    let follow_up = space.follow_up.get_mut().take();
-    space.end()?;
-    Ok((evaluated?, follow_up))
+    let asked = std::mem::take(space.asked.get_mut());
+    match space.end() {
+        Ok(_) => (evaluated.map_err(ReadError::from), asked),
+        Err(fault) => (Err(fault.into()), Asked::default()),
+    }
 }

@@ -15,7 +15,7 @@ use quorate_wire::{
 };
 
 use super::abi::{self, CheckPage, ClientSession, RelationPage, Request};
-use super::call::{Call, EntryContext, Mode};
+use super::call::{Call, EntryContext, Mode, Named};
 use super::call_error::{CallError, ReadError};
 use super::description;
 use super::engine::READ_MEMORY_BYTES_MAX;
@@ -25,6 +25,7 @@ use super::module::{Code, Compiled, Module};
 use super::native;
 use super::overlay::Overlay;
 use super::program::{Answer, CallEnd, RunningInstance, thread_time};
+use super::round::{Asked, Given};
 use crate::types::{Cancel, View};
 
 /// The maximum number of idle instances of a module. Further ones are dropped.
@@ -101,17 +102,39 @@ impl Module {
         request: &Request,
         documents: &[Document],
     ) -> Result<(Evaluation, Option<String>), ReadError> {
+        let given = Given { documents: documents.to_vec(), ..Given::default() };
+        let (result, asked) = self.evaluate_round(call, session, request, documents, given);
+        result.map(|evaluation| (evaluation, asked.follow_up))
+    }
+
+    /// Works as [`evaluate`](Self::evaluate), with the data for the interfaces `parts` and `turns`.
+    /// In `documents`, held ones are empty. Also returns the wishes of the call, even if it refuses.
+    pub fn evaluate_round(
+        &self,
+        call: ReadCall,
+        session: &ClientSession,
+        request: &Request,
+        documents: &[Document],
+        given: Given,
+    ) -> (Result<Evaluation, ReadError>, Asked) {
         if let Code::Native(module) = &self.code {
-            return native::evaluate(module, call, session, request, documents);
+            return native::evaluate(module, call, session, request, documents, given);
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
         let is_http = matches!(request, Request::Http(_));
         let purpose = if is_http { Purpose::Http } else { Purpose::Evaluation };
-        let (evaluated, named) = self.read(call, purpose, kind, |live, exports| {
-            exports.evaluate(live, (session, request, &documents[..]))
-        })?;
-        Ok((Evaluation::of((evaluated, named.deletions), request)?, named.follow_up))
+        let ran = self.read(call, purpose, kind, |live, exports| {
+            exports.evaluate(live, (session, request, &documents[..]), given).map(Ok)
+        });
+        match ran {
+            Ok((Ok(evaluated), Named { deletions, asked, splices, .. })) => {
+                let evaluation = Evaluation::of((evaluated, deletions), request);
+                (evaluation.and_then(|evaluation| splices.fill(evaluation)), asked)
+            }
+            Ok((Err(refusal), named)) => (Err(ReadError::Failure(refusal.into())), named.asked),
+            Err(error) => (Err(error), Asked::default()),
+        }
     }
 
     /// Returns the answer to an HTTP request that failed. It depends on the failure only.

@@ -14,7 +14,7 @@ use quorate::wasm::{
     NativeStore, Page,
 };
 use quorate_guest::store::PAGE_ROWS_MAX;
-use quorate_guest::testing::{Accounts, EvaluationStore, History, NativeAccounts};
+use quorate_guest::testing::{Accounts, EvaluationStore, Given, History, NativeAccounts};
 use quorate_guest::{
     Caller, Codec, Context, DecodeError, Deletion, Document, Job, Machine, ReadStore, Request,
     Session, Then, WriteStore, Writing, store,
@@ -227,6 +227,24 @@ fn writing<C>(
     }
 }
 
+/// Returns the wishes of a call as the host takes them.
+fn asked(store: &EvaluationStore<'_>) -> wasm::Asked {
+    let asked = store.asked();
+    let readings = asked.readings.into_iter().map(|(location, how)| {
+        (
+            location,
+            wasm::ReadAs { is_held: how.is_held, optional_bytes_max: how.optional_bytes_max },
+        )
+    });
+    wasm::Asked {
+        follow_up: store.follow_up(),
+        readings: readings.collect(),
+        turn: asked.turn.map(Bytes::from),
+        served: asked.served,
+        ..wasm::Asked::default()
+    }
+}
+
 /// Lets a machine evaluate a request.
 fn evaluate<M: Machine>(
     store: &Store<'_, '_>,
@@ -238,11 +256,18 @@ fn evaluate<M: Machine>(
     let session = Session { id: session.id, database: session.database.clone() };
     let documents: Vec<_> = documents.iter().map(document).collect();
     let pack = |command: M::Command| Bytes::from(store.full(&command.pack()));
-    let naming = EvaluationStore::new(store).with_history(history(entry));
-    let evaluation = M::evaluate(&session, &context(entry), &naming, request, &documents)?;
-    if let Some(statement) = naming.follow_up() {
-        store.inner.continue_with(statement);
-    }
+    let wasm::Given { documents: held, turn, waiting } = store.inner.given();
+    let held: Vec<_> = held.iter().map(document).collect();
+    let unpack = |request: &wasm::Request| match request {
+        wasm::Request::Http(packed) => HttpRequest::unpack(packed).map_err(malformed),
+        other => panic!("{other:?} is offered as a companion"),
+    };
+    let waiting = waiting.iter().map(|request| unpack(request)).collect::<Result<Vec<_>, _>>()?;
+    let given = Given { documents: &held, turn: turn.as_deref(), waiting: &waiting };
+    let naming = EvaluationStore::new(store).with_history(history(entry)).with(given);
+    let evaluation = M::evaluate(&session, &context(entry), &naming, request, &documents);
+    store.inner.ask(asked(&naming));
+    let evaluation = evaluation?;
     let (evaluation, deletions) = naming.finish(evaluation);
     Ok(match evaluation {
         quorate_guest::Evaluation::Reply(reply) => Evaluation::Reply(reply),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use openraft::{Instant, RaftMetrics};
 
 use crate::raft::leadership::Leadership;
+use crate::raft::turns::TurnCounts;
 use crate::types::{LogId, Lsn, NodeId, TypeConfig};
 
 /// The status of a frontend at one moment.
@@ -60,6 +61,8 @@ pub struct NodeStatus {
     /// Calls of other frontends refused since start: from unknown callers, or meant for another
     /// cluster, generation or frontend.
     pub refused_calls: u64,
+    /// Counters of turns since start.
+    pub turns: TurnCounts,
 }
 
 impl NodeStatus {

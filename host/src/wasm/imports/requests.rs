@@ -25,7 +25,7 @@ fn continue_with(mut cx: Cx<'_>, (statement,): (WasmStr,)) -> wasmtime::Result<(
     let Some(named) = &mut cx.data_mut().named else {
         return Err(ImportError::Breach("only `evaluate` can name a follow-up").into());
     };
-    named.follow_up = Some(statement);
+    named.asked.follow_up = Some(statement);
     Ok(())
 }
 

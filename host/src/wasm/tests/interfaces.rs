@@ -15,7 +15,7 @@ const EXPORT: &str = "(export \"quorate:machine/machine@0.1.0\"";
 const LIBC: &str = "(core module $Libc";
 
 /// Loads the test module after pieces of its text were replaced.
-fn changed(changes: &[(&str, &str)]) -> Result<Arc<Module>, LoadError> {
+pub(super) fn changed(changes: &[(&str, &str)]) -> Result<Arc<Module>, LoadError> {
     let replace = |text: String, (from, to): &(&str, &str)| {
         assert!(text.contains(from), "{from}");
         text.replacen(from, to, 1)
@@ -67,7 +67,7 @@ fn a_module_of_a_later_release_is_refused_with_that_release() {
         (importing("quorate:documents/cleanup@0.2.4"), "release 0.2.4 of"),
         (
             importing("quorate:machine/store@0.1.1"),
-            "a release after 0.2.1 of Quorate, for quorate:machine/store@0.1.1#watch",
+            "a release after 0.2.2 of Quorate, for quorate:machine/store@0.1.1#watch",
         ),
         (exporting("quorate:hooks/idle@0.10.0"), "release 0.10.0 of"),
         (changed(&newer_machine), "quorate:machine/machine@0.1.1#idle"),
@@ -122,7 +122,7 @@ fn naming(interface: &str, function: &str, parameter: &str) -> Arc<Module> {
     .unwrap()
 }
 
-fn apply(module: &Arc<Module>, command: &[u8]) -> Outcome {
+pub(super) fn apply(module: &Arc<Module>, command: &[u8]) -> Outcome {
     let mut run = EntryRun::new(module, description().limits, PREFIX.into());
     let mut overlay = Overlay::new(Arc::new(MapView::of([], 1)));
     run.apply(&mut overlay, context(), command).unwrap().0

@@ -1,5 +1,6 @@
 //! Evaluates a request in the active module, with the documents that the module asks for.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -14,8 +15,8 @@ use crate::server::backend::choice::chosen;
 use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::MachineView;
-use crate::types::{Caller, Cancel, ModuleDigest};
-use crate::wasm::{ClientSession, Document, Evaluation, ReadError, Then};
+use crate::types::{Caller, Cancel, ModuleDigest, Rejection};
+use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
@@ -23,6 +24,10 @@ const ROUNDS_MAX: usize = 8;
 /// Maximum size in bytes of a request with its documents that may be evaluated on the thread that
 /// serves its client. They are copied into the module first, and no deadline ends the copying.
 const SHORT_INPUT_BYTES_MAX: usize = 64 << 10;
+
+/// The same for all documents of the request. The host searches and copies held ones without a
+/// deadline.
+const SHORT_DOCUMENT_BYTES_MAX: usize = 1 << 20;
 
 /// Maximum number of bytes of a statement in the program's log.
 const EXCERPT_BYTES_MAX: usize = 1 << 10;
@@ -37,6 +42,8 @@ pub struct Decided {
     pub decision: Decision,
     /// The statement that follows.
     pub follow_up: Option<String>,
+    /// The indexes of the waiting requests whose work a command does too.
+    pub served: BTreeSet<usize>,
 }
 
 /// The decision of a module about a request.
@@ -54,16 +61,21 @@ pub struct Evaluated {
     view: MachineView,
     digest: ModuleDigest,
     result: Result<Evaluation, ReadError>,
-    follow_up: Option<String>,
-    documents: Vec<Document>,
+    asked: Asked,
+    reading: Reading,
 }
 
 impl Evaluated {
+    /// Returns the key whose turn the request must wait for. The result does not count then.
+    pub fn wanted_turn(&self) -> Option<Bytes> {
+        self.asked.turn.clone()
+    }
+
     /// Returns whether the module has read documents, and wants to write others for a command.
     pub fn replaces_documents(&self) -> bool {
         let Ok(Evaluation::Write(writing)) = &self.result else { return false };
         let has_command = matches!(writing.then, Then::Command(_));
-        has_command && !self.documents.is_empty() && !writing.documents.is_empty()
+        has_command && !self.reading.all.is_empty() && !writing.documents.is_empty()
     }
 }
 
@@ -83,24 +95,31 @@ pub fn excerpt(request: &Request) -> String {
     }
 }
 
+fn bytes(documents: &[Document]) -> usize {
+    documents.iter().filter_map(|document| document.content.as_ref()).map(Bytes::len).sum()
+}
+
 impl Services {
     /// Calls the module until it asks for no more documents, and reads those that it asks for.
-    /// Stops after [`ROUNDS_MAX`] rounds of reads.
+    /// Stops after [`ROUNDS_MAX`] rounds of reads, and if the module must wait for a turn. `turn` has
+    /// the turn of the request, if it has one.
     pub(super) async fn evaluate_with_documents(
         &self,
         context: &StatementContext,
         request: &Arc<Request>,
+        turn: Option<Given>,
     ) -> Result<Evaluated, Failure> {
-        let mut reading = Reading::default();
+        let (turn, mut reading) = (turn.unwrap_or_default(), Reading::default());
         let (mut view, mut rounds) = (None, 0);
         loop {
-            let evaluated = self.evaluate(context, request, view, reading.take()).await?;
+            let evaluated = self.evaluate(context, request, view, reading, turn.clone()).await?;
+            let may_read = rounds < ROUNDS_MAX && evaluated.asked.turn.is_none();
             let wanted = match evaluated.result {
-                Ok(Evaluation::Read(wanted)) if rounds < ROUNDS_MAX => wanted,
+                Ok(Evaluation::Read(wanted)) if may_read => wanted,
                 _ => return Ok(evaluated),
             };
-            reading.put_back(evaluated.documents);
-            Box::pin(self.read(context, wanted, &mut reading)).await?;
+            reading = evaluated.reading;
+            Box::pin(self.read(context, wanted, &evaluated.asked.readings, &mut reading)).await?;
             // The next call sees the same state, so that commits of other clients cannot make the
             // module ask for ever newer documents.
             (view, rounds) = (Some(evaluated.view), rounds + 1);
@@ -113,8 +132,10 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, follow_up, .. }: Evaluated,
+        Evaluated { view, digest, result, asked, reading }: Evaluated,
     ) -> Result<Decided, Failure> {
+        // The old documents need no memory while the new ones are written.
+        drop(reading);
         let lsn = view.lsn().0;
         let decision = match result {
             Ok(Evaluation::Reply(reply)) => Decision::Reply(reply),
@@ -123,7 +144,8 @@ impl Services {
             Ok(Evaluation::Write(writing)) => {
                 // Storage keeps the old data while the view exists.
                 drop(view);
-                let written = Box::pin(self.write(context, &writing)).await?;
+                let mut written = Box::pin(self.write(context, &writing)).await?;
+                written.sources.extend(asked.sources);
                 match writing.then {
                     Then::Reply(reply) => Decision::Reply(reply),
                     Then::Command(command) => Decision::Command(command, Some(written)),
@@ -142,8 +164,8 @@ impl Services {
             }
             Err(error) => return Err(passing(request, error.failure())),
         };
-        let follow_up = follow_up.filter(|_| !matches!(request, Request::Http(_)));
-        Ok(Decided { lsn, digest, decision, follow_up })
+        let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
+        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
@@ -152,34 +174,35 @@ impl Services {
         context: &StatementContext,
         request: &Arc<Request>,
         view: Option<MachineView>,
-        mut documents: Vec<Document>,
+        mut reading: Reading,
+        turn: Given,
     ) -> Result<Evaluated, Failure> {
         let machine = self.cluster.machine().clone();
         let deadline = self.evaluator.limit(context.deadline);
         let session = ClientSession { id: context.session_id, database: context.database.clone() };
         let (caller, size, request) = (context.caller.clone(), request.size(), Arc::clone(request));
-        let (cancel, module) = (context.cancel.clone(), context.module.clone());
-        let evaluator = self.evaluator_of(module.as_deref())?;
+        let size = size + turn.waiting.iter().map(|request| request.size()).sum::<usize>();
+        let cancel = context.cancel.clone();
         let environment = self.cluster.environment();
         let (now_us, seed) = (environment.now_us(), environment.seed());
-        let evaluation = move |(deadline, processor_time), view: Option<_>, documents: Vec<_>| {
+        let evaluation = move |(deadline, processor_time), view: Option<_>, reading: Reading| {
             let view: MachineView = view.unwrap_or_else(|| machine.view());
             let active = chosen(&view, &caller, module.as_deref())?;
             let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);
             call.context.time_us = call.context.time_us.max(now_us);
             call.context.seed = seed;
             call.processor_time = processor_time;
-            let mut step = active.module.evaluate_step(call, &session, &request, &documents);
-            let follow_up = step.as_mut().ok().and_then(|(_, follow_up)| follow_up.take());
-            let result = step.map(|(evaluation, _)| evaluation);
-            Ok(Evaluated { digest: active.digest, result, follow_up, view, documents })
+            let given = Given { documents: reading.all.clone(), ..turn.clone() };
+            let (result, asked) =
+                active.module.evaluate_round(call, &session, &request, &reading.passed, given);
+            Ok(Evaluated { digest: active.digest, result, asked, view, reading })
         };
-        let contents = documents.iter().filter_map(|document| document.content.as_ref());
-        if size + contents.map(Bytes::len).sum::<usize>() <= SHORT_INPUT_BYTES_MAX
-            && let Some(short) = evaluator.short()
+        if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
+            && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX
+            && let Some(short) = self.evaluator.short()
         {
             let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME));
-            let evaluated = short.run(|| evaluation(limits, view.clone(), documents))?;
+            let evaluated = short.run(|| evaluation(limits, view.clone(), reading))?;
             let is_cut_off = matches!(evaluated.result, Err(ReadError::Deadline))
                 && std::time::Instant::now() < deadline
                 && !context.cancel.is_cancelled();
@@ -187,10 +210,10 @@ impl Services {
                 return Ok(evaluated);
             }
             short.was_cut_off();
-            documents = evaluated.documents;
+            reading = evaluated.reading;
         }
-        let evaluation = move |limit| evaluation((limit, None), view, documents);
-        Box::pin(evaluator.run(context.caller.id, context.deadline, evaluation)).await
+        let evaluation = move |limit| evaluation((limit, None), view, reading);
+        Box::pin(self.evaluator.run(context.caller.id, context.deadline, evaluation)).await
     }
 
     /// Lets a module turn a failure into the answer to an HTTP request. Returns `None` if the

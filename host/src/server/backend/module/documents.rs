@@ -1,17 +1,20 @@
 //! Reads and writes the documents of a request, within limits.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
-use futures_util::future::try_join_all;
+use futures_util::future::{join, try_join_all};
+use futures_util::{FutureExt, StreamExt, stream};
 use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
+use tokio::time::Instant;
 
 use super::Services;
-use crate::documents::DOCUMENT_BYTES_MAX;
+use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME};
 use crate::server::backend::blocking;
 use crate::session::{Request, StatementContext};
-use crate::wasm::{Document, Writing};
+use crate::wasm::{Document, ReadAs, Writing};
 
 /// Maximum number of documents that the evaluation of one request can read, that it can write, and
 /// that an answer can contain. Also the maximum number of folders that it can claim.
@@ -19,6 +22,11 @@ const DOCUMENTS_MAX: usize = 256;
 /// Maximum number of bytes of the documents that the evaluation of one request can read, and of
 /// those that it can write. The module needs memory for both, and for its work.
 const BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
+
+/// Maximum number of bytes of the optional documents of one request. Further ones count as absent.
+const OPTIONAL_BYTES_MAX: usize = 128 << 20;
+/// Maximum number of optional documents that one request reads at once.
+const OPTIONAL_PARALLEL_MAX: usize = 16;
 
 /// The advice for a request beyond these limits.
 const ADVICE: &str = "use fewer objects in one request";
@@ -34,32 +42,48 @@ pub struct Written {
     /// The locations of those that did not exist before. Only these may be deleted.
     own: Vec<String>,
     /// The locations of older documents, which are deleted if the command is applied.
-    pub deletions: Vec<String>,
+    deletions: Vec<String>,
+    /// The locations of the documents from which the new ones were spliced.
+    pub sources: Vec<String>,
+}
+
+impl Written {
+    /// Returns the same documents, without the right to delete any.
+    pub fn for_answers(&self) -> Self {
+        Self { documents: self.documents.clone(), ..Self::default() }
+    }
 }
 
 /// The documents that the evaluation of a request has read.
 #[derive(Default)]
 pub struct Reading {
-    documents: Vec<Document>,
+    /// The documents with their contents.
+    pub all: Vec<Document>,
+    /// The same as the module gets them: held ones are empty.
+    pub passed: Vec<Document>,
     bytes: usize,
+    optional_bytes: usize,
 }
 
 impl Reading {
-    /// Returns the documents for a call of the module.
-    pub fn take(&mut self) -> Vec<Document> {
-        std::mem::take(&mut self.documents)
-    }
-
-    /// Takes back what [`take`](Self::take) has returned.
-    pub fn put_back(&mut self, documents: Vec<Document>) {
-        self.documents = documents;
-    }
-
-    fn add(&mut self, location: String, content: Option<Bytes>) -> Result<(), Failure> {
+    fn add(
+        &mut self,
+        location: String,
+        mut content: Option<Bytes>,
+        how: ReadAs,
+    ) -> Result<(), Failure> {
         let bytes = content.as_ref().map_or(0, Bytes::len);
-        self.bytes += bytes;
-        check_bytes("read", self.bytes)?;
-        self.documents.push(Document { location, content });
+        if how.optional_bytes_max.is_none() {
+            self.bytes += bytes;
+            check_bytes("read", self.bytes)?;
+        } else if self.optional_bytes + bytes <= OPTIONAL_BYTES_MAX {
+            self.optional_bytes += bytes;
+        } else {
+            content = None;
+        }
+        let passed = content.clone().map(|all| if how.is_held { Bytes::new() } else { all });
+        self.passed.push(Document { location: location.clone(), content: passed });
+        self.all.push(Document { location, content });
         Ok(())
     }
 }
@@ -105,16 +129,66 @@ impl Services {
         &self,
         context: &StatementContext,
         wanted: Vec<String>,
+        readings: &BTreeMap<String, ReadAs>,
         reading: &mut Reading,
     ) -> Result<(), Failure> {
-        check_count("read", reading.documents.len() + wanted.len())?;
-        let contents = self.documents.read(&wanted, context.deadline).await?;
+        check_count("read", reading.all.len() + wanted.len())?;
+        let how = |location: &str| readings.get(location).copied().unwrap_or_default();
+        let (mut needed, mut optional) = (Vec::new(), Vec::new());
+        for location in &wanted {
+            match how(location).optional_bytes_max {
+                None => needed.push(location.clone()),
+                Some(bytes_max) => optional.push((location.clone(), bytes_max)),
+            }
+        }
+        let is_known = optional.iter().all(|(at, _)| self.documents.knows_folder_of(at));
+        let needed = self.documents.read(&needed, context.deadline);
+        let optional = self.read_optional(&optional, context.deadline);
+        let (needed, mut optional) = if is_known {
+            let (needed, optional) = join(needed, optional).await;
+            (needed?, optional)
+        } else {
+            // The other documents may lead this frontend to the folder.
+            (needed.await?, optional.await)
+        };
         // The documents are charged already, even beyond the limit.
-        self.memory.check()?;
-        for (location, content) in wanted.into_iter().zip(contents) {
-            reading.add(location, content)?;
+        if self.memory.check().is_err() {
+            optional.clear();
+            self.memory.check()?;
+        }
+        let (mut needed, mut optional) = (needed.into_iter(), optional.into_iter());
+        for location in wanted {
+            let how = how(&location);
+            let from = if how.optional_bytes_max.is_some() { &mut optional } else { &mut needed };
+            reading.add(location, from.next().flatten(), how)?;
         }
         Ok(())
+    }
+
+    /// Returns the contents of optional documents, given their locations and maximum sizes. Those
+    /// beyond the limit of bytes are left out at the end.
+    async fn read_optional(
+        &self,
+        wanted: &[(String, u64)],
+        deadline: Instant,
+    ) -> Vec<Option<Bytes>> {
+        // The request keeps at least half of its time for its work.
+        let now = Instant::now();
+        let deadline = now + OPTIONAL_TIME.min(deadline.saturating_duration_since(now) / 2);
+        let mut reads = Vec::new();
+        for (location, bytes_max) in wanted {
+            let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;
+            reads.push(self.documents.read_optional(location, bytes_max, deadline).boxed());
+        }
+        let mut reads = stream::iter(reads).buffered(OPTIONAL_PARALLEL_MAX);
+        let (mut contents, mut bytes) = (Vec::new(), 0);
+        while bytes < OPTIONAL_BYTES_MAX
+            && let Some(content) = reads.next().await
+        {
+            bytes += content.as_ref().map_or(0, Bytes::len);
+            contents.push(content);
+        }
+        contents
     }
 
     /// Claims folders and writes new documents. All are durable when this returns.
@@ -142,7 +216,13 @@ impl Services {
             true => Vec::new(),
             false => self.documents.write(documents.clone(), deadline).await?,
         };
-        Ok(Written { documents, own, deletions: deletions.clone() })
+        Ok(Written { documents, own, deletions: deletions.clone(), sources: Vec::new() })
+    }
+
+    /// Lets go of the documents that an applied command has replaced.
+    pub(super) fn clean_up(&self, written: Written) {
+        self.documents.uncache(&written.sources);
+        self.documents.delete_needless(written.deletions);
     }
 
     /// Deletes the documents of a command that has surely changed nothing.

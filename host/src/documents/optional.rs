@@ -1,0 +1,52 @@
+//! Reads documents that a request can do without.
+//!
+//! Their locations come from clients, and their files from other programs. So such a read asks no
+//! store for markers, and the cache does not keep the content: a program may write the same
+//! location again after its request has failed.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use super::{DOCUMENT_BYTES_MAX, Documents, Location};
+
+/// Maximum time for the optional documents of one round of a request.
+pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
+
+impl Documents {
+    /// Returns whether a location is in a marked folder that this frontend has used.
+    pub fn knows_folder_of(&self, location: &str) -> bool {
+        let location = Location::parse(location).ok();
+        location.is_some_and(|location| self.inner.folders.known(&location).is_some())
+    }
+
+    /// Returns a document, unless it is larger than `bytes_max`, is in no
+    /// [known folder](Self::knows_folder_of), or cannot be read until the deadline.
+    pub async fn read_optional(
+        &self,
+        location: &str,
+        bytes_max: usize,
+        deadline: Instant,
+    ) -> Option<Bytes> {
+        let (inner, bytes_max) = (&*self.inner, bytes_max.min(DOCUMENT_BYTES_MAX));
+        let location = Location::parse(location).ok()?;
+        if inner.discards.lock().contains_key(&location) {
+            return None;
+        }
+        if let Some(content) = self.cached(&location) {
+            return (content.len() <= bytes_max).then_some(content);
+        }
+        let folder = inner.folders.known(&location.parent()?)?;
+        if Instant::now() >= deadline {
+            return None;
+        }
+        let get = || inner.store.get_small_in(&folder.location, &location, bytes_max);
+        let found = folder.calls.make(deadline, get).await;
+        let found = found.inspect_err(|error| tracing::debug!(%location, "not read: {error}"));
+        let content = found.ok().flatten().filter(|content| content.len() <= bytes_max)?;
+        inner.counters.read.add(1);
+        inner.counters.answered.add(1);
+        Some(self.charged(content))
+    }
+}
