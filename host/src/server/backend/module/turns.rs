@@ -19,6 +19,7 @@ use super::documents::Written;
 use super::queue::{Place, Waiter, share_with};
 use super::{Ended, Proposed, Services};
 use crate::raft::{ProposeError, Turn};
+use crate::server::backend::choice::beside;
 use crate::session::{Answer, Request, StatementContext};
 use crate::types::{Action, Lsn, ModuleDigest};
 use crate::wasm::Given;
@@ -58,6 +59,8 @@ impl Progress {
 
 /// The turn of a request. It ends when it is dropped.
 pub struct OwnTurn<'a> {
+    /// The key as the module has named it.
+    key: Bytes,
     at_leader: Turn,
     place: Place<'a, Share>,
     /// The requests that the last evaluation could see.
@@ -71,7 +74,7 @@ impl OwnTurn<'_> {
     pub fn offer(&mut self) -> Given {
         self.offered = if self.is_alone { Vec::new() } else { self.place.companions() };
         let waiting = self.offered.iter().map(|waiter| Arc::clone(&waiter.request)).collect();
-        Given { documents: Vec::new(), turn: Some(self.place.key.clone()), waiting }
+        Given { documents: Vec::new(), turn: Some(self.key.clone()), waiting }
     }
 
     /// Returns whether the request is to be evaluated again, alone, because the waiting requests
@@ -108,7 +111,15 @@ impl Services {
         progress: &Progress,
     ) -> Result<Waited<'_>, Failure> {
         let (turns, deadline) = (self.cluster.node().turns(), context.deadline);
-        let place = self.queues.enter(key.clone(), context, request)?;
+        // No module may hold up or serve the requests of another one.
+        let scoped = match beside(&self.cluster.machine().view(), context.module.as_deref()) {
+            Some(active) => {
+                let hash = blake3::hash(&[active.name().as_bytes(), b"/", &key[..]].concat());
+                Bytes::copy_from_slice(hash.as_bytes())
+            }
+            None => key.clone(),
+        };
+        let place = self.queues.enter(scoped.clone(), context, request)?;
         *progress.waiter.lock() = Some(Arc::clone(&place.waiter));
         loop {
             let waited = timeout_at(deadline, place.wait()).await;
@@ -128,11 +139,19 @@ impl Services {
                 Ended::Again(..) | Ended::Refused(_) => place.waiter.clear(&share),
             }
         }
-        let at_leader = timeout_at(deadline, turns.take(key)).await.map_err(|_elapsed| late())?;
+        let at_leader =
+            timeout_at(deadline, turns.take(scoped)).await.map_err(|_elapsed| late())?;
         // If this frontend is far behind, the command conflicts, and the request waits then.
         self.cluster.wait_written(at_leader.after, deadline).await;
         let offered = Vec::new();
-        Ok(Waited::First(OwnTurn { at_leader, place, offered, is_alone: false, departures: 0 }))
+        Ok(Waited::First(OwnTurn {
+            key,
+            at_leader,
+            place,
+            offered,
+            is_alone: false,
+            departures: 0,
+        }))
     }
 
     /// Proposes a command for a request and for those that it serves. Returns `None` if the request
