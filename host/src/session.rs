@@ -67,6 +67,7 @@ use crate::access::Login;
 use crate::query::{self, Held, Memory};
 use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
+pub use crate::state_machine::ModuleStanding;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
 pub use backups::{BackupStatus, SAVE};

@@ -39,7 +39,7 @@ impl Parser<'_> {
                 self.expect("ACTIVATION")?;
                 self.module_name()?.map_or(ModuleStatement::Cancel, ModuleStatement::CancelOf)
             }
-            "DEACTIVATE" => ModuleStatement::Deactivate(self.string("the name of a module")?),
+            "DEACTIVATE" => ModuleStatement::Deactivate(self.bare_module_name()?),
             "RETIRE" => ModuleStatement::Retire(self.module_version()?),
             _ => ModuleStatement::Purge(self.string("the name of a module")?),
         })
@@ -102,7 +102,17 @@ impl Parser<'_> {
     /// Parses the name of a module, if a string follows.
     fn module_name(&mut self) -> Result<Option<String>> {
         let is_named = self.peek(0).kind == TokenKind::String;
-        is_named.then(|| self.string("the name of a module")).transpose()
+        is_named.then(|| self.bare_module_name()).transpose()
+    }
+
+    fn bare_module_name(&mut self) -> Result<String> {
+        let at = self.at;
+        let name = self.string("the name of a module")?;
+        if name.contains('@') {
+            let reason = format!("expected a name without a version, found '{name}'");
+            return Err(self.invalid(at, reason));
+        }
+        Ok(name)
     }
 
     fn module_from(&mut self) -> Result<Option<ModuleFrom>> {

@@ -5,7 +5,7 @@
 //! one of them happens. If the reply channel of a taken command closes without an answer, the
 //! command's outcome is unknown.
 //!
-//! A command names the module that created it. If that module is not active now, all frontends would
+//! A command names the module that created it. If it is not active now, all frontends would
 //! reject the command when they apply it. The leader therefore rejects such commands before they
 //! are logged, which saves log entries after an activation. It does so only with commands that were
 //! never sent before: an earlier copy of a repeated command may have run.

@@ -39,7 +39,7 @@ pub const HISTORY_MAX: usize = 256;
 pub fn with_name(advice: String, place: Option<&str>) -> String {
     match place {
         None => advice,
-        Some(name) => format!("{advice}, with '{name}' after ACTIVATION"),
+        Some(name) => format!("{advice}, with the name '{name}'"),
     }
 }
 
