@@ -25,8 +25,8 @@ const LEVELS: &str = "\u{1f}";
 /// Time limit for a request.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum size of an answer in bytes.
-const ANSWER_BYTES_MAX: usize = 256 << 20;
+/// Maximum size of an answer in bytes. It may have a metadata file of 256 MiB.
+const ANSWER_BYTES_MAX: usize = 320 << 20;
 /// Maximum number of attempts of a request that was surely not executed, or may be repeated.
 const ATTEMPTS_MAX: u32 = 6;
 const FIRST_PAUSE: Duration = Duration::from_millis(200);

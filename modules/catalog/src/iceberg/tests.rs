@@ -13,6 +13,7 @@ mod maintenance;
 mod migration;
 mod moments;
 mod namespaces;
+mod outlines;
 mod properties;
 mod races;
 mod recovery;

@@ -1,0 +1,239 @@
+//! Tests of commits to large tables, which read only a part of the document.
+
+use quorate_guest::{BodyPart, Evaluation, Failure, Machine, Request, Then};
+use serde_json::{Value, json};
+
+use super::client::{Client, NAMESPACES, ORDERS, TRANSACTION, request, set, update};
+use crate::iceberg::command::Action;
+use crate::iceberg::keys::{OBJECTS, RECENT};
+use crate::iceberg::metadata::outline::Outline;
+use crate::iceberg::model::Object;
+use crate::{Catalog, Command};
+
+mod random;
+
+const RETAIN: &str = "ALTER CATALOG lake SET ('history.retention' = '7d')";
+const MAINTAIN: &str = "ALTER CATALOG lake SET ('maintenance' = 'on')";
+/// A time shortly before the clock of the tests.
+const TIME_MS: i64 = 1_767_268_000_000;
+
+/// Returns the id of the snapshot with this number. All have the same length.
+fn id(number: i64) -> i64 {
+    5_000_000_000_000_000_000 + number * 7919
+}
+
+fn snapshot(number: i64, parent: Option<i64>) -> Value {
+    json!({
+        "snapshot-id": id(number), "parent-snapshot-id": parent, "sequence-number": number,
+        "timestamp-ms": TIME_MS + number, "manifest-list": format!("s3://elsewhere/{number}.avro"),
+        "first-row-id": number * 10, "added-rows": 10, "schema-id": 0,
+        "summary": { "operation": "append", "note": "é\"},{".repeat(number as usize % 50) },
+    })
+}
+
+fn statistics(id: i64) -> Value {
+    json!({
+        "snapshot-id": id, "statistics-path": format!("s3://elsewhere/{id}.stats"),
+        "file-size-in-bytes": 9, "file-footer-size-in-bytes": 4, "blob-metadata": [],
+    })
+}
+
+fn schema(id: i64, columns: i64) -> Value {
+    let field =
+        |id| json!({ "id": id, "name": format!("c{id}"), "type": "int", "required": false });
+    let fields: Vec<_> = (1..=columns).map(field).collect();
+    json!({ "type": "struct", "schema-id": id, "fields": fields })
+}
+
+fn point(name: &str, kind: &str, id: i64) -> Value {
+    json!({ "action": "set-snapshot-ref", "ref-name": name, "type": kind, "snapshot-id": id })
+}
+
+/// Returns the updates that add a snapshot after the one with the number before.
+fn appended(number: i64, branch: &str) -> Vec<Value> {
+    let snapshot = snapshot(number, Some(id(number - 1)));
+    vec![
+        json!({ "action": "add-snapshot", "snapshot": snapshot }),
+        point(branch, "branch", id(number)),
+    ]
+}
+
+/// Returns a client whose table has this history, and has had one commit since its registration.
+fn with_history(format: u8, snapshots: i64, (schemas, columns): (i64, i64)) -> Client {
+    let mut client = Client::with_table();
+    let mut table = client.get(ORDERS).body["metadata"].take();
+    let all = || 1..=snapshots;
+    let logged = |number| json!({ "timestamp-ms": TIME_MS + number, "snapshot-id": id(number) });
+    table["format-version"] = format.into();
+    table["snapshots"] = all().map(|at| snapshot(at, (at > 1).then(|| id(at - 1)))).collect();
+    table["snapshot-log"] = all().map(logged).collect();
+    table["statistics"] = all().step_by(2).map(|number| statistics(id(number))).collect();
+    table["schemas"] = (0..schemas).map(|at| schema(at, columns + at)).collect();
+    table["current-schema-id"] = (schemas - 1).into();
+    table["last-column-id"] = (columns + schemas - 1).into();
+    table["current-snapshot-id"] = id(snapshots).into();
+    table["last-sequence-number"] = snapshots.into();
+    table["next-row-id"] = (snapshots * 10 + 10).into();
+    let location = format!("{}/metadata/old.json", table["location"].as_str().unwrap());
+    client.harness.documents.put(&location, table.to_string());
+    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
+    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    client.done("POST", ORDERS, &set(json!({ "owner": "jack" })));
+    client
+}
+
+fn orders(client: &Client) -> Object {
+    OBJECTS.iter(&client.harness.store).next().unwrap().1
+}
+
+fn outline(client: &Client) -> Option<Outline> {
+    RECENT.get(&client.harness.store, &orders(client).id)?.outline
+}
+
+fn document(client: &Client) -> Vec<u8> {
+    client.harness.documents.get(&orders(client).metadata.location).unwrap().to_vec()
+}
+
+/// Sends a request that must succeed. Returns the bytes that it copied into and out of the module.
+fn cost(client: &mut Client, method: &str, path: &str, body: &Value) -> usize {
+    let answer = client.harness.http(&request(method, path, body, &[]));
+    assert!(answer.status < 300, "{answer:?}");
+    copied(client)
+}
+
+fn copied(client: &Client) -> usize {
+    let copied = client.harness.copied();
+    copied.bytes_in + copied.bytes_out
+}
+
+type Evaluated = Result<Evaluation<<Catalog as Machine>::Command>, Failure>;
+
+/// Evaluates a request as if the table had no outline.
+fn slowly(client: &mut Client, request: Request<'_>) -> Evaluated {
+    let (store, id) = (client.harness.store.clone(), orders(client).id);
+    let mut recent = RECENT.get(&store, &id).unwrap();
+    recent.outline = None;
+    RECENT.put(&mut client.harness.store, &id, &recent);
+    let evaluated = client.harness.evaluate(request);
+    client.harness.store = store;
+    evaluated
+}
+
+#[test]
+fn a_commit_copies_as_little_with_ten_thousand_snapshots_as_with_ten() {
+    let costs = |count| {
+        let mut client = with_history(2, count, (1, 5));
+        client.run_as_root(&[MAINTAIN]);
+        let mut rolling = appended(count + 1, "main");
+        rolling.push(json!({ "action": "remove-snapshots", "snapshot-ids": [id(1), id(2)] }));
+        let mut costs = vec![cost(&mut client, "POST", ORDERS, &json!({ "updates": rolling }))];
+        client.run_as_root(&[RETAIN]);
+        let identifier = json!({ "namespace": ["shop"], "name": "orders" });
+        let change = json!({ "identifier": identifier, "updates": appended(count + 4, "main") });
+        let mut described = appended(count + 2, "main");
+        described
+            .push(json!({ "action": "set-statistics", "statistics": statistics(id(count + 2)) }));
+        for (path, body) in [
+            (ORDERS, json!({ "updates": described })),
+            (ORDERS, json!({ "updates": appended(count + 3, "audit") })),
+            (ORDERS, update(point("main", "branch", id(count + 3)))),
+            (TRANSACTION, json!({ "table-changes": [change] })),
+            (ORDERS, set(json!({ "owner": "jill" }))),
+        ] {
+            costs.push(cost(&mut client, "POST", path, &body));
+        }
+        assert_eq!(client.harness.check().unwrap(), []);
+        (costs, client)
+    };
+    let ((few, _), (many, mut client)) = (costs(10), costs(10_000));
+    assert!(few.iter().zip(&many).all(|(few, many)| *many < 2 * few), "{few:?} {many:?}");
+    assert!(quorate_guest::Codec::pack(&outline(&client).unwrap()).len() < 300);
+    // The answer has the snapshot log and the statistics, but no cold snapshot.
+    let path = format!("{ORDERS}?snapshots=refs");
+    let answer = client.harness.http(&request("GET", &path, &Value::Null, &[]));
+    assert!(answer.body.iter().all(|part| matches!(part, BodyPart::Bytes(_))));
+    assert!(copied(&client) < client.harness.body(&answer).len() + 10_000);
+}
+
+#[test]
+fn a_new_column_does_not_read_old_schemas() {
+    let mut client = with_history(2, 3, (100, 100));
+    let bytes = document(&client).len();
+    let add = json!({ "updates": [
+        { "action": "add-schema", "schema": schema(0, 200) },
+        { "action": "set-current-schema", "schema-id": -1 },
+    ] });
+    assert!(cost(&mut client, "POST", ORDERS, &add) < bytes / 10);
+    client.run_as_root(&["ALTER TABLE lake.shop.orders ADD COLUMN price INT"]);
+    assert!(copied(&client) < bytes / 10, "{} of {bytes}", copied(&client));
+
+    let again = update(json!({ "action": "add-schema", "schema": schema(0, 150) }));
+    let schemas = client.done("POST", ORDERS, &again).body["metadata"]["schemas"].take();
+    assert_eq!(schemas.as_array().unwrap().len(), 102, "an equal schema keeps its id");
+    client.run_as_root(&["ALTER TABLE lake.shop.orders RENAME COLUMN price TO cost"]);
+    let refused = client.harness.text("ALTER TABLE lake.shop.orders ADD COLUMN PRICE INT");
+    assert!(refused.unwrap_err().message.contains("older files may have it for column[cost]"));
+}
+
+#[test]
+fn a_file_that_another_program_has_changed_is_refused() {
+    let mut client = with_history(2, 200, (1, 5));
+    let (location, text) = (orders(&client).metadata.location, document(&client));
+    let text = String::from_utf8(text).unwrap();
+    let cold = text.replace("/100.avro", "/xxx.avro");
+    let expiry = update(json!({ "action": "remove-snapshots", "snapshot-ids": [id(90)] }));
+    for (changed, commit) in [
+        (text.replace("jack", "jill"), set(json!({ "a": "b" }))),
+        (text.replace("/100.avro", "/1000.avro"), set(json!({ "a": "b" }))),
+        (text[..text.len() / 2].to_owned(), set(json!({ "a": "b" }))),
+        (String::new(), set(json!({ "a": "b" }))),
+        (cold.clone(), expiry.clone()),
+    ] {
+        client.harness.documents.put(&location, changed);
+        assert!(client.refused("POST", ORDERS, &commit).2.contains("changed by another program"));
+    }
+    client.harness.documents.remove(&location);
+    assert!(client.refused("POST", ORDERS, &expiry).2.starts_with("Failed to open"));
+    // A change in a cold range is copied, and found by the next commit that reads everything.
+    client.harness.documents.put(&location, cold);
+    client.done("POST", ORDERS, &set(json!({ "a": "b" })));
+    assert!(client.refused("POST", ORDERS, &expiry).2.contains("changed by another program"));
+}
+
+#[test]
+fn the_outline_follows_each_move_of_the_pointer() {
+    let mut client = with_history(2, 200, (1, 5));
+    let is_current = |client: &Client| {
+        outline(client).map(|outline| outline.digest == orders(client).metadata.digest)
+    };
+    client.run_as_root(&["CREATE TAG before ON CATALOG lake"]);
+    client.done("POST", ORDERS, &json!({ "updates": appended(201, "main") }));
+    assert_eq!(is_current(&client), Some(true));
+    let past = client.get("/v1/lake@before/namespaces/shop/tables/orders?snapshots=refs");
+    assert_eq!(past.body["metadata"]["current-snapshot-id"], id(200));
+    client.run_as_root(&["DROP TABLE lake.shop.orders", "RECOVER TABLE lake.shop.orders"]);
+    assert_eq!(is_current(&client), Some(true));
+
+    let location = orders(&client).metadata.location;
+    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
+    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    assert_eq!(is_current(&client), None);
+    for (codec, has_outline) in [("none", Some(true)), ("gzip", None), ("none", Some(true))] {
+        client.done("POST", ORDERS, &set(json!({ "write.metadata.compression-codec": codec, "at": orders(&client).version.to_string() })));
+        assert_eq!(is_current(&client), has_outline);
+    }
+    client.check();
+}
+
+/// Returns a result without what differs between two evaluations of one request.
+fn comparable(evaluated: &Evaluated) -> (String, Vec<Vec<u8>>) {
+    let Ok(Evaluation::Write(writing)) = evaluated else {
+        return (format!("{evaluated:?}"), Vec::new());
+    };
+    let Then::Command(Command::Iceberg(command)) = &writing.then else { panic!("{writing:?}") };
+    let Action::Commit(mut swap) = command.action.clone() else { panic!("{command:?}") };
+    swap.metadata.location.clear();
+    swap.metadata.digest[8..].fill(0);
+    swap.summary.effects.as_mut().unwrap().outline = None;
+    (format!("{swap:?}"), writing.documents.iter().map(|(_, content)| content.clone()).collect())
+}
