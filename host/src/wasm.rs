@@ -43,6 +43,7 @@ mod installed_rules;
 mod interfaces;
 mod limiter;
 mod module;
+mod module_log;
 mod native;
 mod overlay;
 mod priority;
@@ -73,6 +74,7 @@ pub use inspection::{Import, Inspection};
 pub use installed_rules::{RuleChange, RuleLookup, RuleUse};
 pub use interfaces::Needs;
 pub use module::{LoadError, MODULE_BYTES_MAX, Module};
+pub use module_log::{ModuleLine, ModuleLog};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
@@ -115,6 +117,7 @@ pub struct Runtime {
     compiler: Option<Arc<rayon::ThreadPool>>,
     natives: BTreeMap<ModuleDigest, Arc<dyn Native>>,
     dialect: Option<&'static dyn Dialect>,
+    log: ModuleLog,
 }
 
 struct Engines {
@@ -126,11 +129,17 @@ struct Engines {
 }
 
 impl Engines {
-    fn new(options: RuntimeOptions, codegen: Codegen, level: Level) -> Result<Self, Fault> {
+    fn new(
+        options: RuntimeOptions,
+        codegen: Codegen,
+        level: Level,
+        log: &ModuleLog,
+    ) -> Result<Self, Fault> {
         let limiter = options.read_slots.max(1);
         let host = |purpose| {
             let host = engine::engine(purpose, codegen, level);
-            let host = host.and_then(|engine| Host::new(engine, Rules::of(level).prices));
+            let host =
+                host.and_then(|engine| Host::new(engine, Rules::of(level).prices, log.clone()));
             host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
         };
         let (apply, read) = (host(Purpose::Apply)?, host(Purpose::Read(limiter))?);
@@ -171,11 +180,11 @@ impl Runtime {
     }
 
     fn of_levels(options: RuntimeOptions, codegen: Codegen, levels: Levels) -> Result<Self, Fault> {
-        let mut engines = BTreeMap::new();
+        let (mut engines, log) = (BTreeMap::new(), ModuleLog::default());
         for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
-            engines.insert(level, Arc::new(Engines::new(options, codegen, level)?));
+            engines.insert(level, Arc::new(Engines::new(options, codegen, level, &log)?));
         }
-        Ok(crate::adapt_runtime(Self { engines, levels, ..Self::without_engine() }))
+        Ok(crate::adapt_runtime(Self { engines, levels, log, ..Self::without_engine() }))
     }
 
     /// Creates a runtime without an engine, which runs only native modules.
@@ -187,6 +196,7 @@ impl Runtime {
             compiler: None,
             natives: BTreeMap::new(),
             dialect: None,
+            log: ModuleLog::default(),
         }
     }
 
@@ -283,6 +293,11 @@ impl Runtime {
     /// find out.
     pub fn load(&self, bytes: &[u8]) -> Result<Arc<Module>, LoadError> {
         self.load_in(self.levels.newest, bytes, CompilePriority::Normal)
+    }
+
+    /// Returns the latest traces and traps of the modules that this runtime has loaded.
+    pub fn module_log(&self) -> &ModuleLog {
+        &self.log
     }
 
     /// Returns the levels that this runtime can run.

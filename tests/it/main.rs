@@ -48,6 +48,7 @@ mod lifecycle;
 mod logs;
 mod membership;
 mod module_guide;
+mod module_loop;
 mod module_new;
 mod observers;
 mod old_modules;

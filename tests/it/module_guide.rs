@@ -1,13 +1,16 @@
-//! Runs the commands of `docs/module-authoring.md`, compiles its code, and compares the output with
-//! the guide. The guide applies the patches in `tests/guide` and shows excerpts of the result.
+//! Runs the commands of `docs/module-authoring.md` and `docs/writing-a-rule.md`, compiles their
+//! code, and compares the output with the guides. The first one applies the patches in `tests/guide`
+//! and shows excerpts of the result.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_tests::guide::{Block, SecondTerminal, blocks, like};
+use quorate_tests::lake::Python;
 use quorate_tests::{Ended, author, binary, free_dev_ports};
 
 const GUIDE: &str = include_str!("../../docs/module-authoring.md");
+const RULE_GUIDE: &str = include_str!("../../docs/writing-a-rule.md");
 /// First line of a command that runs until the end of the guide.
 const SECOND_TERMINAL: &str = "# in a second terminal";
 /// Start of a block of code that is a whole file. All other blocks of code are excerpts.
@@ -20,6 +23,8 @@ const REST_PORT: &str = ":8181";
 
 /// The machine on which a reader follows the guide.
 struct Reader {
+    /// The name of the reader's folders.
+    name: &'static str,
     dir: PathBuf,
     /// The working directory after the last command.
     folder: PathBuf,
@@ -29,12 +34,12 @@ struct Reader {
 }
 
 impl Reader {
-    fn new() -> Self {
-        let dir = author::folder("guide");
+    fn new(name: &'static str) -> Self {
+        let dir = author::folder(name);
         let bin = dir.join("bin");
         std::fs::create_dir(&bin).expect("a test may create folders");
         std::os::unix::fs::symlink(binary(), bin.join("quorate")).expect("a test may link files");
-        Self { folder: dir.clone(), dir, base_port: free_dev_ports(), cluster: None }
+        Self { name, folder: dir.clone(), dir, base_port: free_dev_ports(), cluster: None }
     }
 
     /// Returns a shell in the current folder, with the tools that the guide requires.
@@ -53,9 +58,24 @@ impl Reader {
         bash
     }
 
+    /// Replaces the port of the guide by that of this cluster.
+    fn here(&self, text: &str) -> String {
+        text.replace(REST_PORT, &format!(":{}", self.base_port + 4))
+    }
+
     /// Runs a command, remembers its final working directory, and returns its output.
     fn run(&mut self, script: &str) -> String {
-        let script = script.replace(REST_PORT, &format!(":{}", self.base_port + 4));
+        if let Some(file) = script.strip_prefix("python ") {
+            let mut python = Python::new().program("python");
+            return Ended::of(python.arg(file).current_dir(&self.folder)).expect(0, &[]);
+        }
+        let mut script = self.here(script);
+        // Debian has no standard library for the default target of `cargo component`.
+        let find = "ls \"$(rustc --print target-libdir --target wasm32-wasip1)\"/libstd-*";
+        if script.starts_with("cargo component") && Ended::of(&mut self.shell(find)).code != Some(0)
+        {
+            script += " --target wasm32-unknown-unknown";
+        }
         let place = self.dir.join("place");
         let traced = format!("{script}\npwd > '{}'", place.display());
         let ended = Ended::of(&mut self.shell(&traced));
@@ -72,7 +92,7 @@ impl Reader {
     fn share_target(&self) {
         let target = self.folder.join("target");
         if self.folder.join("Cargo.toml").exists() && !target.exists() {
-            let shared = author::target("guide");
+            let shared = author::target(self.name);
             std::fs::create_dir_all(&shared).expect("a test may create folders");
             std::os::unix::fs::symlink(shared, target).expect("a test may link files");
         }
@@ -107,15 +127,14 @@ fn assert_shown(expected: &str, shown: &str) {
 
 fn write(folder: &Path, content: &str) {
     let first = content.lines().next().unwrap_or_default();
-    let name = first.strip_prefix("// ").expect("a block of code begins with its file");
+    let name = first.split(' ').nth(1).expect("a block of code begins with its file");
     std::fs::write(folder.join(name), content).expect("a test may write files");
 }
 
-#[test]
-fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
-    let mut reader = Reader::new();
+/// Types a guide, and returns the number of its blocks of commands.
+fn follow(reader: &mut Reader, guide: &str) -> usize {
     let (mut shown, mut commands) = (String::new(), 0);
-    for Block { kind, text, .. } in blocks(GUIDE) {
+    for Block { kind, text, .. } in blocks(guide) {
         match kind.as_str() {
             "sh" if text.starts_with(SECOND_TERMINAL) => {
                 reader.start(text[SECOND_TERMINAL.len()..].trim());
@@ -127,9 +146,24 @@ fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
             "text" => assert_shown(&text, &shown),
             "rust" if text.starts_with(WHOLE_FILE) => write(&reader.folder, &text),
             "rust" => assert_excerpt(&reader.folder, &text),
+            "python" => write(&reader.folder, &reader.here(&text)),
             other => panic!("a block of kind {other}"),
         }
     }
+    commands
+}
+
+#[test]
+fn a_rule_built_by_cargo_component_refuses_a_commit_of_python_as_the_guide_says() {
+    let mut reader = Reader::new("rule-guide");
+    let commands = follow(&mut reader, RULE_GUIDE);
+    assert!(commands > 3 && reader.cluster.is_some(), "the guide has more than these: {commands}");
+}
+
+#[test]
+fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
+    let mut reader = Reader::new("guide");
+    let commands = follow(&mut reader, GUIDE);
     assert!(commands > 6 && reader.cluster.is_some(), "the guide has more than these: {commands}");
     let refused = Ended::of(&mut reader.shell("quorate sql --module tasks 'DONE 9'"));
     assert_ne!(refused.code, Some(0), "a task that does not exist was done: {}", refused.out);

@@ -44,8 +44,11 @@ fn the_lock_file_of_a_new_module_has_the_versions_of_this_workspace() {
     };
     let ours = packages(include_str!("../../Cargo.lock"));
     let template = packages(include_str!("../../guest-sdk/template/Cargo.lock"));
-    assert!(template.len() > 3);
-    for package in template.iter().filter(|package| !package[0].contains("\"my-module\"")) {
+    let rule = packages(include_str!("../../guest-sdk/rule-template/Cargo.lock"));
+    assert!(template.len() > 3 && rule.len() > 3);
+    for package in
+        template.iter().chain(&rule).filter(|package| !package[0].contains("\"my-module\""))
+    {
         assert!(
             ours.contains(package),
             "{package:?} is not in Cargo.lock: make the template's anew, in a new module's folder, \

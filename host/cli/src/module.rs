@@ -1,10 +1,19 @@
 //! `quorate module`: creates, checks, installs and activates modules.
 
 pub mod activate;
+mod bindings;
+mod cargo;
 pub mod check;
+mod dev;
 mod inspect;
+mod logs;
 mod new;
 mod pack;
+mod publish;
+mod sources;
+mod stamp;
+mod template;
+mod update_sdk;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,6 +21,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use clap::{Args, Subcommand};
 use quorate::proto::client::InstallModuleRequest;
+use quorate_wire::errors;
 
 use super::client::{Client, Endpoints, execute, message, rows};
 use super::{Exit, table};
@@ -31,8 +41,16 @@ pub struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Create the Rust crate of a new module, with the SDK included
+    /// Create the Rust crate of a new module or rule, with the SDK included
     New(new::Arguments),
+    /// Build a module or rule, install it, check it and activate it
+    Publish(publish::Arguments),
+    /// Publish a crate to a development cluster at each saved file
+    Dev(dev::Arguments),
+    /// Print the latest traces and panics of modules and rules
+    Logs(logs::Arguments),
+    /// Replace the copy of the SDK in a crate by that of this program
+    UpdateSdk(update_sdk::Arguments),
     /// Convert a core WebAssembly module into a component
     Pack(pack::Arguments),
     /// Describe a component file and check it, without a cluster
@@ -88,6 +106,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let quoted = quorate_sql::quote_string;
     let statement = match &arguments.verb {
         Verb::New(arguments) => return new::run(arguments),
+        Verb::Publish(arguments) => return publish::run(endpoints, arguments).await,
+        Verb::Dev(arguments) => return dev::run(endpoints, arguments).await,
+        Verb::Logs(arguments) => return logs::run(endpoints, arguments).await,
+        Verb::UpdateSdk(arguments) => return update_sdk::run(arguments),
         Verb::Pack(arguments) => return pack::run(arguments),
         Verb::Inspect(arguments) => return inspect::run(arguments),
         Verb::Install { file, signature } => {
@@ -129,10 +151,7 @@ async fn change(endpoints: &Endpoints, statement: &str, done: &str) -> Result<()
 }
 
 async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -> Result<(), Exit> {
-    let component = read(file)?;
-    let beside = PathBuf::from(format!("{}.minisig", file.display()));
-    let signature = signature.or(Some(&*beside).filter(|path| path.exists()));
-    let signature = signature.map(read_signature).transpose()?;
+    let (component, signature) = read_signed(file, signature)?;
     let mut client = endpoints.connect().await?;
     let module = upload(&mut client, &component, signature).await?;
     let statement = format!("SHOW MODULE {}", quorate_sql::quote_string(&module));
@@ -198,6 +217,26 @@ async fn missing_voters(client: &mut Client, module: &str) -> anyhow::Result<Vec
     let plan = rows(client, &statement, TIMEOUT).await?;
     let names = activate::property(&plan, "MissingVoters").unwrap_or_default();
     Ok(names.split_terminator(", ").map(str::to_owned).collect())
+}
+
+/// Returns a component and its signature, which by default is in a file beside it.
+fn read_signed(file: &Path, signature: Option<&Path>) -> Result<(Vec<u8>, Option<String>), Exit> {
+    let component = read(file)?;
+    let beside = PathBuf::from(format!("{}.minisig", file.display()));
+    let signature = signature.or(Some(&*beside).filter(|path| path.exists()));
+    let signature = signature.map(read_signature).transpose()?;
+    Ok((component, signature))
+}
+
+/// Returns whether a frontend has answered with an error that the same statement would get again.
+fn is_refusal(error: &anyhow::Error) -> bool {
+    error.root_cause().to_string().starts_with("ERROR ") && !is_transient(error)
+}
+
+/// Returns whether a frontend has answered with an error that passes, such as a missing leader.
+fn is_transient(error: &anyhow::Error) -> bool {
+    let text = error.root_cause().to_string();
+    errors::TRANSIENT.iter().any(|code| text.starts_with(&format!("ERROR {} ", code.number)))
 }
 
 pub fn read_signature(file: &Path) -> Result<String, Exit> {

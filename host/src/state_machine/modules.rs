@@ -17,7 +17,7 @@ use super::rows;
 use super::traps::Traps;
 use super::work::Work;
 use crate::types::{Level, Levels, ModuleDigest, ModuleManifest, ViewError};
-use crate::wasm::{CompilePriority, Fault, Module, Runtime};
+use crate::wasm::{CompilePriority, Fault, Module, ModuleLog, Runtime};
 
 /// Maximum number of compiled modules in memory. If there are more, the least recently used one is
 /// dropped, and compiled again when it is needed. Modules that [`keep`](Modules::keep) names are
@@ -83,6 +83,11 @@ impl Modules {
     /// Returns an empty set.
     pub fn new(runtime: Runtime) -> Self {
         Self { runtime, ready: Arc::default(), traps: Traps::default(), work: Work::default() }
+    }
+
+    /// Returns the latest traces and traps.
+    pub fn log(&self) -> &ModuleLog {
+        self.runtime.module_log()
     }
 
     /// Returns the levels that this program can run.

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use super::Machine;
 use super::registry::Migration;
 use crate::types::Lsn;
-use crate::wasm::TracedCall;
+use crate::wasm::{ModuleLine, TracedCall};
 
 /// Maximum number of reasons that are kept for commands, and for migrations. A further one replaces
 /// the oldest of its kind.
@@ -90,6 +90,12 @@ impl Machine {
     /// contain stored data.
     pub fn trap(&self, site: TrapSite) -> Option<String> {
         self.shared.modules.traps.find(site)
+    }
+
+    /// Returns the latest traces and traps of modules and rules in this process, the oldest first.
+    /// They can contain stored data.
+    pub fn module_lines(&self) -> Vec<ModuleLine> {
+        self.shared.modules.log().lines()
     }
 }
 

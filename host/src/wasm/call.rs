@@ -12,6 +12,7 @@ use super::call_error::{Fault, ImportError, panic_in};
 use super::engine::{MEMORY_BYTES_MAX, READ_MEMORY_BYTES_MAX, TABLE_ELEMENTS};
 use super::history::History;
 use super::installed_rules::{RuleChange, RuleLookup};
+use super::module_log::{ModuleLog, Origin};
 use super::overlay::Overlay;
 use super::round::{Asked, Given, Splices};
 use super::rules::Prices;
@@ -164,6 +165,8 @@ pub(super) struct Call {
     pub scratch: Vec<u8>,
     /// Records the imports, if a tracer was set.
     pub tracer: Option<Tracer>,
+    /// Keeps lines for authors. [`Program::start`](super::program::Program::start) sets it.
+    pub log: Option<ModuleLog>,
 }
 
 impl Call {
@@ -188,6 +191,7 @@ impl Call {
             module,
             scratch: Vec::new(),
             tracer: None,
+            log: None,
         }
     }
 
@@ -200,6 +204,13 @@ impl Call {
         self.trace_lines = 0;
         self.error_lines = 0;
         self.panic = None;
+    }
+
+    /// Remembers a line of the module, or of a rule that it has run in this call.
+    pub fn log_line(&self, module: &Arc<str>, level: &'static str, text: &str) {
+        let EntryContext { lsn, time_us, .. } = self.context;
+        let origin = if self.metered { Origin::Entry(lsn, time_us) } else { Origin::Read(lsn) };
+        self.log.iter().for_each(|log| log.add(module, origin, level, text));
     }
 
     /// Keeps a traced error if it reports a panic, because the trap that follows has no text.

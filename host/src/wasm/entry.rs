@@ -18,6 +18,7 @@ use super::call::{Call, Effects, EntryContext, Mode};
 use super::call_error::{CallError, Fault, ImportError};
 use super::exports::Exports;
 use super::module::{Code, Module};
+use super::module_log::Origin;
 use super::native;
 use super::overlay::Overlay;
 use super::program::{Answer, RunningInstance};
@@ -268,7 +269,8 @@ impl EntryRun {
         call: impl FnOnce(&mut RunningInstance, &Exports) -> wasmtime::Result<Answer<T>>,
         check: impl FnOnce(&T) -> Result<usize, ImportError>,
     ) -> Result<Result<(T, Effects), Outcome>, Fault> {
-        let at = At { lsn: context.lsn.0, index: context.index, export: mode.export() };
+        let origin = Origin::Entry(context.lsn, context.time_us);
+        let at = At { lsn: context.lsn.0, index: context.index, export: mode.export(), origin };
         let module = Arc::clone(&self.module);
         let exports = &module.compiled()?.apply.exports;
         let granted = self.limits.fuel.min(self.fuel_left);
@@ -341,7 +343,8 @@ impl EntryRun {
     fn reject(&mut self, ending: CallError, at: &At, left: u64) -> Result<Outcome, Fault> {
         match ending {
             CallError::Rejected(rejection, why) => {
-                let At { lsn, index, export } = *at;
+                let At { lsn, index, export, origin } = *at;
+                self.module.log_trap(origin, &format!("{export}: {why}"));
                 let module = &self.module.name;
                 tracing::warn!(
                     %module, lsn, index, export, ?rejection, within = why.within(),
@@ -363,4 +366,5 @@ struct At {
     lsn: u64,
     index: u32,
     export: &'static str,
+    origin: Origin,
 }

@@ -19,7 +19,7 @@ use wasmtime::{StoreContextMut, Trap};
 
 use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
-use super::call_error::ImportError;
+use super::call_error::{ImportError, panic_in};
 use super::overlay::successor;
 use super::rules::Prices;
 use super::tracer::{Data, Datum, SHOWN_PAIRS_MAX};
@@ -325,6 +325,16 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
         text => text?,
     };
     let text = text[..text.floor_char_boundary(TRACE_LINE_BYTES_MAX)].to_owned();
+    // The line of the trap that follows a panic has its text.
+    if !(is_dropped || may_be_panic && panic_in(&text).is_some()) {
+        let level = match level {
+            Level::Debug => "DEBUG",
+            Level::Info => "INFO",
+            Level::Warn => "WARN",
+            Level::Error => "ERROR",
+        };
+        cx.data().log_line(&cx.data().module, level, &text);
+    }
     match level {
         Level::Debug => log!(debug, text),
         Level::Info => log!(info, text),

@@ -18,6 +18,7 @@ use super::dialect::Dialect;
 use super::engine::MEMORY_BYTES_MAX;
 use super::interfaces::{self, Needs};
 use super::limiter::ReadLimiter;
+use super::module_log::{ModuleLog, Origin};
 use super::native::Native;
 use super::overlay::Overlay;
 use super::program::{CallEnd, Program, RunningInstance, START_FUEL, START_FUEL_USED_MAX};
@@ -141,12 +142,13 @@ pub(super) struct Host {
     pub engine: Engine,
     pub linker: Linker<Call>,
     pub prices: Prices,
+    pub log: ModuleLog,
 }
 
 impl Host {
-    pub fn new(engine: Engine, prices: Prices) -> wasmtime::Result<Self> {
+    pub fn new(engine: Engine, prices: Prices, log: ModuleLog) -> wasmtime::Result<Self> {
         let linker = interfaces::linker(&engine)?;
-        Ok(Self { engine, linker, prices })
+        Ok(Self { engine, linker, prices, log })
     }
 }
 
@@ -207,6 +209,13 @@ impl Module {
             Code::Component(compiled) => Ok(compiled),
             Code::Native(_) => Err(Fault("native modules do not support this call".to_owned())),
             Code::Rule(_) => Err(Fault(format!("'{}' is a rule, not a module", self.name))),
+        }
+    }
+
+    /// Remembers why a call of this module was ended, for its author.
+    pub(super) fn log_trap(&self, origin: Origin, text: &str) {
+        if let Code::Component(compiled) = &self.code {
+            compiled.apply.log.add(&self.name, origin, ModuleLog::TRAP, text);
         }
     }
 

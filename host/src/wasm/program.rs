@@ -17,6 +17,7 @@ use super::engine::MEMORY_BYTES_MAX;
 use super::exports::{self, Exports};
 use super::interfaces::MACHINE;
 use super::module::Host;
+use super::module_log::ModuleLog;
 use super::rules::Prices;
 use crate::types::Cancel;
 
@@ -47,6 +48,7 @@ type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>
 pub(super) struct Program {
     pre: InstancePre<Call>,
     prices: Prices,
+    pub log: ModuleLog,
     pub exports: Exports,
 }
 
@@ -124,13 +126,14 @@ impl Program {
         let exports = Exports::new(component, dialect)?;
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
-        Ok(Self { pre, prices, exports })
+        Ok(Self { pre, prices, log: host.log.clone(), exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
     /// engine, which counts fuel instead.
     pub fn start(&self, call: Call, end: Option<CallEnd>) -> wasmtime::Result<RunningInstance> {
-        let mut store = Store::new(self.pre.engine(), Call { prices: self.prices, ..call });
+        let call = Call { prices: self.prices, log: Some(self.log.clone()), ..call };
+        let mut store = Store::new(self.pre.engine(), call);
         store.limiter(|call| &mut call.memory);
         store.set_hostcall_fuel(HANDED_BYTES_MAX);
         match end {

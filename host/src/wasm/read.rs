@@ -22,6 +22,7 @@ use super::engine::READ_MEMORY_BYTES_MAX;
 use super::evaluation::{Document, Evaluation};
 use super::exports::Exports;
 use super::module::{Code, Compiled, Module};
+use super::module_log::Origin;
 use super::native;
 use super::overlay::Overlay;
 use super::program::{Answer, CallEnd, RunningInstance, thread_time};
@@ -238,7 +239,7 @@ impl Module {
         let ReadCall { view, prefix, context, deadline, cancel, processor_time } = call;
         let thread_time = processor_time.map(|time| thread_time() + time);
         let end = CallEnd { deadline, cancel, thread_time };
-        let lsn = context.lsn.0;
+        let (lsn, origin) = (context.lsn.0, Origin::Read(context.lsn));
         let compiled = self.compiled()?;
         let reader = (purpose == Purpose::Page).then_some(context.caller.id);
         let mode = if purpose == Purpose::Failure { Mode::Describe } else { Mode::Read };
@@ -279,6 +280,7 @@ impl Module {
             Err(error) => Err(match CallError::from(error) {
                 CallError::Rejected(_, why) => {
                     let (module, kind) = (&self.name, kind());
+                    self.log_trap(origin, &format!("{kind}: {why}"));
                     tracing::warn!(
                         %module, lsn, kind, within = why.within(),
                         "a read-only call was ended: {}", why.reason

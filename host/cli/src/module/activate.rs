@@ -101,12 +101,23 @@ pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<()
         let _ = write!(how, " BREAKING {}", quorate_sql::quote_string(token));
     }
     let later = at_lsn.is_some() || after.is_some();
-    run(endpoints, (&statement, &how), show, later).await
+    run(&mut endpoints.connect().await?, (&statement, &how), show, later).await
 }
 
 pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> Result<(), Exit> {
     let statement = naming("ROLLBACK MODULE", arguments.name.as_deref());
-    run(endpoints, (&statement, arguments.gate.words()), &arguments.show, false).await
+    run(
+        &mut endpoints.connect().await?,
+        (&statement, arguments.gate.words()),
+        &arguments.show,
+        false,
+    )
+    .await
+}
+
+/// Prints the plan of an activation and carries it out. The statement has two parts, as for [`run`].
+pub(super) async fn at_once(client: &mut Client, statement: (&str, &str)) -> Result<(), Exit> {
+    run(client, statement, &ShowArguments { plan: false }, false).await
 }
 
 /// Appends the name of a module to the beginning of a statement, if there is one.
@@ -118,15 +129,14 @@ pub(super) fn naming(words: &str, name: Option<&str>) -> String {
 /// the clauses after the module. Inserts a `FROM` clause with the module that is active in the
 /// plan. The cluster then refuses the statement if another module has become active meanwhile.
 async fn run(
-    endpoints: &Endpoints,
+    client: &mut Client,
     (what, how): (&str, &str),
     show: &ShowArguments,
     later: bool,
 ) -> Result<(), Exit> {
-    let mut client = endpoints.connect().await?;
     let advised = |error: anyhow::Error| anyhow!(reworded(&format!("{error:#}")));
     let explain = format!("EXPLAIN {what}{how}");
-    let mut plan = rows(&mut client, &explain, TIMEOUT).await.map_err(advised)?;
+    let mut plan = rows(client, &explain, TIMEOUT).await.map_err(advised)?;
     for cell in plan.rows.iter_mut().flat_map(|row| &mut row.values) {
         if let Some(value::Value::Text(text)) = &mut cell.value {
             *text = reworded(text);
@@ -137,7 +147,7 @@ async fn run(
         return Ok(());
     }
     let statement = format!("{what} FROM {}{how}", from(&plan));
-    let lsn = execute(&mut client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
+    let lsn = execute(client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
     let to = property(&plan, "To").filter(|_| property(&plan, "Place").is_some());
     let beside = to.as_deref().and_then(|to| to.split_once('@')).map(|(name, _)| name);
     if later {
@@ -148,7 +158,7 @@ async fn run(
         return Ok(());
     }
     table::print(&format!("activated at LSN {lsn}"))?;
-    watch_migration_at(&mut client, beside).await
+    watch_migration_at(client, beside).await
 }
 
 fn reworded(text: &str) -> String {
@@ -209,7 +219,7 @@ fn migration(modules: &Rows, beside: Option<&str>) -> Option<String> {
 }
 
 impl GateArguments {
-    fn words(&self) -> &'static str {
+    pub(super) fn words(&self) -> &'static str {
         match (self.force, self.quorum) {
             (true, _) => " FORCE",
             (_, true) => " QUORUM",

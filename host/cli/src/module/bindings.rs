@@ -23,7 +23,8 @@ pub(super) async fn renew(
         found => found.with_context(|| format!("{rule} is installed, but no binding has moved"))?,
     };
     let bindings = found.rows.iter().filter_map(|row| {
-        let (binding, used) = (table::cell(&found, row, "Name")?, table::cell(&found, row, "Rule")?);
+        let (binding, used) =
+            (table::cell(&found, row, "Name")?, table::cell(&found, row, "Rule")?);
         (used.split_once('@')?.0 == name).then_some((binding, used))
     });
     let bindings: Vec<_> = bindings.collect();

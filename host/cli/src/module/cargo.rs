@@ -45,7 +45,8 @@ pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
 /// Builds the crate in a folder with all optimisations. Cargo shows its progress and its errors.
 pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
     let package = package(folder).await?;
-    let has_tool = answer(command("cargo", folder).args(["component", "--version"])).await.is_some();
+    let has_tool =
+        answer(command("cargo", folder).args(["component", "--version"])).await.is_some();
     let (target, words) = if has_tool && package.has_adapter && has_target(folder, WASI).await {
         (WASI, &["component", "build"][..])
     } else if has_target(folder, PLAIN).await {

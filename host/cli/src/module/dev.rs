@@ -20,6 +20,8 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const LOOKS_PER_VISIT: u32 = 4;
 /// Time limit for a look at the cluster.
 const VISIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum number of refused looks in a row. A frontend that starts may not know the users yet.
+const REFUSALS_MAX: u32 = 10;
 
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -45,6 +47,8 @@ struct Publisher<'a> {
     progress: Progress,
     /// True while the user knows that the cluster is away.
     is_away: bool,
+    /// The number of the latest looks at the cluster that it has refused.
+    refusals: u32,
 }
 
 /// The fate of the latest component.
@@ -60,8 +64,15 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     let folder = manifest.parent().expect("a manifest is in a folder");
     let connector = endpoints.login.connector().await?;
     let (component, progress) = (None, Progress::Due);
-    let mut publisher =
-        Publisher { endpoints, arguments, connector, component, progress, is_away: false };
+    let mut publisher = Publisher {
+        endpoints,
+        arguments,
+        connector,
+        component,
+        progress,
+        is_away: false,
+        refusals: 0,
+    };
     let mut stops = StopSignals::new()?;
     tokio::select! {
         failed = publisher.watch(folder) => failed,
@@ -105,16 +116,18 @@ impl Publisher<'_> {
         let late = || Exit::new(exit::UNREACHABLE, anyhow!("it does not answer"));
         let (mut client, is_development, all) = match looked.unwrap_or_else(|_| Err(late())) {
             Ok(found) => found,
-            Err(failed) if failed.code == exit::USAGE || is_refusal(&failed.error) => {
-                return Err(failed);
-            }
             Err(failed) => {
+                self.refusals = if is_refusal(&failed.error) { self.refusals + 1 } else { 0 };
+                if failed.code == exit::USAGE || self.refusals > REFUSALS_MAX {
+                    return Err(failed);
+                }
                 if !std::mem::replace(&mut self.is_away, true) {
                     table::print_error(&format!("waiting for the cluster: {:#}", failed.error));
                 }
                 return Ok(());
             }
         };
+        self.refusals = 0;
         // The cluster may have come back without its data, or in the middle of the last attempt.
         let is_due = std::mem::take(&mut self.is_away)
             || match &self.progress {
@@ -193,9 +206,9 @@ impl Publisher<'_> {
 /// for a rollback.
 async fn retire_builds(client: &mut Client, module: &str, all: &[Listed]) {
     let name = module.split('@').next();
-    let builds = all.iter().filter(|listed| {
-        Some(listed.name.as_str()) == name && stamp::is_stamped(&listed.version)
-    });
+    let builds = all
+        .iter()
+        .filter(|listed| Some(listed.name.as_str()) == name && stamp::is_stamped(&listed.version));
     for old in builds.filter(|old| !old.is_active() && old.module() != module) {
         let statement = format!("RETIRE MODULE {}", quote_string(&old.module()));
         if let Err(error) = execute(client, &statement, TIMEOUT).await {

@@ -112,7 +112,7 @@ impl Reader {
             let was_silent = std::mem::replace(&mut frontend.is_silent, answer.is_err());
             answer.map_err(|failed| (failed, address, was_silent))
         });
-        let (mut lines, mut failures, mut is_answered) = (BTreeSet::new(), Vec::new(), false);
+        let (mut lines, mut failures, mut is_answered) = (BTreeSet::<Line>::new(), vec![], false);
         for answer in join_all(asked).await {
             is_answered |= answer.is_ok();
             match answer {

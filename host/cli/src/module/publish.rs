@@ -67,7 +67,7 @@ pub(super) struct Listed {
     pub name: String,
     pub version: String,
     state: String,
-    place: String,
+    kind: String,
 }
 
 pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
@@ -119,19 +119,20 @@ pub(super) async fn put_in_force(
     let default = all.iter().find(|listed| listed.is_default());
     let is_beside = !order.as_default && default.is_some_and(|default| default.name != own.name);
     if order.as_default && all.iter().any(|it| it.name == own.name && it.is_beside()) {
-        let name = quote_string(&own.name);
-        let advice = format!("to make it the default one, run DEACTIVATE MODULE {name} first");
-        return Err(anyhow!("{} is active beside the default module; {advice}", own.name).into());
+        let name = &own.name;
+        let advice = format!("to make it the default one, run `quorate module deactivate {name}`");
+        return Err(anyhow!("{name} is active beside the default module; {advice} first").into());
     }
     if own.is_active() {
         table::print(&format!("{module} is active already"))?;
-        return activate::watch_migration(client).await;
+        return activate::watch_migration_at(client, own.is_beside().then_some(&*own.name)).await;
     }
 
     table::print_error(&format!("checking {module} on a copy of the state"));
-    let checked = check::check(client, module, order.replay_limit, order.check_timeout, &BREAKS);
+    let (limit, timeout) = (order.replay_limit, order.check_timeout);
+    let checked = check::check_at(client, (module, is_beside), limit, timeout, &BREAKS);
     checked.await.inspect_err(|_| {
-        if order.replay_limit != Some(0) {
+        if limit != Some(0) {
             table::print_error("if old commands may end differently now, publish with --limit 0");
         }
     })?;
@@ -165,7 +166,7 @@ impl Listed {
         let all = rows.rows.iter().map(|row| {
             let cell = |column| table::cell(rows, row, column).unwrap_or_default();
             let (name, version) = (cell("Name"), cell("Version"));
-            Self { name, version, state: cell("State"), place: cell("Place").to_lowercase() }
+            Self { name, version, state: cell("State"), kind: cell("Kind") }
         });
         all.filter(|listed| listed.state != "RETIRED").collect()
     }
@@ -180,7 +181,7 @@ impl Listed {
     }
 
     fn is_beside(&self) -> bool {
-        self.is_active() && self.place == "beside"
+        self.is_active() && self.kind == "beside"
     }
 
     fn is_default(&self) -> bool {
@@ -188,6 +189,6 @@ impl Listed {
     }
 
     fn is_rule(&self) -> bool {
-        self.place == "rule"
+        self.kind == "rule"
     }
 }

@@ -32,7 +32,8 @@ pub(super) fn stamped(mut component: Vec<u8>) -> anyhow::Result<Vec<u8>> {
 pub(super) fn is_stamped(version: &str) -> bool {
     let Some((_, build)) = version.split_once('+') else { return false };
     let mut parts = build.rsplit('.');
-    let is_digest = |part: &str| part.len() == DIGITS && part.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_digest =
+        |part: &str| part.len() == DIGITS && part.bytes().all(|it| it.is_ascii_hexdigit());
     parts.next().is_some_and(is_digest) && parts.next() == Some("dev")
 }
 

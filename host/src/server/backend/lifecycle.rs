@@ -1,6 +1,7 @@
 //! Executes statements about modules.
 
 pub(super) mod listing;
+pub(super) mod module_log;
 mod order;
 mod plan;
 pub(super) mod reasons;

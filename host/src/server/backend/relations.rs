@@ -15,6 +15,7 @@ use super::blocking;
 use super::choice::chosen;
 use super::evaluator::Evaluator;
 use super::lifecycle::listing::{history, modules};
+use super::lifecycle::module_log;
 use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
 use super::permission::check_module;
@@ -85,6 +86,15 @@ impl Snapshot {
                 Err(refusal) => Err(refusal.clone()),
             };
             host.push(HostRelation { name: RelationName::new(HOST_DATABASE, "frontends"), rows });
+        }
+        if is_named(module_log::NAME) {
+            let cluster = health.cluster().clone();
+            let rows = match require(view.accounts(), &caller, &[SystemPrivilege::Plugin]) {
+                Ok(()) => blocking(health.cluster(), move || Ok(module_log::rows(&cluster))).await,
+                Err(refusal) => Err(refusal),
+            };
+            let name = RelationName::new(HOST_DATABASE, module_log::NAME);
+            host.push(HostRelation { name, rows });
         }
         for (name, read) in STORED.into_iter().filter(|(name, _)| is_named(name)) {
             let state = view.clone();

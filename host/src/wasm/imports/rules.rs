@@ -7,6 +7,7 @@ use crate::wasm::abi::Verdict;
 use crate::wasm::call::{Call, Mode};
 use crate::wasm::call_error::ImportError;
 use crate::wasm::installed_rules::RuleChange;
+use crate::wasm::module_log::ModuleLog;
 use crate::wasm::tracer::Datum;
 
 // These limits change *outcomes*: see `engine`.
@@ -58,6 +59,11 @@ fn judge(
         let judged = context.judge(space, &rule.to_str(&cx)?, &change.to_str(&cx)?, &pairs);
         judged.map_err(ImportError::Fault)?
     };
+    // Only a rule that is installed and has run costs fuel.
+    if let (Verdict::Failed(reason), 1..) = (&verdict, fuel) {
+        let name: &str = &rule.to_str(&cx)?;
+        cx.data().log_line(&name.into(), ModuleLog::TRAP, reason);
+    }
     charge(&mut cx, |_| fuel, 0)?;
     given(&cx, || match &verdict {
         Verdict::Accepted => vec![("accepted", Datum::Flag(true))],

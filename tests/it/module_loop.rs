@@ -1,0 +1,190 @@
+//! `quorate module publish`, `dev`, `logs` and `update-sdk`, as an author runs them.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Child, Command};
+use std::time::Duration;
+
+use quorate_tests::{Cluster, Ended, Frontend, author, binary, eventually_within, modules};
+
+/// Time limit for a step with a build. The first one compiles the SDK.
+const BUILD_LIMIT: Duration = Duration::from_secs(400);
+
+/// The crate of an author.
+struct Crate {
+    name: &'static str,
+    folder: PathBuf,
+    endpoint: String,
+}
+
+/// A command that runs in the background until it is dropped.
+struct Running(Child, PathBuf);
+
+impl Crate {
+    fn new(name: &'static str, flags: &str, frontend: &Frontend) -> Self {
+        let made = Self { name, folder: author::folder(name), endpoint: frontend.rpc() };
+        made.run(&format!("new {name} --path . {flags}")).expect(0, &[]);
+        made
+    }
+
+    fn command(&self, words: &str) -> Command {
+        let mut shell = xtask::author_shell(&self.folder).expect("a compiler for guests is here");
+        shell.env("CARGO_TARGET_DIR", author::target(self.name)).env("CARGO_NET_OFFLINE", "true");
+        shell.env("QUORATE_ENDPOINTS", &self.endpoint);
+        shell.args(["-c", &format!("exec '{}' module {words}", binary().display())]);
+        shell
+    }
+
+    fn run(&self, words: &str) -> Ended {
+        Ended::of(&mut self.command(words))
+    }
+
+    fn start(&self, words: &str) -> Running {
+        let path = self.folder.join(format!("{}.out", words.replace(' ', "")));
+        let out = File::create(&path).expect("a test may write files");
+        let err = out.try_clone().expect("a test may share files");
+        let child = self.command(words).stdout(out).stderr(err).spawn();
+        Running(child.expect("the program starts"), path)
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.folder.join(file)).expect("the file exists")
+    }
+
+    fn edit(&self, file: &str, from: &str, to: &str) {
+        let text = self.read(file);
+        assert!(text.contains(from), "{file} lacks {from}");
+        fs::write(self.folder.join(file), text.replace(from, to)).expect("a test may write files");
+    }
+}
+
+impl Running {
+    /// Waits until the output has `text` so many times.
+    fn wait_for(&mut self, text: &str, times: usize) {
+        eventually_within(BUILD_LIMIT, text, || {
+            let out = fs::read_to_string(&self.1).expect("the output is text");
+            assert!(matches!(self.0.try_wait(), Ok(None)), "the command has ended: {out}");
+            (out.matches(text).count() >= times).then_some(())
+        });
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Returns the versions of a module that are not retired.
+fn versions(frontend: &Frontend, name: &str) -> Vec<String> {
+    let condition = format!("Name = '{name}' AND State != 'RETIRED'");
+    let query = format!("SELECT Version FROM quorate.modules WHERE {condition}");
+    frontend.mariadb().ok(&query).column("Version").into_iter().map(str::to_owned).collect()
+}
+
+#[test]
+fn a_crate_with_an_old_sdk_is_renewed_published_beside_the_catalog_and_followed() {
+    let dir = crate::folder();
+    let mut cluster = Cluster::start_in(dir.path(), 1, None);
+    let client = cluster.frontends[0].mariadb();
+    let notes = Crate::new("notes", "", &cluster.frontends[0]);
+    // The first releases wrote no adapter, so the crate is built without `cargo component`.
+    notes.edit("Cargo.toml", "adapter = \"sdk/guest-sdk/wasi/stubs.wasm\"", "");
+    notes.edit("sdk/guest-sdk/src/lib.rs", "pub use tokens::Tokens;", "// mine");
+    notes.run("update-sdk").expect(0, &["wrote 1 files", "sdk.replaced-1", "add to Cargo.toml"]);
+    assert!(notes.read("sdk.replaced-1/guest-sdk/src/lib.rs").contains("// mine"));
+
+    notes.run("publish").expect(0, &["installed notes@0.1.0", "activated at LSN"]);
+    notes.run("publish").expect(0, &["notes@0.1.0 is active already"]);
+    client.ok("CREATE DATABASE still_there; SET module = 'notes'; PUT a 'first note'");
+    notes.edit("src/lib.rs", "\"PUT name text\"", "\"WRITE name text\"");
+    notes.run("publish").expect(1, &["exists with other content", "raise the version"]);
+    notes.edit("Cargo.toml", "version = \"0.1.0\"", "version = \"0.2.0\"");
+    let refused = notes.run("publish").expect(1, &["--breaking"]);
+    let token = refused.lines().find_map(|line| line.strip_prefix("| Token"));
+    let token = token.expect("the plan has a token").trim_matches([' ', '|']);
+    notes.run(&format!("publish --breaking {token}")).expect(0, &["activated at LSN"]);
+
+    notes.run("dev").expect(2, &["is no development cluster", "--any-cluster"]);
+    cluster.frontends[0].stop();
+    let mut dev = notes.start("dev");
+    dev.wait_for("waiting for the cluster", 1);
+    cluster.frontends[0].configure("development", "true");
+    cluster.frontends[0].start_and_wait();
+    dev.wait_for("published notes@0.2.0+dev.", 1);
+    notes.edit("src/lib.rs", "accept(\"GET\")", "accept(GET)");
+    dev.wait_for("notes does not build", 1);
+    notes.edit("src/lib.rs", "accept(GET)", "accept(\"FETCH\")");
+    dev.wait_for("published notes@0.2.0+dev.", 2);
+    cluster.frontends[0].kill();
+    dev.wait_for("waiting for the cluster", 2);
+    cluster.frontends[0].start_and_wait();
+    dev.wait_for("published notes@0.2.0+dev.", 3);
+    notes.edit("src/lib.rs", "FETCH", "READ");
+    notes.edit("src/lib.rs", "\"GET name\"", "\"READ name\"");
+    let is_read = || client.run("SET module = 'notes'; READ a").ok();
+    let read = eventually_within(BUILD_LIMIT, "the last build is active", is_read);
+    assert_eq!(read.column("text"), ["first note"]);
+    eventually_within(BUILD_LIMIT, "only the last two builds stay", || {
+        let versions = versions(&cluster.frontends[0], "notes");
+        assert!(["0.1.0", "0.2.0"].iter().all(|own| versions.iter().any(|it| it == own)));
+        (versions.len() == 4).then_some(())
+    });
+    assert!(notes.read("Cargo.toml").contains("version = \"0.2.0\""));
+}
+
+#[test]
+fn the_bindings_of_a_rule_follow_its_versions_and_its_panics_are_shown() {
+    let dir = crate::folder();
+    let cluster = Cluster::start(1);
+    let (frontend, client) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
+    client.ok(&format!(
+        "CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}'); CREATE DATABASE lake.shop",
+        dir.path().display()
+    ));
+    let create = "CREATE TABLE lake.shop.orders (id BIGINT)";
+    let rule = Crate::new("has-owner", "--rule", frontend);
+    let printed = rule.run("publish").expect(0, &["installed has-owner@0.1.0"]);
+    let binding = printed.lines().find(|line| line.starts_with("CREATE COMMIT RULE"));
+    client.ok(binding.expect("the statement is printed"));
+    client.error(create, "'orders' needs the property 'owner'");
+
+    rule.edit("Cargo.toml", "version = \"0.1.0\"", "version = \"0.2.0\"");
+    rule.edit("src/lib.rs", "unwrap_or(\"owner\")", "unwrap_or(\"team\")");
+    rule.run("publish").expect(0, &["ALTER COMMIT RULE", "USING 'has-owner@0.2.0'"]);
+    client.error(create, "the property 'owner'");
+    rule.run("publish --move-bindings").expect(0, &["moved the binding has-owner"]);
+    client.error(create, "the property 'team'");
+
+    let mut dev = rule.start("dev --any-cluster");
+    dev.wait_for("published has-owner@0.2.0+dev.", 1);
+    rule.edit("src/lib.rs", "unwrap_or(\"team\")", "expect(\"no setting\")");
+    dev.wait_for("published has-owner@0.2.0+dev.", 2);
+    assert_eq!(versions(frontend, "has-owner").len(), 3, "the first build is retired");
+    client.error(create, "no setting");
+    rule.run("logs has-owner")
+        .expect(0, &["TRAP has-owner@0.2.0+dev.", "src/lib.rs", "no setting"]);
+}
+
+#[test]
+fn the_lines_of_all_frontends_are_shown_once_and_only_to_those_who_may_install_modules() {
+    let cluster = Cluster::start_with(2, Some(modules::FAULTY));
+    let [first, second] = [0, 1].map(|at| &cluster.frontends[at]);
+    let logs = Crate { name: "logs", folder: author::folder("logs"), endpoint: first.rpc() };
+    let mut following = logs.start("logs --follow");
+    first.mariadb().ok("LOG 3");
+    first.mariadb().error("TRAP", "1105");
+    second.mariadb().error("EVALUATE TRAP", "1105");
+    following.wait_for("asked to trap", 2);
+    cluster.assert_agreement(0);
+
+    let shown = logs.run("logs faulty").expect(0, &["TRAP faulty@1.0.0: apply: panicked at"]);
+    assert_eq!(shown.lines().count(), 5, "{shown}");
+    assert!(shown.contains("TRAP faulty@1.0.0: evaluate EVALUATE TRAP: panicked at"), "{shown}");
+    assert_eq!(logs.run("logs other").expect(0, &["remember no such lines"]), "");
+    first.mariadb().ok("CREATE USER jack IDENTIFIED BY 'a long secret'");
+    let jack = first.mariadb().login("jack", "a long secret");
+    jack.error("SELECT * FROM quorate.module_log", "PLUGIN");
+}
