@@ -115,7 +115,7 @@ pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> R
     .await
 }
 
-/// Prints the plan of an activation and carries it out. The statement has two parts, as for [`run`].
+/// Prints the plan of an activation and carries it out. [`run`] explains the statement.
 pub(super) async fn at_once(client: &mut Client, statement: (&str, &str)) -> Result<(), Exit> {
     run(client, statement, &ShowArguments { plan: false }, false).await
 }

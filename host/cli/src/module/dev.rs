@@ -197,7 +197,9 @@ impl Publisher<'_> {
         };
         let all = Listed::all(client).await?;
         let done = put_in_force(client, &module, &all, &order).await;
-        retire_builds(client, &module, &all).await;
+        if !all.iter().any(|listed| listed.is_active() && listed.module() == module) {
+            retire_builds(client, &module, &all).await;
+        }
         done.map(|()| module)
     }
 }

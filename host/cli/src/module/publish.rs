@@ -100,8 +100,8 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     put_in_force(&mut client, &module, &all, &order).await
 }
 
-/// Checks and activates an installed module, or sees to the bindings of a rule. `all` is the list of
-/// the cluster.
+/// Checks and activates an installed module, or sees to the bindings of a rule. `all` is the list
+/// of the cluster.
 pub(super) async fn put_in_force(
     client: &mut Client,
     module: &str,
