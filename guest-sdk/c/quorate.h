@@ -258,28 +258,58 @@ typedef struct {
 __attribute__((import_module("quorate:session/requests@0.2.1"), import_name("lsn-of")))
 void qr_lsn_of(uint64_t generation, uint64_t lsn, qr_position *found);
 
-/* A module that calls one of the next three functions needs release 0.2.2 and level 4. `rule` is
- * `name@version` of an installed commit rule. */
-enum { QR_ACCEPTED, QR_REFUSED, QR_FAILED };
+/* ---- parts of documents, and turns ----------------------------------------------------------- */
+
+/* Only `evaluate` may call these functions. A module that does needs release 0.2.2 and level 4.
+ * `wit/deps/parts` and `wit/deps/turns` describe them. A range is given as the location of a
+ * document that was read for the request, the offset of its first byte, and that after its last. */
+#define QR_PARTS(function)                                                                         \
+    __attribute__((import_module("quorate:parts/parts@0.2.2"), import_name(function)))
+#define QR_TURNS(function)                                                                         \
+    __attribute__((import_module("quorate:turns/turns@0.2.2"), import_name(function)))
+
+/* A size or an offset, or nothing if `is_present` is false. */
 typedef struct {
-    /* `QR_ACCEPTED`, or one of the other two constants with a reason. */
-    uint8_t kind;
-    qr_bytes reason;
-} qr_verdict;
+    bool is_present;
+    uint64_t bytes;
+} qr_offset;
+/* A part of a new document: the range of the document at the location `bytes` if `is_copy` is true,
+ * and else `bytes` themselves. */
 typedef struct {
-    qr_bytes key, value;
-} qr_setting;
-/* Runs a rule on a change in JSON. The caller pays for its fuel. */
-__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("judge")))
-void qr_rule_judge(const uint8_t *rule, uint32_t rule_length, const uint8_t *change,
-                   uint32_t change_length, const qr_setting *settings, uint32_t setting_count,
-                   qr_verdict *verdict);
-/* Keeps a rule installed until `qr_rule_release`, or sets `refusal` to the reason why the rule
- * cannot be used. Only `apply` and `run_job` may call these two. */
-__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("retain")))
-void qr_rule_retain(const uint8_t *rule, uint32_t length, qr_optional *refusal);
-__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("release")))
-void qr_rule_release(const uint8_t *rule, uint32_t length);
+    bool is_copy;
+    _Alignas(8) qr_bytes bytes;
+    uint64_t start, end;
+} qr_part;
+_Static_assert(sizeof(qr_part) == 32, "the layout of `part`");
+/* Packed HTTP requests. */
+typedef struct {
+    const qr_bytes *at;
+    uint32_t count;
+} qr_requests;
+
+/* Says how to read a location. A held document stays with the host. An optional one counts as
+ * absent if it has more than `bytes_max` or cannot be read. */
+QR_PARTS("read-as")
+void qr_read_as(const uint8_t *location, uint32_t length, bool is_held, bool is_optional,
+                uint64_t bytes_max);
+QR_PARTS("size") void qr_document_size(const uint8_t *location, uint32_t length, qr_offset *size);
+QR_PARTS("slice")
+void qr_document_slice(const uint8_t *location, uint32_t length, uint64_t start, uint64_t end,
+                       qr_bytes *slice);
+/* Sets `found` to the offset in the document at which `bytes` first occur inside of a range. */
+QR_PARTS("find")
+void qr_document_find(const uint8_t *location, uint32_t length, uint64_t start, uint64_t end,
+                      const uint8_t *bytes, uint32_t bytes_length, qr_offset *found);
+/* Defines a document that this call writes with an empty content. */
+QR_PARTS("splice")
+void qr_splice(const uint8_t *location, uint32_t length, const qr_part *parts, uint32_t count);
+/* Returns whether the request has the turn of a key. If not, the host drops the result of this
+ * call, and evaluates the request again when it has the turn. */
+QR_TURNS("take") bool qr_take_turn(const uint8_t *key, uint32_t length);
+/* Sets `waiting` to the requests of the same caller that wait for this turn. */
+QR_TURNS("waiting") void qr_waiting(qr_requests *waiting);
+/* Says that the command of this call also does the work of a waiting request. */
+QR_TURNS("serve") void qr_serve(uint32_t index);
 
 /* ---- functions that a module defines --------------------------------------------------------- */
 

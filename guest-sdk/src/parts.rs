@@ -15,11 +15,11 @@ pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 /// The maximum number of parts in all splices of one call. More trap.
 pub const PARTS_MAX: usize = 1 << 16;
 
-/// How the host reads a document. The default is an ordinary read.
+/// The way in which the host reads a document. The default is an ordinary read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// The content stays with the host: the module gets an empty one, and uses [`size`], [`slice()`],
-    /// [`find`] and [`splice`].
+    /// The content stays with the host: the module gets an empty one, and uses [`size`],
+    /// [`slice()`], [`find`] and [`splice`].
     pub is_held: bool,
     /// If set, the request does not fail because of this document. One that is larger, that is not
     /// in a marked folder, or that its store does not give in time counts as absent.

@@ -57,6 +57,3 @@ pub use raft_type::{RaftType, decode_entry, encode_entry};
 pub use time::{format_time, wall_clock_us};
 pub use view::{Pairs, Range, Scan, View, ViewError};
 pub use writes::{Writes, size_of_writes};
-
-/// The maximum length of the key by which requests take turns, in bytes.
-pub const TURN_KEY_BYTES_MAX: usize = 256;

@@ -19,6 +19,11 @@ fn cleaner(folder: &str) -> Vec<u8> {
 /// Returns a core module with these imports and this body of `evaluate`. Its result 352 is a reply.
 /// Its result 200 claims `folder` for the command at 700, which `apply` refuses if it is `R`.
 pub fn core_module(folder: &str, imports: &str, evaluate: &str) -> Vec<u8> {
+    core_module_with(folder, imports, evaluate, &Reply::done())
+}
+
+/// Works as [`core_module`], with another reply.
+pub fn core_module_with(folder: &str, imports: &str, evaluate: &str, reply: &Reply) -> Vec<u8> {
     let escaped =
         |bytes: &[u8]| bytes.iter().map(|b| format!("\\{b:02x}")).collect::<Vec<_>>().concat();
     let words = |words: &[usize]| {
@@ -26,8 +31,7 @@ pub fn core_module(folder: &str, imports: &str, evaluate: &str) -> Vec<u8> {
             words.iter().flat_map(|word| u32::try_from(*word).expect("small").to_le_bytes());
         escaped(&bytes.collect::<Vec<_>>())
     };
-    let (description, reply) =
-        (Description::new("cleaner", "1.0.0", 1).pack(), Reply::done().pack());
+    let (description, reply) = (Description::new("cleaner", "1.0.0", 1).pack(), reply.pack());
     let data = [
         // The results of `describe`, `evaluate`, `apply` (twice) and `check`, and the claims.
         (100, words(&[1000, description.len()])),

@@ -251,7 +251,7 @@ old().rename_table('shop.orders', 'shop.orders_2025')
 create('orders', old())
 create('plain', old(f'{folder}/lake'))
 large = path(create('large', old()).metadata_location)
-large.write_text(large.read_text() + ' ' * (65 << 20))",
+large.write_text(large.read_text() + ' ' * (257 << 20))",
     );
     let skipped = ["skipped shop.large: its metadata has", "overlaps with the folder of table"];
     let trial = site.import(&[]).expect(1, &skipped);

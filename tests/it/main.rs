@@ -74,6 +74,7 @@ mod subscribe;
 mod tls;
 mod traps;
 mod trino;
+mod turns;
 mod verify;
 mod visible;
 

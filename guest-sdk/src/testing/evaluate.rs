@@ -170,3 +170,85 @@ impl<M: Machine> Harness<M> {
         self.copied.set(Copied { bytes_in, bytes_out });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use crate::parts::{self, Part, Reading};
+    use crate::testing::{Copied, Harness};
+    use crate::*;
+
+    const LENGTH: Table<u64, u64> = Table::new(1);
+
+    /// Inserts the bodies of all waiting requests before the `]` of a document. `apply` refuses a
+    /// command for more than three.
+    struct Appender;
+
+    impl Machine for Appender {
+        type Command = u64;
+
+        fn describe() -> Description {
+            Description::new("appender", "1.0.0", 1)
+        }
+
+        fn evaluate(
+            _: &Session,
+            _: &Context,
+            store: &dyn ReadStore,
+            request: Request<'_>,
+            documents: &[Document],
+        ) -> Result<Evaluation<u64>, Failure> {
+            let Request::Http(request) = request else { panic!("expected HTTP") };
+            if !turns::take(store, b"list") {
+                return Err(Failure::of(errors::BUSY, "the host drops this"));
+            }
+            let length = LENGTH.get(store, &0).unwrap_or(0);
+            let old = format!("file:///own/{length}");
+            if documents.is_empty() {
+                parts::read_as(store, &old, Reading { is_held: true, ..Reading::default() });
+                let optional = Reading { optional_bytes_max: Some(9), ..Reading::default() };
+                parts::read_as(store, "file:///other/a", optional);
+                return Ok(Evaluation::Read(vec![old, "file:///other/a".to_owned()]));
+            }
+            assert_eq!((&documents[0].content, &documents[1].content), (&Some(Vec::new()), &None));
+            let mut bytes = request.body.clone();
+            for (index, other) in turns::waiting(store).into_iter().enumerate() {
+                bytes.extend(other.body);
+                turns::serve(store, index);
+            }
+            let (size, added) = (parts::size(store, &old).unwrap(), bytes.len() as u64);
+            let end = parts::find(store, &old, 1..size, b"]").unwrap();
+            assert_eq!(parts::slice(store, &old, end..size), b"]");
+            let copy = |range| Part::Copy { location: old.clone(), range };
+            let new = format!("file:///own/{}", length + added);
+            parts::splice(store, &new, vec![copy(0..end), Part::Bytes(bytes), copy(end..size)]);
+            let (claims, owned) = Default::default();
+            let (documents, then) = (vec![(new, Vec::new())], Then::Command(added));
+            Ok(Evaluation::Write(Writing { claims, owned, documents, then }))
+        }
+
+        fn apply(_: &Context, store: &mut dyn WriteStore, added: u64) -> Result<Reply, Failure> {
+            if added > 3 {
+                return Err(Failure::of(errors::TOO_LARGE, "too many"));
+            }
+            let length = LENGTH.get(store, &0).unwrap_or(0) + added;
+            LENGTH.put(store, &0, &length);
+            Ok(Body::Http(HttpAnswer::new(200 + length as u16)).into())
+        }
+    }
+
+    #[test]
+    fn waiting_requests_share_a_splice_and_after_a_refusal_the_first_goes_alone() {
+        let mut appender = Harness::<Appender>::new();
+        appender.documents.claim("file:///own");
+        appender.documents.put("file:///own/0", "[]");
+        appender.documents.put("file:///other/a", "a");
+        let post = |byte| HttpRequest { body: vec![byte], ..HttpRequest::default() };
+        let answers = appender.http_together(&b"abcd".map(post));
+        let statuses: Vec<_> = answers.iter().map(|answer| answer.status).collect();
+        assert_eq!(statuses, [201, 204, 204, 204]);
+        assert_eq!(appender.http(&post(b'e')).status, 205);
+        assert_eq!(appender.documents.get("file:///own/5").unwrap(), b"[abcde]");
+        assert_eq!(appender.copied(), Copied { bytes_in: 1, bytes_out: 1 });
+    }
+}

@@ -10,7 +10,7 @@ use crate::machine::{Document, Evaluation};
 use crate::parts::{PARTS_MAX, Part, Reading};
 use crate::turns::KEY_BYTES_MAX;
 
-/// What the host has for one call of `evaluate`.
+/// The data that the host has for one call of `evaluate`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Given<'a> {
     /// The documents that were read for the request, also the held ones with their contents.
@@ -21,10 +21,10 @@ pub struct Given<'a> {
     pub waiting: &'a [HttpRequest],
 }
 
-/// What one call of `evaluate` has asked of the host.
+/// The wishes of one call of `evaluate`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// How to read some locations.
+    /// The ways to read some locations.
     pub readings: BTreeMap<String, Reading>,
     /// The key whose turn the request must wait for. The result of the call does not count then.
     pub turn: Option<Vec<u8>>,

@@ -216,3 +216,24 @@ async fn of_concurrent_creations_of_one_location_exactly_one_wins() {
         assert_eq!(content, winner.to_string());
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_optional_document_is_read_anew_each_time_and_only_in_a_known_folder() {
+    let store = Scripted::default();
+    let documents = cluster(1, Arc::new(store.clone()));
+    documents.claim(LAKE, soon()).await.unwrap();
+    let (own, foreign) = (format!("{LAKE}/t/list"), "s3://other/t/list");
+    store.memory.create(&at(foreign), "abc".into()).await.unwrap();
+    assert_eq!(documents.read_optional(&own, 3, soon()).await, None);
+    for content in ["abc", "def"] {
+        store.memory.delete(&at(&own)).await.unwrap();
+        store.memory.create(&at(&own), content.into()).await.unwrap();
+        assert_eq!(documents.read_optional(&own, 3, soon()).await, Some(content.into()));
+    }
+    assert_eq!(documents.read_optional(&own, 2, soon()).await, None);
+    for location in [foreign, "file:///nowhere/list", "no location"] {
+        assert_eq!(documents.read_optional(location, 3, soon()).await, None);
+    }
+    assert_eq!(store.reads_of(&at(foreign)) + store.reads_of(&at("s3://other/.quorate.json")), 0);
+    assert_eq!((documents.problem(), documents.counts().failed), (None, 0));
+}

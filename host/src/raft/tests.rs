@@ -15,3 +15,4 @@ mod shortcut;
 mod slow_disks;
 mod snapshots;
 mod traffic;
+mod turns;

@@ -109,7 +109,7 @@ impl Module {
     }
 
     /// Works as [`evaluate`](Self::evaluate), with the data for the interfaces `parts` and `turns`.
-    /// In `documents`, held ones are empty. Also returns the wishes of the call, even if it refuses.
+    /// In `documents`, held ones are empty. Also returns the call's wishes, even if it refuses.
     pub fn evaluate_round(
         &self,
         call: ReadCall,

@@ -8,4 +8,4 @@ mod interfaces;
 mod load;
 mod mutation;
 mod read;
-mod rules;
+mod rounds;

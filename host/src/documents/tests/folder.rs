@@ -264,14 +264,14 @@ async fn a_location_with_a_slash_and_no_content_makes_a_folder_that_stays() {
 }
 
 #[tokio::test]
-async fn a_document_may_have_64_mib_and_a_larger_one_is_refused_for_good() {
+async fn a_document_may_have_256_mib_and_a_larger_one_is_refused_for_good() {
     let folder = tempfile::tempdir().unwrap();
     let (file, documents) = (folder.path().join("1"), cluster(1, disk()));
     documents.claim(&url(folder.path()), soon()).await.unwrap();
     let large = fs::File::create(&file).unwrap();
-    large.set_len((64 << 20) + 1).unwrap();
+    large.set_len((256 << 20) + 1).unwrap();
     let refused = read(&documents, &url(&file)).await.unwrap_err();
     assert!(errors::TOO_LARGE.is(&refused) && refused.message.contains("expire"), "{refused}");
-    large.set_len(64 << 20).unwrap();
-    assert_eq!(read(&documents, &url(&file)).await.unwrap().unwrap().len(), 64 << 20);
+    large.set_len(256 << 20).unwrap();
+    assert_eq!(read(&documents, &url(&file)).await.unwrap().unwrap().len(), 256 << 20);
 }

@@ -13,12 +13,14 @@ use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
 use crate::proto::peer::{TurnReply, TurnRequest, TurnStep};
-use crate::types::{Lsn, NodeId, TURN_KEY_BYTES_MAX};
+use crate::types::{Lsn, NodeId};
 
 /// Time for which a place lasts after the last call for it.
 pub(super) const LEASE: Duration = Duration::from_secs(2);
 /// Longest time that a call waits for the turn. The frontend then asks again, and keeps its place.
 pub(super) const POLL_TIME: Duration = Duration::from_millis(500);
+/// Maximum length of a key, in bytes. It consists of the digest of a module and a key of its own.
+const KEY_BYTES_MAX: usize = 512;
 /// Maximum number of keys with places.
 const KEYS_MAX: usize = 1 << 14;
 /// Maximum number of places for one key. A frontend needs one.
@@ -71,7 +73,7 @@ impl Table {
 
     /// Renews the place of a ticket, or adds one at the end.
     fn enter(&self, key: &[u8], ticket: Ticket) -> Result<(), Status> {
-        if key.len() > TURN_KEY_BYTES_MAX {
+        if key.len() > KEY_BYTES_MAX {
             return Err(Status::invalid_argument("the key of the turn is too long"));
         }
         let full = || Status::resource_exhausted("too many requests wait for turns");
@@ -95,7 +97,7 @@ impl Table {
         Ok(())
     }
 
-    /// Waits for [`POLL_TIME`] at most. Returns the LSN of the last turn if the ticket has the turn.
+    /// Waits up to [`POLL_TIME`] for the turn. With the turn, returns the LSN of the last one.
     async fn wait(&self, key: &[u8], ticket: Ticket) -> Option<Lsn> {
         let latest = Instant::now() + POLL_TIME;
         loop {
@@ -187,7 +189,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_full_table_refuses_further_keys_until_leases_end() {
         let (table, ticket) = (Table::default(), (NodeId(1), 1));
-        assert!(table.enter(&[0; TURN_KEY_BYTES_MAX + 1], ticket).is_err());
+        assert!(table.enter(&[0; KEY_BYTES_MAX + 1], ticket).is_err());
         for key in 0..KEYS_MAX {
             table.enter(&key.to_be_bytes(), ticket).unwrap();
         }

@@ -254,8 +254,8 @@ impl Services {
         self.conclude(context, request, proposed, &payload, written).await
     }
 
-    /// Returns the end of a command, or an error if it may have run. Deletes the documents that were
-    /// written for it if the command has surely changed nothing.
+    /// Returns the end of a command, or an error if it may have run. Deletes the documents that
+    /// were written for it if the command has surely changed nothing.
     async fn conclude(
         &self,
         context: &StatementContext,

@@ -4,10 +4,12 @@ use bytes::Bytes;
 use wasmtime::component::{LinkerInstance, WasmList};
 
 use super::Cx;
-use crate::types::TURN_KEY_BYTES_MAX;
 use crate::wasm::abi::Request;
 use crate::wasm::call::{Call, Named};
 use crate::wasm::call_error::ImportError;
+
+/// The maximum length of a key, in bytes.
+const KEY_BYTES_MAX: usize = 256;
 
 pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Result<()> {
     to.func_wrap("take", take)?;
@@ -17,7 +19,7 @@ pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Resu
 
 fn take(mut cx: Cx<'_>, (key,): (WasmList<u8>,)) -> wasmtime::Result<(bool,)> {
     named(cx.data_mut())?;
-    if key.len() > TURN_KEY_BYTES_MAX {
+    if key.len() > KEY_BYTES_MAX {
         return Err(ImportError::Limit("the key of a turn").into());
     }
     let key = Bytes::copy_from_slice(key.as_le_slice(&cx));

@@ -32,7 +32,9 @@ const COMPANION_BYTES_MAX: usize = 4 << 20;
 const TIME_LEFT_MIN: Duration = Duration::from_millis(500);
 
 /// The queues of all keys. `S` is a share.
-pub struct Queues<S>(Mutex<BTreeMap<Bytes, VecDeque<Arc<Waiter<S>>>>>);
+pub struct Queues<S>(Mutex<BTreeMap<Bytes, Queue<S>>>);
+
+type Queue<S> = VecDeque<Arc<Waiter<S>>>;
 
 impl<S> Default for Queues<S> {
     fn default() -> Self {

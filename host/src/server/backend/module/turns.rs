@@ -155,7 +155,7 @@ impl Services {
     }
 
     /// Proposes a command for a request and for those that it serves. Returns `None` if the request
-    /// must be evaluated again: if one of the others has left, or if they may have caused a refusal.
+    /// must be evaluated again: if another one has left, or if they may have caused a refusal.
     pub(super) async fn propose_together(
         &self,
         context: &StatementContext,
