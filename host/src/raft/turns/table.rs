@@ -19,8 +19,8 @@ use crate::types::{Lsn, NodeId};
 pub(super) const LEASE: Duration = Duration::from_secs(2);
 /// Longest time that a call waits for the turn. The frontend then asks again, and keeps its place.
 pub(super) const POLL_TIME: Duration = Duration::from_millis(500);
-/// Maximum length of a key, in bytes. It consists of the digest of a module and a key of its own.
-const KEY_BYTES_MAX: usize = 512;
+/// Maximum length of a key, in bytes.
+const KEY_BYTES_MAX: usize = 256;
 /// Maximum number of keys with places.
 const KEYS_MAX: usize = 1 << 14;
 /// Maximum number of places for one key. A frontend needs one.

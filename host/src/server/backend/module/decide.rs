@@ -66,10 +66,9 @@ pub struct Evaluated {
 }
 
 impl Evaluated {
-    /// Returns the key whose turn the request must wait for. The result does not count then. The
-    /// key begins with the digest of the module, so modules do not share turns.
+    /// Returns the key whose turn the request must wait for. The result does not count then.
     pub fn wanted_turn(&self) -> Option<Bytes> {
-        self.asked.turn.as_ref().map(|key| Bytes::from([&self.digest.0[..], &key[..]].concat()))
+        self.asked.turn.clone()
     }
 
     /// Returns whether the module has read documents, and wants to write others for a command.
@@ -96,16 +95,6 @@ pub fn excerpt(request: &Request) -> String {
     }
 }
 
-/// Returns the data for a call of a module. A turn of another module does not count.
-fn given(turn: &Given, digest: ModuleDigest, reading: &Reading) -> Given {
-    let own = turn.turn.as_ref().filter(|key| key.starts_with(&digest.0));
-    Given {
-        documents: reading.all.clone(),
-        turn: own.map(|key| key.slice(digest.0.len()..)),
-        waiting: if own.is_some() { turn.waiting.clone() } else { Vec::new() },
-    }
-}
-
 fn bytes(documents: &[Document]) -> usize {
     documents.iter().filter_map(|document| document.content.as_ref()).map(Bytes::len).sum()
 }
@@ -113,7 +102,7 @@ fn bytes(documents: &[Document]) -> usize {
 impl Services {
     /// Calls the module until it asks for no more documents, and reads those that it asks for.
     /// Stops after [`ROUNDS_MAX`] rounds of reads, and if the module must wait for a turn. `turn`
-    /// has the key that [`Evaluated::wanted_turn`] has returned, if the request has its turn.
+    /// has the turn of the request, if it has one.
     pub(super) async fn evaluate_with_documents(
         &self,
         context: &StatementContext,
@@ -203,7 +192,7 @@ impl Services {
             call.context.time_us = call.context.time_us.max(now_us);
             call.context.seed = seed;
             call.processor_time = processor_time;
-            let given = given(&turn, active.digest, &reading);
+            let given = Given { documents: reading.all.clone(), ..turn.clone() };
             let (result, asked) =
                 active.module.evaluate_round(call, &session, &request, &reading.passed, given);
             Ok(Evaluated { digest: active.digest, result, asked, view, reading })
