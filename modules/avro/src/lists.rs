@@ -116,6 +116,7 @@ impl<F: FnMut(&Entry) -> anyhow::Result<()>> Visitor for Reader<F> {
         entry.partitions.encoded.clear();
         for &(id, of) in fields {
             let of = chosen(schema, input, of)?;
+            let has_partitions = entry.partitions.count.is_some();
             let number = id.and_then(|id| entry.number(id)).filter(|number| number.is_none());
             match (id, schema.get(of), number) {
                 (_, Type::Fixed(0), _) => {}
@@ -123,9 +124,7 @@ impl<F: FnMut(&Entry) -> anyhow::Result<()>> Visitor for Reader<F> {
                 (Some(500), Type::Bytes, _) if path.is_empty() => {
                     input.append(&mut path, TEXT_BYTES_MAX)?;
                 }
-                (Some(507), Type::List { key: None, item }, _)
-                    if entry.partitions.count.is_none() =>
-                {
+                (Some(507), Type::List { key: None, item }, _) if !has_partitions => {
                     summaries(schema, input, *item, entry)?;
                 }
                 // Some writers have an empty key for none.

@@ -25,7 +25,7 @@ const WAREHOUSE_BINDINGS_MAX: usize = 1000;
 /// The size of the settings of a binding, in bytes.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 
-/// What the rules have said about a command so far.
+/// The verdicts of the rules on a command so far.
 #[derive(Default)]
 pub(super) struct Hearing {
     judge: Judge,

@@ -6,6 +6,8 @@
 //! | 61 | warehouse id, id of the place, name | index of tag 60 |
 //! | 62 | rule, name | index of tag 60: the uses of a rule |
 
+use std::collections::BTreeSet;
+
 use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, versioned};
 
 use crate::iceberg::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
@@ -119,19 +121,19 @@ pub(super) fn of(
         return Vec::new();
     }
     let names = places.flat_map(|place| BY_PLACE.keys(store, &(warehouse, place)));
-    let names: std::collections::BTreeSet<_> = names.collect();
+    let names: BTreeSet<_> = names.collect();
     names.into_iter().filter_map(|name| BINDINGS.get(store, &name).map(|one| (name, one))).collect()
 }
 
-/// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of a
-/// command cannot release a rule, so a job does.
+/// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of
+/// a command cannot release a rule, so a job does.
 pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
     let names: Vec<_> = match place == warehouse {
         true => in_warehouse(store, warehouse).collect(),
         false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
     };
     let gone = names.iter().filter_map(|name| BINDINGS.delete(store, name));
-    let rules: std::collections::BTreeSet<_> = gone.map(|binding| binding.rule).collect();
+    let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();
     rules.into_iter().for_each(|rule| removal::begin(store, &Removal::Rule { rule }));
 }
 

@@ -53,7 +53,7 @@ pub(super) fn change(case: &Case<'_>, user: &str, roles: &[String]) -> String {
         out.close('}');
     }
     out.close(']');
-    flag(out.field("rollback"), append_only::jumps(summary));
+    out.field("rollback").flag(append_only::jumps(summary));
     let omitted = summary.added.len().saturating_sub(SNAPSHOTS_MAX);
     out.field("snapshots").open('[');
     summary.added[omitted..].iter().for_each(|one| snapshot(&mut out, one));
@@ -104,7 +104,7 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
         out.open('{');
         out.field("name").string(name);
         out.field("type").string(sql_type);
-        flag(out.field("required"), *required);
+        out.field("required").flag(*required);
         match comment {
             Some(comment) => out.field("doc").string(comment),
             None => out.field("doc").raw("null"),
@@ -138,13 +138,7 @@ fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
 }
 
 fn texts(out: &mut Output, texts: &[String]) {
-    out.open('[');
-    texts.iter().for_each(|text| out.string(text));
-    out.close(']');
-}
-
-fn flag(out: &mut Output, is_set: bool) {
-    out.raw(if is_set { "true" } else { "false" });
+    out.list(texts.iter().map(String::as_str));
 }
 
 fn count(out: &mut Output, count: u64) {

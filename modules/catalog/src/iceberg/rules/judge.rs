@@ -15,7 +15,7 @@ const JSON_BYTES_MAX: usize = 6 << 20;
 /// The length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 500;
 
-/// What a rule has against a change.
+/// The objection of a rule to a change.
 pub struct Objection {
     /// The name of a binding, or the switch of a built-in rule.
     pub rule: String,

@@ -42,7 +42,7 @@ impl<'a> Switches<'a> {
     pub(super) fn unknown<'s>(&'s self, own: &'s Properties) -> BTreeSet<(&'s str, &'s str)> {
         let all = [own].into_iter().chain(self.around()).flat_map(unknown);
         let all = all.map(|(name, value)| (name.as_str(), value.as_str()));
-        all.filter(|(name, value)| self.value(own, name) == Some(value)).collect()
+        all.filter(|(name, value)| self.value(own, name) == Some(*value)).collect()
     }
 
     /// Returns whether a rule that forbids drops is on here.
@@ -106,8 +106,9 @@ impl<'a> Switches<'a> {
         is_object: bool,
     ) -> Result<(), Refusal> {
         let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
-        let set = switches_in(after).map(|(name, _)| name.as_str());
-        for property in set.chain(super::properties().filter(|name| !after.contains_key(*name))) {
+        let mut names: BTreeSet<&str> = switches_in(after).map(|(name, _)| &**name).collect();
+        names.extend(RULES.iter().map(|rule| -> &str { rule.property }));
+        for property in names {
             let old = before.and_then(|old| old.get(property)).map(String::as_str);
             let new = after.get(property).map(String::as_str);
             if old == new {

@@ -4,11 +4,11 @@ use quorate_guest::ReadStore;
 
 use crate::iceberg::metadata::json;
 use crate::iceberg::metadata::{Effects, Need, SnapshotSummary, Summary};
-use crate::iceberg::model::{Object, Warehouse};
+use crate::iceberg::model::{Kind, Object, Warehouse};
 use crate::iceberg::rules::{Case, Operation, Side};
 use crate::shared::changes::Change;
 
-/// What is known of an earlier change.
+/// The known facts of an earlier change.
 pub(super) struct Past {
     operation: Operation,
     summary: Option<Summary>,
@@ -49,8 +49,7 @@ pub(super) fn of(change: &Change, object: &Object) -> Option<Past> {
         ..Summary::default()
     });
     // A registration over a table has the same action as a merge of its files.
-    let is_replaced =
-        action == "replace" && !is_named && object.kind == crate::iceberg::model::Kind::Table;
+    let is_replaced = action == "replace" && !is_named && object.kind == Kind::Table;
     let operation = if is_replaced { Operation::Register } else { operation };
     Some(Past { operation, summary, is_replaced })
 }
