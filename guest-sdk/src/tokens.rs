@@ -37,7 +37,7 @@ pub struct Tokens<'a> {
     text: &'a str,
     /// The text from the next token on.
     rest: &'a str,
-    /// What was tried in vain at the next token.
+    /// The keywords and kinds that were tried in vain at the next token.
     expected: Vec<&'a str>,
 }
 

@@ -17,7 +17,7 @@ const NAME_BYTES_MAX: usize = 64;
 
 /// The entries, by name.
 const ENTRIES: Table<String, Entry> = Table::new(1);
-/// What SELECT can read.
+/// The relations that SELECT can read.
 const RELATIONS: &[TableRelation] =
     &[table_relation!("my_module", "entries", ENTRIES, |name, entry| {
         name: Text = name,
