@@ -45,6 +45,8 @@ const PUBLIC: &[&str] = &["foreign_key_constraints", "module_trusted_keys"];
 const CATALOG_PROPERTIES: &[&str] = &[
     "type",
     "comment",
+    "commit.check-appends",
+    "commit.merge-appends",
     "history.retention",
     "iceberg.catalog.warehouse",
     "iceberg.catalog.vended-credentials-enabled",

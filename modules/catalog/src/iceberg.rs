@@ -15,11 +15,13 @@
 //! 3. [`apply`](mod@apply) runs the command on every frontend: it compares the pointers again and
 //!    replaces all or none. [`rules`] judge the change. [`changes`] tell who made it.
 //!
+//! [`appends`] checks and merges the appends of many writers.
 //! [`owners`] is the index of folders. [`maintenance`] schedules and hands out tasks.
 //! [`moments`] keeps and shows earlier states.
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
 pub mod answer;
+pub mod appends;
 pub mod apply;
 pub mod changes;
 mod check;

@@ -9,6 +9,7 @@
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
 use super::answer;
+use super::appends::model::count_conflict;
 use super::changes::{self, Event};
 use super::command::{Action, Client, Command, Named};
 use super::delegation::Keys;
@@ -62,7 +63,8 @@ pub fn run(
         Client::Sql => None,
         Client::Http { key } | Client::Engine { key } => key,
     };
-    if key.is_some_and(|key| OUTCOMES.contains(store, &key)) {
+    let keys: Vec<_> = action.further().iter().filter_map(|one| one.key).chain(key).collect();
+    if keys.iter().any(|key| OUTCOMES.contains(store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
     let wants_keys = matches!(client, Client::Engine { .. });
@@ -81,7 +83,7 @@ pub fn run(
     };
     let warnings = effects.map(|effects| effects.warnings.clone()).unwrap_or_default();
     let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
-    if let Some(key) = key {
+    for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);
         let outcome = Outcome { time_us, caller, answer: answer.clone(), object };
         outcome::record(store, key, &outcome);
@@ -174,6 +176,11 @@ impl Change<'_> {
             }
             Action::Restore(step) => _ = self.restore(*step)?,
             Action::Maintain(step) => drop(self.maintain(*step)?),
+            Action::Bind { name, edit } => self.bind(name, *edit)?,
+            Action::CountConflict { table, refusal } => {
+                count_conflict(self.store, table, self.stamp.time_us);
+                return Ok(answer::refused(&refusal).into());
+            }
             Action::Refuse(refusal) => return Ok(answer::refused(&refusal).into()),
         }
         Ok(HttpAnswer::new(204).into())

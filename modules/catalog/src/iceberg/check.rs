@@ -2,6 +2,7 @@
 
 use quorate_guest::Table;
 
+use super::appends::model::Counts;
 use super::keys::{
     DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
     OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
@@ -54,6 +55,9 @@ impl<'a> Check<'a> {
                 self.row_of_folders(tag, key, value)
             }
             tag::RECENT => decoded_key::<u64>(key).and_then(|_| decoded::<Recent>(value)).map(drop),
+            tag::APPENDS => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<Counts>(value)).map(drop)
+            }
             tag::DROPPED => {
                 let row: Dropped = decoded(value)?;
                 dropped(&decoded_key(key)?, &row)?;

@@ -9,8 +9,9 @@
 
 use quorate_guest::codec;
 
+use super::appends::model::Further;
 use super::maintenance;
-use super::metadata::Summary;
+use super::metadata::{Effects, Summary};
 use super::model::{Kind, Pointer, Properties};
 use super::refusal::Refusal;
 use super::restore::model::Step;
@@ -189,6 +190,13 @@ pub enum Action {
     Maintain(Box<maintenance::model::Step>),
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
+    /// Counts an append that another commit has come before, and answers with its refusal.
+    CountConflict {
+        /// The id of the table.
+        table: u64,
+        /// The refusal.
+        refusal: Refusal,
+    },
 }
 codec!(enum Action {
     0 = CreateWarehouse { name, location, properties },
@@ -213,7 +221,20 @@ codec!(enum Action {
     20 = Erase { warehouse, levels, name, tables },
     24 = Restore(step),
     28 = Maintain(step),
+    29 = CountConflict { table, refusal },
+    32 = Bind { name, edit },
 });
+
+impl Action {
+    /// Returns the requests that the change serves besides its own.
+    pub fn further(&self) -> &[Further] {
+        match self {
+            Self::Commit(swap) => swap.further(),
+            Self::Transaction { swaps, .. } if swaps.len() == 1 => swaps[0].further(),
+            _ => &[],
+        }
+    }
+}
 
 /// A table or view with the name that it had when the request was evaluated.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -242,6 +263,12 @@ pub struct Swap {
     pub summary: Summary,
 }
 codec!(struct Swap { target, metadata, uuid, location, summary });
+
+impl Swap {
+    fn further(&self) -> &[Further] {
+        self.summary.effects.as_ref().map_or(&[], Effects::further)
+    }
+}
 
 /// The table or view whose pointer changes.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -23,6 +23,7 @@ use super::random::parse_uuid;
 use super::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
 
+mod batch;
 mod config;
 mod moments;
 mod namespaces;

@@ -17,6 +17,7 @@
 //! clients rely on it. The texts of errors are also the ones that clients know.
 
 mod additions;
+mod append;
 mod change;
 pub(in crate::iceberg) mod columns;
 mod commit;
@@ -46,6 +47,7 @@ mod transform;
 mod types;
 mod view;
 
+pub use append::{Append, Rebased, rebased_request};
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
 pub use commit::{Commit, Identifier};

@@ -7,6 +7,8 @@
 
 use quorate_guest::{Codec, Failure, Job, Key, ReadStore, WriteStore, codec};
 
+use super::appends::model::COUNTS;
+use super::digest::digest;
 use super::history;
 use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, RECENT, STAGED};
 use super::maintenance::{due, jobs};
@@ -163,6 +165,8 @@ pub fn forget(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), drop
 fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
     DEFINITIONS.delete(store, &object.id);
     RECENT.delete(store, &object.id);
+    COUNTS.delete(store, &object.id);
+    bindings::forget(store, warehouse, object.id);
     grants::removal::begin(store, &object.securable(warehouse).content());
     begin(store, &Removal::history_of(object));
 }

@@ -1,5 +1,6 @@
 //! Tests of the catalog over HTTP, as clients use it.
 
+mod appends;
 mod client;
 mod commits;
 mod config;

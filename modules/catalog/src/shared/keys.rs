@@ -76,6 +76,9 @@ pub mod tag {
     pub const TASK_QUEUE: u8 = 50;
     pub const ENDED_TASKS: u8 = 51;
     pub const TALLIES: u8 = 52;
+
+    // The table in `iceberg/appends/model.rs`.
+    pub const APPENDS: u8 = 56;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

@@ -1,5 +1,7 @@
 //! The exchange of pointers to metadata documents.
 
+use std::borrow::Cow;
+
 use super::folders::Claimant;
 use super::{Change, Event, Place};
 use crate::iceberg::command::{Swap, Target};
@@ -7,13 +9,13 @@ use crate::iceberg::delegation::Keys;
 use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
 use crate::iceberg::maintenance::{due, registration, settings};
 use crate::iceberg::metadata::properties::is_essential;
-use crate::iceberg::metadata::{Effects, PropertyChange, Summary};
+use crate::iceberg::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
 use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
 use crate::iceberg::owners::{Holder, migration};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, Removal, STAGED_US};
-use crate::iceberg::rules::{self, Case, Switches};
-use crate::iceberg::{history, moments, names};
+use crate::iceberg::rules::{self, Case, Operation, Side, Switches, guards};
+use crate::iceberg::{appends, history, moments, names};
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.
@@ -61,6 +63,9 @@ impl Change<'_> {
         object.left = self.hold(&who, Holder::Live, &location)?;
         object.location = location;
         self.remember(id, &effects, is_replaced);
+        if let Some(appended) = &effects.appended {
+            appends::model::committed(self.store, id, appended);
+        }
         object.uuid = uuid;
         object.format = summary.format_version;
         object.current = summary.current;
@@ -78,10 +83,12 @@ impl Change<'_> {
             (_, "create") => "replace",
             (_, operation) => operation,
         };
-        let event =
-            Event { action, object: Some(&object), summary: Some(&summary), ..Event::default() };
         let on = object.securable(place.warehouse.id);
-        self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
+        for summary in &of_requests(&summary, &effects) {
+            let (table, summary) = (Some(&object), Some(&**summary));
+            let event = Event { action, object: table, summary, ..Event::default() };
+            self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
+        }
         Ok(object)
     }
 
@@ -150,6 +157,7 @@ impl Change<'_> {
         recent.size.clone_from(&effects.size);
         recent.outline.clone_from(&effects.outline);
         recent.requests.extend(effects.request);
+        recent.requests.extend(effects.further().iter().map(|one| one.request));
         recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
         if effects.is_repartitioned || is_replaced {
             recent.partitioned_us = self.stamp.time_us;
@@ -218,6 +226,19 @@ impl Change<'_> {
         history::remove(self.store, *id, now, *next);
         removal::expire(self.store, (*id, *next), later);
     }
+}
+
+/// Returns the summary of each request that a commit serves.
+fn of_requests<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summary>> {
+    if effects.further().is_empty() {
+        return vec![Cow::Borrowed(summary)];
+    }
+    let moves_main = summary.added.last().map(|last| last.id) == summary.current;
+    let of_append = |snapshot: &SnapshotSummary| {
+        let current = if moves_main { Some(snapshot.id) } else { summary.current };
+        Cow::Owned(Summary { current, added: vec![snapshot.clone()], ..Summary::default() })
+    };
+    summary.added.iter().map(of_append).collect()
 }
 
 /// Returns a definition after a change.

@@ -91,6 +91,8 @@ impl Change<'_> {
                 let message = "Access denied; you need the role root or db_admin to erase a table";
                 Err(Refusal::new(Reason::Denied, message))
             }
+            // Only a writer of the table gets this far.
+            Action::CountConflict { .. } => Ok(()),
             // These check each of their changes.
             Action::Restore(_) | Action::Maintain(_) | Action::Refuse(_) => Ok(()),
         }

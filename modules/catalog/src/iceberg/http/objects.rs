@@ -3,9 +3,11 @@
 use quorate_guest::{Evaluation, HttpAnswer, Reply};
 use quorate_sql::ObjectPrivilege;
 
+use super::batch::SHORT_BYTES_MAX;
 use super::pages::Page;
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
+use crate::iceberg::appends::Company;
 use crate::iceberg::command::{Action, Named};
 use crate::iceberg::delegation::{self, Keys};
 use crate::iceberg::metadata::json::{Object as Json, request};
@@ -123,10 +125,13 @@ impl Call<'_> {
     }
 
     pub(super) fn commit(&self, kind: Kind) -> Evaluated {
-        // The host evaluates the request again with the document. Parses the body only then.
+        // The host evaluates the request again with the document. Parses a long body only then.
         if self.scope.documents.is_empty() {
+            let is_long = self.request.body.len() > SHORT_BYTES_MAX;
             match self.object(kind) {
-                Ok(object) if self.scope.may_write(object.securable(self.warehouse_id()?)) => {
+                Ok(object)
+                    if is_long && self.scope.may_write(object.securable(self.warehouse_id()?)) =>
+                {
                     return Ok(Evaluation::Read(vec![self.scope.to_read(&object)]));
                 }
                 Err(why) if why.reason == Reason::Denied && self.place_to_create(kind).is_err() => {
@@ -137,17 +142,30 @@ impl Call<'_> {
         }
         let commit = Commit::parse(&self.request.body)?;
         let object = (self.warehouse(), &self.levels()[..], self.name());
-        self.proceed(self.scope.commit(kind, object, &commit)?)
+        self.with_waiting(
+            |body| Commit::parse(body).ok(),
+            |company| self.proceed(self.scope.commit(kind, object, &commit, company)?),
+        )
     }
 
     pub(super) fn commit_transaction(&self) -> Evaluated {
         let on = Securable::catalog(self.warehouse_id()?);
         self.scope.access().check_seen(on, self.warehouse())?;
         let commits = Commit::parse_transaction(&self.request.body)?;
-        match self.scope.transaction(self.warehouse(), &commits)? {
-            Some(prepared) => self.proceed(prepared),
-            None => Ok(reply(HttpAnswer::new(204))),
-        }
+        let run = |company: &Company<'_>| {
+            let prepared = self.scope.transaction(self.warehouse(), &commits, company)?;
+            prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
+        };
+        // DuckDB sends each commit as a transaction.
+        let [(table, _)] = &commits[..] else { return run(&Company::of(commits.len())) };
+        self.with_waiting(
+            |body| {
+                let mut all = Commit::parse_transaction(body).ok()?;
+                let (other, commit) = all.pop()?;
+                (all.is_empty() && other == *table).then_some(commit)
+            },
+            run,
+        )
     }
 
     pub(super) fn register(&self, kind: Kind) -> Evaluated {

@@ -7,6 +7,8 @@ use super::model::{PLANS, State, TASKS, Task, Work};
 use super::queue::{FAILING, control};
 use super::relations::{PAGE_ROWS, int};
 use super::settings::Settings;
+use crate::iceberg::appends::is_merging;
+use crate::iceberg::appends::model::COUNTS;
 use crate::iceberg::history;
 use crate::iceberg::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -54,19 +56,22 @@ fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
         true => "ON",
     };
     let is_long = snapshots >= Some(SNAPSHOTS_MANY) || metadata >= Some(METADATA_LARGE);
-    let advice = advice(store, &settings, object, is_long);
+    let counts = COUNTS.get(store, &object.id).unwrap_or_default();
+    let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
+    let advice = advice(store, &settings, object, (is_long, is_contended));
     let names = [warehouse.name.clone(), dotted(&namespace.levels, None), object.name.clone()];
     let numbers = [snapshots, files, mean, deletes, metadata];
     let cells = names.map(Value::from).into_iter();
     let cells = cells.chain(numbers.map(|number| number.map_or(Value::Null, int)));
-    Some(cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]).collect())
+    let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
+    Some(cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int)).collect())
 }
 
 fn advice(
     store: &dyn ReadStore,
     settings: &Settings<'_>,
     object: &Object,
-    is_long: bool,
+    (is_long, is_contended): (bool, bool),
 ) -> String {
     let plan = |work: Work| {
         PLANS.get(store, &(settings.warehouse.id, object.id, work as u8)).unwrap_or_default()
@@ -95,6 +100,12 @@ fn advice(
     }
     if [Work::Expire, Work::Merge].into_iter().filter_map(task).any(|one| one.failures >= FAILING) {
         parts.push("A task keeps failing: see quorate.maintenance.");
+    }
+    if is_contended {
+        parts.push(
+            "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
+             to decide what they append.",
+        );
     }
     parts.join(" ")
 }

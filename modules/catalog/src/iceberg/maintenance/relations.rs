@@ -58,6 +58,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("Catalog Database Table", Text),
             ("Snapshots DataFiles MeanFileBytes DeleteFiles MetadataBytes", Int),
             ("Maintenance Advice", Text),
+            ("SampledConflicts MergedAppends UncheckedAppends", Int),
         ],
         health::page,
     ),

@@ -8,7 +8,7 @@ use quorate_sql::ObjectPrivilege;
 use super::SECOND_US;
 use super::model::{SWITCHES, Switch};
 use crate::iceberg::keys::{DEFINITIONS, NAMESPACES};
-use crate::iceberg::metadata::properties::check_value;
+use crate::iceberg::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS, check_value};
 use crate::iceberg::metadata::{FOREVER, Origin, Policy, Summary};
 use crate::iceberg::model::{Kind, Namespace, Object, Properties, Warehouse};
 use crate::iceberg::moments::RETENTION;
@@ -99,6 +99,11 @@ impl<'a> Settings<'a> {
         let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
         let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
         all.filter_map(|properties| properties.get(name)).find_map(|value| read(value))
+    }
+
+    /// Returns the nearest value of a property that is `true` or `false`.
+    pub fn is_true(&self, name: &str) -> Option<bool> {
+        self.find(name, |value| value.to_ascii_lowercase().parse().ok())
     }
 
     fn number(&self, name: &str) -> Option<i64> {
@@ -206,7 +211,9 @@ fn check_one(name: &str, value: &str) -> Result<(), Refusal> {
         {
             "a whole number above 0 with ms, s, m, h, d or w, such as 12h"
         }
-        SNAPSHOT_AGE | SNAPSHOTS_KEPT | REF_AGE => return Ok(check_value(name, value)?),
+        SNAPSHOT_AGE | SNAPSHOTS_KEPT | REF_AGE | CHECK_APPENDS | MERGE_APPENDS => {
+            return Ok(check_value(name, value)?);
+        }
         _ => return Ok(()),
     };
     Err(Refusal::new(Reason::Argument, format!("Invalid value for {name}: {value}. Use {wanted}")))
@@ -298,14 +305,18 @@ pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::Argument, message))
 }
 
-/// Returns the property of maintenance that a name misspells, if the value fits it.
+/// Returns the setting that a name misspells, if the value fits it.
 fn meant(name: &str, value: &str) -> Option<&'static str> {
-    let begins_alike = name.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(&SWITCH[..4]));
-    if !begins_alike || is_setting(name) {
+    let of_appends = [CHECK_APPENDS, MERGE_APPENDS];
+    let begins_as =
+        |right: &str| name.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(&right[..4]));
+    let begins_alike = begins_as(SWITCH) || begins_as(MERGE_APPENDS);
+    if !begins_alike || is_setting(name) || of_appends.contains(&name) {
         return None;
     }
     let name = name.to_ascii_lowercase();
-    [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE].into_iter().chain(OF_CATALOG).find(|right| {
+    let all = [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE].into_iter().chain(OF_CATALOG);
+    all.chain(of_appends).find(|right| {
         name.len().abs_diff(right.len()) <= SLIPS_MAX
             && check_one(right, value).is_ok()
             && strsim::osa_distance(&name, right) <= SLIPS_MAX

@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 
 use super::change::Change;
 use super::error::{Result, conflict, ensure, invalid};
-use super::json::{Object, request};
+use super::json::{Object, find_number, request};
 use super::properties::{FORMAT_VERSION, PATHS, format_version};
 use super::requirement::Requirement;
 use super::snapshot::SnapshotFacts;
@@ -51,7 +51,7 @@ const CHANGES_MAX: usize = 10_000;
 /// A request to change a table or a view.
 #[derive(Debug, Clone)]
 pub struct Commit<'a> {
-    requirements: Vec<Requirement>,
+    pub(super) requirements: Vec<Requirement>,
     pub(super) updates: Vec<Update<'a>>,
     /// The digest of the request; in a transaction, of all its commits.
     digest: [u8; 16],
@@ -140,7 +140,7 @@ impl<'a> Commit<'a> {
     }
 
     /// Returns the fields of all updates of one kind.
-    fn all(&self, action: &'static str) -> impl Iterator<Item = &Object<'a>> {
+    pub(super) fn all(&self, action: &'static str) -> impl Iterator<Item = &Object<'a>> {
         let updates = self.updates.iter().filter(move |update| update.action == action);
         updates.map(|update| &update.fields)
     }
@@ -284,7 +284,11 @@ impl<'a> Commit<'a> {
     pub fn was_applied(&self, table: &Table<'_>) -> bool {
         let mut added =
             self.all("add-snapshot").filter_map(|fields| fields.raw("snapshot")).peekable();
-        let is_known = |json: &str| table.snapshots.iter().rev().any(|known| known.json == json);
+        let is_known = |json: &str| {
+            let id = find_number(json, "snapshot-id").ok();
+            let known = table.snapshots.iter().rev().find(|known| Some(known.id) == id);
+            known.is_some_and(|known| known.json == json || known.is_merged_from(json))
+        };
         added.peek().is_some()
             && added.all(is_known)
             && self.targets().iter().all(|(name, id)| table.has_referred(name, *id))

@@ -7,6 +7,7 @@ use super::expiry::Size;
 use super::heads::Earlier;
 use super::needs::Need;
 use super::outline::Outline;
+use crate::iceberg::appends::model::{Appended, Further};
 
 /// The facts about a change on which `apply` decides.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -33,12 +34,19 @@ pub struct Effects {
     pub size: Option<Size>,
     /// The outline of the new document of a table, if it is large.
     pub outline: Option<Outline>,
+    /// The facts about its appends, if they were checked or merged.
+    pub appended: Option<Appended>,
 }
 
 impl Effects {
+    /// Returns the requests that the commit serves besides its own.
+    pub fn further(&self) -> &[Further] {
+        self.appended.as_ref().map_or(&[], |appended| &appended.further)
+    }
+
     /// Returns whether a part is present that only version 5 has.
     fn needs_fifth(&self) -> bool {
-        self.outline.is_some()
+        self.outline.is_some() || self.appended.is_some()
     }
 }
 
@@ -64,6 +72,7 @@ impl Codec for Effects {
         self.earlier.encode(out);
         self.size.encode(out);
         self.outline.encode(out);
+        self.appended.encode(out);
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
@@ -83,6 +92,7 @@ impl Codec for Effects {
             earlier: optional(input, version, version % 2 == 0)?,
             size: optional(input, version, version > 2)?,
             outline: optional(input, version, false)?,
+            appended: optional(input, version, false)?,
         })
     }
 }

@@ -13,7 +13,7 @@
 //! | an update that repeats what the table has | none |
 //! | any other | `ALTER` |
 //!
-//! The catalog does not read manifests, so it believes what a snapshot says about itself.
+//! The privileges follow from what a snapshot says about itself, and not from its manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 

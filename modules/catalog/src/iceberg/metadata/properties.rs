@@ -37,6 +37,10 @@ pub const PATHS: [&str; 4] =
     ["write.data.path", METADATA_PATH, "write.object-storage.path", "write.folder-storage.path"];
 /// The property with the number of earlier documents that a table remembers.
 pub(super) const PREVIOUS_MAX: &str = "write.metadata.previous-versions-max";
+/// The property that switches the check of appends off.
+pub const CHECK_APPENDS: &str = "commit.check-appends";
+/// The property that switches the merging of appends on.
+pub const MERGE_APPENDS: &str = "commit.merge-appends";
 /// The property that says whether files of the table may be deleted.
 const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.
@@ -71,7 +75,7 @@ pub fn is_compressed(properties: &Properties) -> bool {
 /// Returns whether the state needs a property, however many others a table has.
 pub fn is_essential(name: &str) -> bool {
     ["rule.", "maintenance", "history.expire."].iter().any(|start| name.starts_with(start))
-        || [GC, COMMENT].contains(&name)
+        || [GC, COMMENT, CHECK_APPENDS, MERGE_APPENDS].contains(&name)
         || PATHS.contains(&name)
 }
 
@@ -79,6 +83,7 @@ pub fn is_essential(name: &str) -> bool {
 pub fn is_guard(name: &str) -> bool {
     ["rule.", "maintenance.", "history.", "encryption."].iter().any(|start| name.starts_with(start))
         || ["maintenance", "location", GC, PREVIOUS_MAX, DELETE_AFTER_COMMIT].contains(&name)
+        || [CHECK_APPENDS, MERGE_APPENDS].contains(&name)
         || PATHS.contains(&name)
 }
 

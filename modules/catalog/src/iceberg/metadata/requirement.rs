@@ -3,6 +3,7 @@
 
 use super::error::{Result, conflict, invalid};
 use super::json::Object;
+use super::snapshot::SnapshotRef;
 use super::table::Table;
 use super::view::View;
 
@@ -70,7 +71,7 @@ impl Requirement {
                     ))
                 }
             },
-            Self::RefSnapshot(name, snapshot) => check_ref(table, name, *snapshot),
+            Self::RefSnapshot(name, snapshot) => check_ref(table.refs.get(name), name, *snapshot),
             Self::LastColumn(id) => same("last assigned field id", *id, table.last_column_id),
             Self::CurrentSchema(id) => same("current schema", *id, table.current_schema_id),
             Self::LastPartition(id) => {
@@ -97,8 +98,12 @@ impl Requirement {
     }
 }
 
-fn check_ref(table: &Table<'_>, name: &str, expected: Option<i64>) -> Result<()> {
-    let found = table.refs.get(name);
+/// Checks that a branch or tag is at the expected snapshot.
+pub(super) fn check_ref(
+    found: Option<&SnapshotRef>,
+    name: &str,
+    expected: Option<i64>,
+) -> Result<()> {
     match (expected, found) {
         (None, None) => Ok(()),
         (Some(expected), Some(found)) if found.snapshot_id == expected => Ok(()),

@@ -1,11 +1,12 @@
 //! Commits: changes of existing tables and views.
 
-use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
+use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::metadata::{Metadata, effects};
 use super::source::Source;
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
+use crate::iceberg::appends::{Appends, Company, Halt, Merged};
 use crate::iceberg::command::{Action, Swap};
 use crate::iceberg::keys::RECENT;
 use crate::iceberg::maintenance::settings::{self, SWITCH};
@@ -23,10 +24,13 @@ const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];
 
 /// The result of one commit.
 pub(super) enum Step {
-    /// The document must be read first.
-    Read(String),
-    /// The pointer changes to this document. It is empty if the host splices it.
-    Swap(Box<Swap>, Vec<u8>),
+    /// These documents must be read first.
+    Read(Vec<String>),
+    /// The pointer changes to this document, which is empty if the host splices it. A merge also
+    /// has the locations and contents of manifest lists.
+    Swap(Box<Swap>, Vec<u8>, Vec<(String, Vec<u8>)>),
+    /// The commit has lost a race, and this action counts that.
+    Lost(Box<Action>),
     /// The commit changes nothing.
     Unchanged(Box<Object>),
     /// The commit was applied before. A client without an `Idempotency-Key`, or a proxy, sends it
@@ -43,6 +47,8 @@ struct Asked<'r, 'm> {
     commit: &'r Commit<'m>,
     /// The number of old documents that the host may delete after it.
     deletions_max: usize,
+    /// `None` for a view, and for the commit that a merge has made.
+    appends: Option<&'r Appends<'r>>,
 }
 
 impl Scope<'_> {
@@ -56,15 +62,17 @@ impl Scope<'_> {
         kind: Kind,
         (warehouse, levels, name): (&str, &[String], &str),
         commit: &Commit<'_>,
+        company: &Company<'_>,
     ) -> Result<Prepared, Refusal> {
         let object = (warehouse, levels, name);
-        let step = self.step(kind, object, commit, &mut self.random(), DELETIONS_MAX)?;
+        let step = self.step(kind, object, commit, &mut self.random(), company)?;
         Ok(match step {
-            Step::Read(location) => Prepared::Read(vec![location]),
+            Step::Read(locations) => Prepared::Read(locations),
+            Step::Lost(action) => Prepared::Write(Vec::new(), *action),
             Step::Unchanged(object) => Prepared::Unchanged(object),
             Step::Repeated(object) => Prepared::Repeated(object),
-            Step::Swap(swap, document) => {
-                let documents = vec![(swap.metadata.location.clone(), document)];
+            Step::Swap(swap, document, mut documents) => {
+                documents.push((swap.metadata.location.clone(), document));
                 Prepared::Write(documents, Action::Commit(swap))
             }
         })
@@ -76,14 +84,14 @@ impl Scope<'_> {
         WRITES.into_iter().any(|privilege| access.may(privilege, on))
     }
 
-    /// Prepares one commit, after which the host deletes at most `deletions_max` old documents.
+    /// Prepares one commit.
     pub(super) fn step(
         &self,
         kind: Kind,
         (warehouse, levels, name): (&str, &[String], &str),
         commit: &Commit<'_>,
         random: &mut Random,
-        deletions_max: usize,
+        company: &Company<'_>,
     ) -> Result<Step, Refusal> {
         if kind == Kind::Table && commit.creates() {
             let place = self.place_for(Some(kind.creation()), warehouse, levels)?;
@@ -99,16 +107,35 @@ impl Scope<'_> {
             access.check(if commit.is_empty() { Select } else { Alter }, on, name)?;
         }
         // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
-        if commit.adds_snapshots() && self.is_recent(&object, commit) {
+        let is_recent = self.is_recent(&object, commit);
+        if commit.adds_snapshots() && is_recent {
             return Ok(Step::Repeated(Box::new(object)));
         }
-        let asked = Asked { warehouse: &warehouse, object: &object, commit, deletions_max };
+        let appends =
+            (kind == Kind::Table).then(|| Appends::of(self, (&warehouse, &object), company));
+        let (appends, deletions_max) = (appends.as_ref(), company.deletions_max);
+        if let Some(appends) = appends {
+            match appends.lost(commit).filter(|_| !is_recent) {
+                Some(refusal) if appends.counts_conflict(commit) => {
+                    let action = Action::CountConflict { table: object.id, refusal };
+                    return Ok(Step::Lost(Box::new(action)));
+                }
+                Some(refusal) => return Err(refusal),
+                None => appends.take_turn()?,
+            }
+        }
+        let asked =
+            Asked { warehouse: &warehouse, object: &object, commit, deletions_max, appends };
         if let Some(step) = self.thinly(asked, random)? {
             return Ok(step);
         }
         let document = match self.metadata(&object.metadata)? {
             Found::Content(document) => document,
-            Found::Missing => return Ok(Step::Read(self.to_read(&object))),
+            Found::Missing => {
+                let mut wanted = vec![self.to_read(&object)];
+                wanted.extend(appends.into_iter().flat_map(|appends| appends.first_reads(commit)));
+                return Ok(Step::Read(wanted));
+            }
         };
         let metadata = &Metadata::parse(kind, &document).map_err(|why| damaged(&object, &why))?;
         let outline = self.outlined(&object).map(|(outline, _)| outline);
@@ -145,11 +172,19 @@ impl Scope<'_> {
     /// Only an attempt that succeeds may ask anything of the host.
     fn attempt<'m>(
         &self,
-        Asked { warehouse, object, commit, deletions_max }: Asked<'_, 'm>,
+        asked: Asked<'_, 'm>,
         source: &Source<'_, 'm>,
         random: &mut Random,
     ) -> Result<Option<Step>, Refusal> {
+        let Asked { warehouse, object, commit, deletions_max, appends } = asked;
         let (old, on) = (source.metadata, object.securable(warehouse.id));
+        if let (Some(appends), Metadata::Table(table)) = (appends, old) {
+            match appends.merge(commit, table, random) {
+                Ok(None) => {}
+                Ok(Some(merged)) => return self.attempt_merged(asked, source, merged, random),
+                Err(halt) => return halted(halt),
+            }
+        }
         let (mut new, needs) = match self.change(object, on, old, commit) {
             Ok(Some(changed)) => changed,
             Ok(None) if !self.is_recent(object, commit) => {
@@ -159,7 +194,12 @@ impl Scope<'_> {
             _ => return Ok(Some(Step::Repeated(Box::new(object.clone())))),
         };
         let (mut is_repartitioned, mut earlier, mut obsolete) = (false, None, Vec::new());
+        let mut appended = None;
         if let (Metadata::Table(old), Metadata::Table(new)) = (old, &mut new) {
+            match appends.map_or(Ok(None), |appends| appends.check(commit, old, new)) {
+                Ok(checked) => appended = checked,
+                Err(halt) => return halted(halt),
+            }
             let table = (warehouse.id, object);
             if old.is_thin() && moments::may_remove(self.store, table, old, new) {
                 return Ok(None);
@@ -182,7 +222,33 @@ impl Scope<'_> {
         effects(&mut swap).earlier = earlier;
         effects(&mut swap).is_repartitioned = is_repartitioned;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(Some(Step::Swap(Box::new(swap), document)))
+        effects(&mut swap).appended = appended;
+        Ok(Some(Step::Swap(Box::new(swap), document, Vec::new())))
+    }
+
+    /// Works as [`attempt`](Self::attempt) with the commit that stands for merged appends.
+    fn attempt_merged(
+        &self,
+        asked: Asked<'_, '_>,
+        source: &Source<'_, '_>,
+        Merged { request, lists, appended }: Merged,
+        random: &mut Random,
+    ) -> Result<Option<Step>, Refusal> {
+        let commit = &Commit::parse(request.as_bytes())?;
+        if !source.decides(commit) {
+            return Ok(None);
+        }
+        match self.attempt(Asked { commit, appends: None, ..asked }, source, random) {
+            Ok(Some(Step::Swap(mut swap, document, _))) => {
+                effects(&mut swap).request = Some(asked.commit.fingerprint(self.context.caller.id));
+                effects(&mut swap).appended = Some(appended);
+                Ok(Some(Step::Swap(swap, document, lists)))
+            }
+            _ if source.thin.is_some() => Ok(None),
+            Err(why) if why.reason != Reason::Argument => Err(why),
+            // The history in the state may lack old snapshots, such as one with the same id.
+            _ => self.attempt(Asked { appends: None, ..asked }, source, random),
+        }
     }
 
     /// Lists the switch of maintenance as changed if a commit sets a stored value that has no
@@ -287,6 +353,15 @@ impl Scope<'_> {
             None => Ok(()),
             Some(entry) => Err(Refusal::taken(Kind::Table, entry.kind, &place.full_name(name))),
         }
+    }
+}
+
+/// Returns the result of an attempt that cannot go on.
+fn halted(halt: Halt) -> Result<Option<Step>, Refusal> {
+    match halt {
+        Halt::Read(locations) => Ok(Some(Step::Read(locations))),
+        Halt::Cold => Ok(None),
+        Halt::Refused(why) => Err(why),
     }
 }
 

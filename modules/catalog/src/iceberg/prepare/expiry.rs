@@ -8,6 +8,7 @@ use super::commit::damaged;
 use super::metadata::{Metadata, effects};
 use super::source::Source;
 use super::{Found, Place, Scope};
+use crate::iceberg::appends;
 use crate::iceberg::maintenance::model::{Order, Round};
 use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -36,12 +37,15 @@ impl Scope<'_> {
         object: &Object,
         order: &Order,
     ) -> Result<Option<Planned>, Refusal> {
+        let around = Settings::of(self.store, warehouse, namespace);
+        if appends::is_merging(&around.table(self.store, object.id)) {
+            appends::take_turn(self, object)?;
+        }
         let Found::Content(document) = self.metadata(&object.metadata)? else { return Ok(None) };
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         if !may_delete_files(&old.properties) {
             return Ok(Some(Planned::default()));
         }
-        let around = Settings::of(self.store, warehouse, namespace);
         let settings = around.with(object.id, Cow::Borrowed(&old.properties));
         let (mut policy, now_ms) = (settings.policy(), self.now_ms());
         let kept_ms = policy.age_ms.max((settings.file_age_us() / 1000).cast_signed());

@@ -54,6 +54,6 @@ impl Scope<'_> {
         }
         effects(&mut swap).origin = origin;
         effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(Step::Swap(Box::new(swap), document))
+        Ok(Step::Swap(Box::new(swap), document, Vec::new()))
     }
 }

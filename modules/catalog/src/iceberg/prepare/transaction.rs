@@ -1,9 +1,8 @@
 //! Commits to several tables, all or none.
 
-use quorate_guest::documents::DELETIONS_MAX;
-
 use super::commit::Step;
 use super::{Prepared, Scope};
+use crate::iceberg::appends::Company;
 use crate::iceberg::command::Action;
 use crate::iceberg::metadata::{Commit, Identifier, columns};
 use crate::iceberg::model::Kind;
@@ -22,6 +21,7 @@ impl Scope<'_> {
         &self,
         warehouse: &str,
         commits: &[(Identifier, Commit<'_>)],
+        company: &Company<'_>,
     ) -> Result<Option<Prepared>, Refusal> {
         if commits.len() > TABLES_MAX {
             let message = format!("A transaction can change at most {TABLES_MAX} tables");
@@ -33,9 +33,10 @@ impl Scope<'_> {
         let mut is_repeated = false;
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
-            match self.step(Kind::Table, table, commit, &mut random, DELETIONS_MAX / commits.len())
-            {
-                Ok(Step::Read(location)) => missing.push(location),
+            match self.step(Kind::Table, table, commit, &mut random, company) {
+                Ok(Step::Read(locations)) => missing.extend(locations),
+                // Only in a transaction of one table.
+                Ok(Step::Lost(action)) => return Ok(Some(Prepared::Write(Vec::new(), *action))),
                 Ok(Step::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
                     Err(why) => refusal = refusal.or(Some(why)),
@@ -43,7 +44,8 @@ impl Scope<'_> {
                 // All tables of a transaction change together, so the others were changed too.
                 Ok(Step::Repeated(object)) if self.is_recent(&object, commit) => return Ok(None),
                 Ok(Step::Repeated(_)) => is_repeated = true,
-                Ok(Step::Swap(swap, document)) => {
+                Ok(Step::Swap(swap, document, lists)) => {
+                    documents.extend(lists);
                     documents.push((swap.metadata.location.clone(), document));
                     swaps.push(*swap);
                 }

@@ -8,6 +8,7 @@ use quorate_sql::{
 
 use super::catalogs::log;
 use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
+use crate::iceberg::appends::Company;
 use crate::iceberg::command::{Action, Client, Command, Named};
 use crate::iceberg::keys;
 use crate::iceberg::maintenance::statements::execute;
@@ -159,7 +160,7 @@ impl Lake<'_> {
         };
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());
-        let mut prepared = prepare.commit(Kind::Table, target, &commit)?;
+        let mut prepared = prepare.commit(Kind::Table, target, &commit, &Company::of(1))?;
         if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
             swap.summary.effects.get_or_insert_default().warnings = warnings;
         }

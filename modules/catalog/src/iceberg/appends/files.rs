@@ -1,0 +1,99 @@
+//! The manifest lists and manifests that a commit reads. None of them can make it fail.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use quorate_avro::Budget;
+use quorate_guest::parts::{self, Reading};
+
+use super::Halt;
+use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::model::{Object, Warehouse};
+use crate::iceberg::owners;
+use crate::iceberg::prepare::Scope;
+
+/// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
+pub const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// Some files of one table. The host holds them, and one at a time enters the module.
+pub struct Files<'a> {
+    scope: &'a Scope<'a>,
+    warehouse: &'a Warehouse,
+    object: &'a Object,
+    /// The folders that properties name, and that the table has for itself.
+    paths: OnceCell<Vec<String>>,
+    /// The number of further files that may be used, and their bytes.
+    count: usize,
+    bytes: u64,
+    used: BTreeSet<String>,
+    /// The files that the host has not read yet.
+    wanted: Vec<String>,
+    /// The work that is left for their contents.
+    pub budget: Budget,
+}
+
+impl<'a> Files<'a> {
+    /// Begins with room for a number of files, and for their bytes with and without compression.
+    pub fn new(
+        scope: &'a Scope<'a>,
+        (warehouse, object): (&'a Warehouse, &'a Object),
+        count: usize,
+        bytes: u64,
+    ) -> Self {
+        let (paths, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
+        Self { scope, warehouse, object, paths, count, bytes, used, wanted: Vec::new(), budget }
+    }
+
+    /// Returns a location in normal form, if it is in a folder of the table. A client must learn
+    /// nothing about the files of other tables.
+    pub fn own(&self, location: &str) -> Option<String> {
+        let Object { id, location: folder, left, metadata, .. } = self.object;
+        let url = folders::resolve(location).ok().filter(|url| *url != metadata.location)?;
+        let paths = || owners::own_paths(self.scope.store, *id, &self.warehouse.location);
+        let has = |folder: &String| is_in(&url, folder);
+        let is_own =
+            has(folder) || left.iter().any(has) || self.paths.get_or_init(paths).iter().any(has);
+        is_own.then_some(url)
+    }
+
+    /// Notes that a file of at most `bytes_max` bytes is needed. Returns its location in normal
+    /// form, unless it cannot be used.
+    pub fn want(&mut self, location: &str, bytes_max: u64) -> Option<String> {
+        let url = self.own(location)?;
+        if self.used.contains(&url) {
+            return Some(url);
+        }
+        let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
+        let is_read = self.scope.documents.iter().any(|document| document.location == url);
+        let bytes = if is_read { parts::size(store, &url)? } else { bytes_max };
+        (self.count, self.bytes) = (self.count.checked_sub(1)?, self.bytes.checked_sub(bytes)?);
+        if !is_read {
+            parts::read_as(store, &url, Reading { is_held: true, optional_bytes_max: Some(bytes) });
+            self.wanted.push(url.clone());
+        }
+        self.used.insert(url.clone());
+        Some(url)
+    }
+
+    /// Works as [`want`](Self::want), and returns the content if the host has it.
+    pub fn get(&mut self, location: &str, bytes_max: u64) -> Option<Vec<u8>> {
+        let url = self.want(location, bytes_max).filter(|url| !self.wanted.contains(url))?;
+        let bytes = parts::size(self.scope.store, &url).filter(|size| *size <= FILE_BYTES_MAX)?;
+        Some(parts::slice(self.scope.store, &url, 0..bytes))
+    }
+
+    /// Returns whether a file is wanted, and the host has not read it yet.
+    pub fn awaits(&self, location: &str) -> bool {
+        self.own(location).is_some_and(|url| self.wanted.contains(&url))
+    }
+
+    /// Returns the files that the host has not read yet.
+    pub fn wanted(self) -> Vec<String> {
+        self.wanted
+    }
+
+    /// Fails if the host has not read all files yet.
+    pub fn need_all(&self) -> Result<(), Halt> {
+        if self.wanted.is_empty() { Ok(()) } else { Err(Halt::Read(self.wanted.clone())) }
+    }
+}
