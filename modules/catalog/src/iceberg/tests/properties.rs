@@ -335,7 +335,8 @@ fn a_metadata_file_may_have_256_mib() {
     let text = smallest("t").to_string();
     let padded = |bytes: usize| text.clone() + &" ".repeat(bytes - text.len());
     let long = padded(DOCUMENT_BYTES_MAX + 1).into_bytes();
-    for content in [compressed(&long), long] {
+    let members = compressed(&long[..1 << 20]).repeat((DOCUMENT_BYTES_MAX >> 20) + 1);
+    for content in [members, long] {
         let register = foreign(&mut client, "t", content);
         assert_eq!(client.ask("POST", REGISTER, &register).status, 413);
     }
