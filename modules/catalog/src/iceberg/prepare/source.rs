@@ -60,7 +60,7 @@ impl Source<'_, '_> {
 }
 
 impl<'a> Scope<'a> {
-    /// Returns the location of the document of a table or view, for [`Read`](super::Prepared::Read).
+    /// Returns the location of the document of a table or view, for the host to read it.
     /// A large one will stay with the host.
     pub fn to_read(&self, object: &Object) -> String {
         let size = RECENT.get(self.store, &object.id).and_then(|recent| recent.size);

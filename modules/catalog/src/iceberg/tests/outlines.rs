@@ -1,14 +1,13 @@
 //! Tests of commits to large tables, which read only a part of the document.
 
-use quorate_guest::{BodyPart, Evaluation, Failure, Machine, Request, Then};
+use quorate_guest::{BodyPart, Codec, Evaluation, Failure, Request, Then};
 use serde_json::{Value, json};
 
-use super::client::{Client, NAMESPACES, ORDERS, TRANSACTION, request, set, update};
+use super::client::{Client, Logged, NAMESPACES, ORDERS, TRANSACTION, request, set, update};
 use crate::iceberg::command::Action;
 use crate::iceberg::keys::{OBJECTS, RECENT};
-use crate::iceberg::metadata::outline::Outline;
-use crate::iceberg::model::Object;
-use crate::{Catalog, Command};
+use crate::iceberg::metadata::outline::{Fields, List, Outline, Run};
+use crate::iceberg::model::{Object, Recent};
 
 mod random;
 
@@ -106,7 +105,7 @@ fn copied(client: &Client) -> usize {
     copied.bytes_in + copied.bytes_out
 }
 
-type Evaluated = Result<Evaluation<<Catalog as Machine>::Command>, Failure>;
+type Evaluated = Result<Evaluation<Logged>, Failure>;
 
 /// Evaluates a request as if the table had no outline.
 fn slowly(client: &mut Client, request: Request<'_>) -> Evaluated {
@@ -147,7 +146,7 @@ fn a_commit_copies_as_little_with_ten_thousand_snapshots_as_with_ten() {
     };
     let ((few, _), (many, mut client)) = (costs(10), costs(10_000));
     assert!(few.iter().zip(&many).all(|(few, many)| *many < 2 * few), "{few:?} {many:?}");
-    assert!(quorate_guest::Codec::pack(&outline(&client).unwrap()).len() < 300);
+    assert!(outline(&client).unwrap().pack().len() < 300);
     // The answer has the snapshot log and the statistics, but no cold snapshot.
     let path = format!("{ORDERS}?snapshots=refs");
     let answer = client.harness.http(&request("GET", &path, &Value::Null, &[]));
@@ -214,6 +213,17 @@ fn the_outline_follows_each_move_of_the_pointer() {
     client.run_as_root(&["DROP TABLE lake.shop.orders", "RECOVER TABLE lake.shop.orders"]);
     assert_eq!(is_current(&client), Some(true));
 
+    client.run_as_root(&["RESTORE TABLE lake.shop.orders TO 'before'"]);
+    assert_eq!(is_current(&client), None);
+    client.done("POST", ORDERS, &set(json!({ "owner": "jill" })));
+    client.run_as_root(&[
+        "DROP TAG before ON CATALOG lake",
+        "ALTER TABLE lake.shop.orders EXECUTE expire_snapshots(older_than => now(), \
+         retain_last => 150)",
+    ]);
+    let recent = RECENT.get(&client.harness.store, &orders(&client).id).unwrap();
+    assert_eq!((is_current(&client), recent.snapshots), (Some(true), 150));
+
     let location = orders(&client).metadata.location;
     let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
     client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
@@ -225,12 +235,23 @@ fn the_outline_follows_each_move_of_the_pointer() {
     client.check();
 }
 
+#[test]
+fn an_outline_is_stored_in_these_bytes() {
+    let run = Run { list: List::SnapshotLog, index: 1, count: 2, start: 3, bytes: 4, checksum: 5 };
+    let fields = Fields { last_id: Some(3), former: Some(vec![7]) };
+    let outline = Some(Outline { digest: *b"0123456789abcdef", runs: vec![run], fields });
+    quorate_guest::testing::assert_golden(
+        &Recent { outline, ..Recent::default() },
+        b"\x03\0\0\0\0\x010123456789abcdef\x01\x04\x01\x02\x03\x04\x05\x01\x06\x01\x01\x07",
+    );
+}
+
 /// Returns a result without what differs between two evaluations of one request.
 fn comparable(evaluated: &Evaluated) -> (String, Vec<Vec<u8>>) {
     let Ok(Evaluation::Write(writing)) = evaluated else {
         return (format!("{evaluated:?}"), Vec::new());
     };
-    let Then::Command(Command::Iceberg(command)) = &writing.then else { panic!("{writing:?}") };
+    let Then::Command(Logged::Iceberg(command)) = &writing.then else { panic!("{writing:?}") };
     let Action::Commit(mut swap) = command.action.clone() else { panic!("{command:?}") };
     swap.metadata.location.clear();
     swap.metadata.digest[8..].fill(0);

@@ -1,4 +1,4 @@
-//! What a change of the columns must know about cold schemas.
+//! The facts about cold schemas that a change of the columns needs.
 
 use std::collections::BTreeSet;
 
