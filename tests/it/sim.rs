@@ -65,6 +65,7 @@ fn a_seed_is_one_history() {
         "--seed=7",
         "--seed=32",
         "--seed=1 --scenario=maintenance",
+        "--seed=1 --scenario=crowd",
         "--seed=1 --scenario=chained-observers",
     ] {
         let trace = || {
@@ -102,6 +103,11 @@ fn a_frontend_is_found_at_a_new_address_even_if_it_moved_before_its_first_entry(
 #[test]
 fn initial_members_form_one_cluster_whatever_disks_they_lose() {
     reach(Scenario::InitialMembers);
+}
+
+#[test]
+fn merged_appends_are_there_once_although_answers_are_lost_and_requests_repeated() {
+    reach(Scenario::Crowd);
 }
 
 #[test]

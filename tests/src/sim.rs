@@ -22,6 +22,7 @@ mod cleaning;
 mod clients;
 mod confirmation;
 mod context;
+mod crowd;
 mod curator;
 mod dice;
 mod disk;

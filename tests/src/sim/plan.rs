@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::batch::Variant;
+use super::crowd::Crowd;
 use super::dice::Dice;
 use super::mutation::Mutation;
 use super::network::Weather;
@@ -118,6 +119,8 @@ pub(super) struct Plan {
     pub has_initial_members: bool,
     /// True if the catalog has maintenance and history.
     pub has_maintenance: bool,
+    /// The writers that append to one table with merging.
+    pub crowd: Option<Crowd>,
     /// The scenario that has shaped this plan.
     pub scenario: Option<Scenario>,
 }
@@ -192,6 +195,7 @@ impl Plan {
             warehouse_fault_rate: own.below(150_000),
             has_initial_members: false,
             has_maintenance: false,
+            crowd: None,
             scenario: None,
         }
     }
@@ -221,22 +225,27 @@ impl Plan {
     }
 
     /// Returns whether a seed has maintenance, if its plan allows that.
-    pub fn wants_maintenance(seed: u64, variant: Variant) -> bool {
+    fn wants_maintenance(seed: u64, variant: Variant) -> bool {
         match (variant.scenario, variant.mutate) {
+            (Some(Scenario::Crowd), _) => seed.is_multiple_of(2),
             (Some(scenario), _) => scenario == Scenario::Maintenance,
             (None, Some(mutation)) => mutation.is_of_maintenance(),
             (None, None) => seed % MAINTENANCE_EVERY == 2,
         }
     }
 
-    /// Returns this plan with maintenance and history, unless it has no catalog or no operator, or
-    /// begins at the first level.
-    pub fn with_maintenance(self) -> Self {
-        if self.wasm || self.has_initial_members || self.release_rate > 0 {
+    /// Returns this plan with maintenance and history if its seed has them, and if it allows that.
+    pub fn with_maintenance(self, seed: u64, variant: Variant) -> Self {
+        if !Self::wants_maintenance(seed, variant) || !self.has_whole_catalog() {
             return self;
         }
         // Fewer clients of `kv` make up for the time that the longer end takes.
         Self { has_maintenance: true, writers: 2, clients: 2, ..self }
+    }
+
+    /// Returns whether the run has the catalog, an operator, and the newest level from the start.
+    pub fn has_whole_catalog(&self) -> bool {
+        !self.wasm && !self.has_initial_members && self.release_rate == 0
     }
 
     /// Creates the plan of a cluster that gets this many observers and has no random faults.

@@ -28,6 +28,8 @@ pub enum Scenario {
     Moves,
     /// Frontends with `initial_members` found a cluster, lose disks, come and go.
     InitialMembers,
+    /// Many writers append to one table, and the catalog merges their appends.
+    Crowd,
     /// Workers and engines delete files, while tags are made and moments are read and restored.
     Maintenance,
 }
@@ -47,6 +49,7 @@ impl Scenario {
             Self::ChainedObservers => {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
+            Self::Crowd => &super::crowd::EVENTS,
             Self::InitialMembers => &[
                 "initial members: foundings given up",
                 "initial members: founders alone on an empty disk",
@@ -96,7 +99,7 @@ impl Scenario {
         match self {
             Self::ModuleChanges => swaps(plan),
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
-            Self::HangingDisk | Self::Maintenance => plan,
+            Self::HangingDisk | Self::Crowd | Self::Maintenance => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::Moves => Plan { moves: true, ..changes(plan) },

@@ -1,4 +1,5 @@
-//! The files that writers make for their snapshots in seeds with maintenance, and their ages.
+//! The files that writers make for their snapshots in seeds with maintenance or a crowd, and
+//! their ages.
 //!
 //! The catalog relies on `maintenance.longest-write`, but no writer can call back a request that a
 //! cut link holds. So the store dates files as if each write took just that long: a file does not
@@ -10,35 +11,38 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate::documents::{DocumentStore, Location};
+use quorate_avro::lists::{self, Entry};
 use quorate_lake::{Listed, Place};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use super::crowd::Role;
 use super::maintenance::LONGEST_WRITE_MS;
 use super::writer::Writer;
 
 /// Time between the files of a snapshot and its commit, in milliseconds.
 const WRITING_MS: RangeInclusive<u64> = 0..=200;
+/// The same for the writers of a crowd, who are to meet.
+const CROWD_WRITING_MS: RangeInclusive<u64> = 0..=10;
+/// The maximum number of rows in a data file.
+const FILE_ROWS_MAX: i64 = 5;
 /// The content of all data files.
 const ROWS: &[u8] = b"rows";
 /// The mark between the blocks of Avro files.
-const SYNC: &[u8] = b"a mark of 16 byt";
-/// The schemas of manifest lists and manifests, with the fields that lead to files.
-const LIST_SCHEMA: &str = r#"{"type":"record","name":"manifest_file","fields":[
-    {"name":"manifest_path","type":"string","field-id":500},
-    {"name":"manifest_length","type":"long","field-id":501}]}"#;
+const SYNC: &[u8; 16] = b"a mark of 16 byt";
+/// The schema of manifests, with the fields that the catalog and the workers read.
 const MANIFEST_SCHEMA: &str = r#"{"type":"record","name":"manifest_entry","fields":[
     {"name":"status","type":"int","field-id":0},
     {"name":"data_file","field-id":2,"type":{"type":"record","name":"r2","fields":[
-        {"name":"file_path","type":"string","field-id":100}]}}]}"#;
+        {"name":"file_path","type":"string","field-id":100},
+        {"name":"record_count","type":"long","field-id":103}]}}]}"#;
 /// The status of a file that its snapshot has added.
 const ADDED: usize = 1;
 
-/// A manifest, and the one data file that it names.
+/// The entry of a manifest in a list, and the one data file that the manifest names.
 #[derive(Clone)]
 struct Part {
-    manifest: String,
-    bytes: usize,
+    entry: Entry,
     data: String,
 }
 
@@ -59,7 +63,8 @@ impl Written {
     /// Returns the manifest list, the manifests and the data files of a snapshot.
     pub fn files(&self, snapshot: i64) -> impl Iterator<Item = &str> {
         self.snapshots.get(&snapshot).into_iter().flat_map(|(list, parts)| {
-            let parts = parts.iter().flat_map(|part| [part.manifest.as_str(), part.data.as_str()]);
+            let parts =
+                parts.iter().flat_map(|part| [part.entry.path.as_str(), part.data.as_str()]);
             std::iter::once(list.as_str()).chain(parts)
         })
     }
@@ -68,6 +73,29 @@ impl Written {
     pub fn decide(&mut self, snapshot: i64) {
         let files: Vec<_> = self.files(snapshot).map(str::to_owned).collect();
         self.decided.extend(files);
+    }
+
+    /// Records the place that a commit has given to a snapshot. Returns the entries that its list
+    /// must have, and whether the catalog has made that list.
+    pub fn place(&mut self, id: i64, snapshot: &Value) -> (Vec<Entry>, bool) {
+        // A list that the catalog has replaced is garbage from now on.
+        self.decide(id);
+        let (sent, mut parts) = self.snapshots[&id].clone();
+        let list = snapshot["manifest-list"].as_str().unwrap_or_default();
+        if snapshot["summary"]["operation"] == "append" {
+            parts.retain(|part| part.entry.snapshot == Some(id));
+            parts.iter_mut().for_each(|part| number(&mut part.entry, snapshot));
+            parts.extend(self.inherited(snapshot));
+        }
+        let entries = parts.iter().map(|part| part.entry.clone()).collect();
+        self.snapshots.insert(id, (list.to_owned(), parts));
+        (entries, list != sent)
+    }
+
+    /// Returns the parts of the parent of a snapshot.
+    fn inherited(&self, snapshot: &Value) -> Vec<Part> {
+        let parent = snapshot["parent-snapshot-id"].as_i64();
+        parent.map_or_else(Vec::new, |parent| self.snapshots[&parent].1.clone())
     }
 
     /// Records that a metadata file was committed.
@@ -98,9 +126,7 @@ impl Writer {
         let snapshot = &mut change["updates"][0]["snapshot"];
         let id = snapshot["snapshot-id"].as_i64().expect("a snapshot has an id");
         let folder = metadata["location"].as_str().expect("a table has a location");
-        let mut parts = snapshot["parent-snapshot-id"].as_i64().map_or_else(Vec::new, |parent| {
-            self.oracle.lock().model.tables.moments.written.snapshots[&parent].1.clone()
-        });
+        let mut parts = self.oracle.lock().model.tables.moments.written.inherited(snapshot);
         let before = parts.len();
         match operation {
             "replace" => parts.clear(),
@@ -108,23 +134,29 @@ impl Writer {
             _ => {}
         }
         let kept = parts.len();
-        if operation != "delete" {
-            let data = format!("{folder}/data/{id}.parquet");
-            let manifest = format!("{folder}/metadata/{id}-m.avro");
-            let content = avro(MANIFEST_SCHEMA, &[[long(ADDED), text(&data)].concat()]);
-            let bytes = content.len();
-            self.put(&data, ROWS.to_vec());
-            self.put(&manifest, content);
-            parts.push(Part { manifest, bytes, data });
+        let rows = if operation == "delete" { 0 } else { 1 + id % FILE_ROWS_MAX };
+        let format = if metadata["format-version"] == 3 { 3 } else { 2 };
+        if format == 3 {
+            snapshot["first-row-id"] = json!(metadata["next-row-id"].as_i64().unwrap_or_default());
+            snapshot["added-rows"] = json!(rows);
+        }
+        if rows > 0 {
+            let mut part = self.write_part(folder, id, rows);
+            number(&mut part.entry, snapshot);
+            parts.push(part);
         }
         let list = format!("{folder}/metadata/snap-{id}.avro");
-        let entry = |part: &Part| [text(&part.manifest), long(part.bytes)].concat();
-        self.put(&list, avro(LIST_SCHEMA, &parts.iter().map(entry).collect::<Vec<_>>()));
+        let mut writer = lists::Writer::new(format, *SYNC);
+        parts.iter().for_each(|part| writer.add(&part.entry).expect("the entry is whole"));
+        self.put(&list, writer.list(&[]).expect("a list can be written to memory"));
         snapshot["manifest-list"] = json!(list);
         snapshot["summary"] = json!({
             "operation": operation,
+            "added-records": rows.to_string(),
             "added-data-files": (parts.len() - kept).to_string(),
+            "added-files-size": ((parts.len() - kept) * ROWS.len()).to_string(),
             "deleted-data-files": (before - kept).to_string(),
+            "total-records": rows_in(parts.iter().map(|part| &part.entry)).to_string(),
             "total-data-files": parts.len().to_string(),
             "total-files-size": (parts.len() * ROWS.len()).to_string(),
         });
@@ -132,7 +164,30 @@ impl Writer {
         let same = json!({ "type": "assert-table-uuid", "uuid": metadata["table-uuid"] });
         change["requirements"].as_array_mut().expect("a commit has requirements").push(same);
         self.oracle.lock().model.tables.moments.written.snapshots.insert(id, (list, parts));
-        sleep(Duration::from_millis(dice.within(&WRITING_MS))).await;
+        let takes_ms = if self.role == Role::Single { WRITING_MS } else { CROWD_WRITING_MS };
+        sleep(Duration::from_millis(dice.within(&takes_ms))).await;
+    }
+
+    /// Writes the data file of a snapshot, and its manifest.
+    fn write_part(&self, folder: &str, id: i64, rows: i64) -> Part {
+        let data = format!("{folder}/data/{id}.parquet");
+        let path = format!("{folder}/metadata/{id}-m.avro");
+        let count = usize::try_from(rows).expect("the number is small");
+        let content = avro(MANIFEST_SCHEMA, &[long(ADDED), text(&data), long(count)].concat());
+        let bytes = i64::try_from(content.len()).ok();
+        self.put(&data, ROWS.to_vec());
+        self.put(&path, content);
+        let entry = Entry {
+            path,
+            bytes,
+            spec: Some(0),
+            content: Some(0),
+            snapshot: Some(id),
+            files: [1, 0, 0].map(Some),
+            rows: [rows, 0, 0].map(Some),
+            ..Entry::default()
+        };
+        Part { entry, data }
     }
 
     fn put(&self, file: &str, content: Vec<u8>) {
@@ -168,15 +223,23 @@ pub(super) fn location(url: &str) -> Location {
     Location::parse(url).expect("the URL is valid")
 }
 
-/// Returns an Avro file with these records in one block.
-fn avro(schema: &str, records: &[Vec<u8>]) -> Vec<u8> {
+/// Returns the number of rows in these manifests.
+pub(super) fn rows_in<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> i64 {
+    entries.into_iter().filter_map(|entry| entry.rows[0]).sum()
+}
+
+/// Gives the one new manifest of a snapshot its sequence number and its row ids.
+fn number(entry: &mut Entry, snapshot: &Value) {
+    entry.sequence = snapshot["sequence-number"].as_i64();
+    entry.min_sequence = entry.sequence;
+    entry.first_row_id = snapshot["first-row-id"].as_i64();
+}
+
+/// Returns an Avro file with one record.
+fn avro(schema: &str, record: &[u8]) -> Vec<u8> {
     let header = [long(1), text("avro.schema"), text(schema), long(0)].concat();
-    let mut file = [&b"Obj\x01"[..], &header[..], SYNC].concat();
-    if !records.is_empty() {
-        let block = records.concat();
-        file.extend([long(records.len()), long(block.len()), block, SYNC.to_vec()].concat());
-    }
-    file
+    let block = [long(1), long(record.len()), record.to_vec()].concat();
+    [&b"Obj\x01"[..], &header[..], &SYNC[..], &block[..], &SYNC[..]].concat()
 }
 
 /// Encodes a number as Avro's `int` or `long`.

@@ -5,13 +5,14 @@
 //! tells which files must exist.
 
 mod moments;
+mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use catalog::iceberg::command::{Action, Named, Swap, Target};
-use catalog::iceberg::digest::digest;
 use catalog::iceberg::maintenance::model::Step;
+use catalog::iceberg::metadata::outline::has_digest;
 use quorate::documents::{Location, MemoryDocuments};
 use quorate::types::Lsn;
 use quorate_wire::Codec;
@@ -21,6 +22,7 @@ use super::context::Context;
 use super::history::History;
 use super::writer::{MANIFEST_LIST, Outcome, manifest_list};
 use moments::Moments;
+use rows::Numbers;
 
 /// All tables of one state, by the locations of their metadata files.
 pub(super) type Listing = BTreeMap<String, Listed>;
@@ -79,6 +81,10 @@ pub(super) struct Tables {
     listings: BTreeMap<Lsn, Listing>,
     /// The ids of all snapshots that were committed.
     committed: BTreeSet<i64>,
+    /// The numbers that the snapshots of each table have taken, by its UUID.
+    numbers: BTreeMap<String, Numbers>,
+    /// The events of merged appends, for the report.
+    events: Vec<&'static str>,
     pub moments: Moments,
 }
 
@@ -141,9 +147,10 @@ impl Tables {
         let Swap { target, metadata, uuid, location: folder, summary } = swap;
         let (location, mut stored) = (parse(&metadata.location)?, self.stored.all());
         let content = stored.remove(&location).unwrap_or_default();
-        if digest(&content) != metadata.digest {
+        if !has_digest(&content, &metadata.digest) {
             return Err(format!("the file {location} was committed, but is missing or another"));
         }
+        self.check_rows(&uuid, &summary, &content, &stored)?;
         self.files.insert(location, content);
         let written = &mut self.moments.written;
         written.decide_document(&metadata.location);
@@ -250,6 +257,7 @@ impl Tables {
                 return Err(format!("{commit:?}, but the log has it: {is_there}"));
             }
         }
+        self.events.iter().for_each(|event| context.count(event));
         let none = Listing::new();
         for (lsn, seen) in &history.listings {
             context.count("lists of tables read");
@@ -272,7 +280,7 @@ impl Tables {
         let live = live.map(|(uuid, table)| (uuid.clone(), content(table)));
         let live: BTreeMap<_, _> = live.collect();
         match served == live {
-            true => Ok(()),
+            true => answers.iter().try_for_each(|answer| self.check_readable(answer)),
             false => Err(format!("serves the tables {served:?} instead of {live:?}")),
         }
     }

@@ -112,9 +112,7 @@ impl World {
         } else if Plan::wants_initial_members(seed, mutation) {
             plan = plan.with_initial_members();
         }
-        if Plan::wants_maintenance(seed, variant) {
-            plan = plan.with_maintenance();
-        }
+        let plan = plan.with_maintenance(seed, variant).with_crowd(seed, variant);
         context.say(&format!("seed {seed}: {plan:?}"));
         Self::new(Arc::clone(&context), plan).live();
         (context.counts(), context.violation())
@@ -224,6 +222,7 @@ impl World {
             self.begin_maintenance();
         }
         self.let_clients_in();
+        self.let_crowd_in();
     }
 
     /// Runs one step. Returns false after a violation.

@@ -20,6 +20,7 @@ use tokio::time::{sleep, timeout};
 
 use super::clients::{PATIENCE, QUERY_TIMEOUT_S, ReachableFrontends};
 use super::context::Context;
+use super::crowd::{Crowd, Role};
 use super::frontend::{Connection, Running};
 use super::history::History;
 use super::maintenance::LONGEST_WRITE_MS;
@@ -36,7 +37,7 @@ const THINK_MS: RangeInclusive<u64> = 10..=500;
 const REPEAT_MS: RangeInclusive<u64> = 10..=1_000;
 /// Number of attempts after which a writer gives up.
 const ATTEMPTS: RangeInclusive<u64> = 1..=8;
-/// The operations of snapshots in seeds with maintenance. Most of them free files.
+/// The operations of snapshots in seeds where they have files. Most of them free files.
 const OPERATIONS: [&str; 5] = ["append", "append", "overwrite", "overwrite", "delete"];
 /// Number of columns of `quorate.warehouse_tables`.
 const LISTED_COLUMNS: usize = 6;
@@ -48,7 +49,7 @@ const NAMESPACES: &str = "/v1/lake/namespaces";
 const ALL_TABLES: &str = "/v1/lake/namespaces/shop/tables";
 const RENAME: &str = "/v1/lake/tables/rename";
 const TRANSACTION: &str = "/v1/lake/transactions/commit";
-/// The content of manifest lists in seeds without maintenance: an Avro file without records.
+/// The content of manifest lists in the other seeds: an Avro file without records.
 pub(super) const MANIFEST_LIST: &[u8] = b"Obj\x01\x02\x16avro.schema\
     \x50{\"type\":\"record\",\"name\":\"m\",\"fields\":[]}\x00a mark of 16 byt";
 
@@ -80,8 +81,11 @@ pub(super) struct Writer {
     /// Set when the writer must end.
     pub stop: Arc<AtomicBool>,
     pub oracle: Arc<Mutex<Oracle>>,
-    /// True if the catalog has maintenance and history. Then snapshots have files.
+    /// True if the catalog has maintenance and history.
     pub has_maintenance: bool,
+    /// The crowd of the seed, whether or not this client belongs to it.
+    pub crowd: Option<Crowd>,
+    pub role: Role,
 }
 
 impl Writer {
@@ -93,7 +97,7 @@ impl Writer {
             let number = dice.below(TABLES);
             let other = name((number + dice.within(&(1..=TABLES - 1))) % TABLES);
             let one = name(number);
-            let operation = if self.has_maintenance { *dice.pick(&OPERATIONS) } else { "append" };
+            let operation = if self.has_files() { *dice.pick(&OPERATIONS) } else { "append" };
             match dice.below(20) {
                 0..=8 => _ = self.commit(&[one], operation).await,
                 9..=12 => _ = self.commit(&[one, other], operation).await,
@@ -107,6 +111,11 @@ impl Writer {
 
     pub fn is_stopped(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether snapshots have manifests and data files.
+    fn has_files(&self) -> bool {
+        self.has_maintenance || self.crowd.is_some()
     }
 
     /// Returns whether a request that began at this time takes longer than the catalog allows for.
@@ -135,7 +144,7 @@ impl Writer {
             let snapshot = i64::try_from(self.context.moment() + 1).expect("the number is small");
             let mut change = append(&table["metadata"], snapshot, self.context.wall_ms());
             // Engines write these files themselves, before the commit.
-            if self.has_maintenance {
+            if self.has_files() {
                 self.write_files(&mut change, &table["metadata"], operation).await;
             } else {
                 let list = Location::parse(&manifest_list(snapshot)).expect("the URL is valid");
@@ -212,7 +221,11 @@ impl Writer {
         self.change("POST", NAMESPACES, &json!({ "namespace": ["shop"] })).await;
         let column = json!({ "id": 1, "name": "id", "type": "long", "required": true });
         let schema = json!({ "type": "struct", "fields": [column] });
-        self.change("POST", ALL_TABLES, &json!({ "name": name, "schema": schema })).await;
+        let mut table = json!({ "name": name, "schema": schema });
+        if let Some(crowd) = self.crowd {
+            table["properties"] = crowd.properties();
+        }
+        self.change("POST", ALL_TABLES, &table).await;
     }
 
     /// Sends a change until its outcome is known, or until the writer gives up or must end.
@@ -220,11 +233,23 @@ impl Writer {
         let dice = &self.context.dice;
         let digits = format!("{:016x}{:016x}", dice.next(), dice.next());
         let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
-        let (key, body) = (parts.join("-"), body.to_string());
+        let (key, text) = (parts.join("-"), body.to_string());
+        let key = (self.role != Role::Keyless).then_some(key.as_str());
         let (mut outcome, began_ms) = (Outcome::Refused, self.context.now_ms());
+        let mut has_succeeded = false;
         for _ in 0..dice.within(&ATTEMPTS) {
-            match self.send(method, path, Some(&key), &body).await {
-                Some((200 | 204, _)) => return Outcome::Done,
+            match self.send(method, path, key, &text).await {
+                Some((200 | 204, _)) if self.loses_answer(body) => {
+                    (outcome, has_succeeded) = (Outcome::Unknown, true);
+                }
+                Some((200 | 204, _)) => {
+                    if has_succeeded {
+                        self.count_repetition();
+                    }
+                    return Outcome::Done;
+                }
+                // Without a key, a refusal says nothing about earlier attempts.
+                Some((404 | 409, _)) if key.is_none() => return outcome,
                 // The metadata file in the answer to an earlier attempt may be garbage by now.
                 Some((404, _)) if self.is_overdue(began_ms) => return Outcome::Unknown,
                 Some((404 | 409, _)) => return Outcome::Refused,
@@ -395,6 +420,8 @@ impl World {
             stop: Arc::clone(&self.stop_clients),
             oracle: Arc::clone(&self.oracle),
             has_maintenance: self.plan.has_maintenance,
+            crowd: self.plan.crowd,
+            role: Role::Single,
         }
     }
 
