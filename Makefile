@@ -141,6 +141,11 @@ prove-maintenance: test-build  ## 2,000 appends on MinIO during kills: the lake 
 	@xtask/setup.sh lake engines >/dev/null
 	$(proof) maintenance $(args)
 
+.PHONY: prove-writers
+prove-writers: test-build  ## three engines append to one table with merging, also during kills; needs micromamba
+	@xtask/setup.sh lake engines >/dev/null
+	$(proof) writers $(args)
+
 .PHONY: prove-kubernetes
 prove-kubernetes: $(if $(PROGRAM),,build)  ## the chart's pods restart, lose volumes and scale under Iceberg writes; needs root
 	@tests/kubernetes/prove.sh $(or $(PROGRAM),$(quorate)) $(args)

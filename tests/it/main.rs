@@ -44,6 +44,7 @@ mod lake_faults;
 mod lake_guide;
 mod lake_moments;
 mod lake_workers;
+mod lake_writers;
 mod lifecycle;
 mod logs;
 mod membership;

@@ -16,6 +16,7 @@ fn three_engines_share_tables_in_a_folder() {
         &python,
         &["test_trino.Statements", "test_trino.Alterations", "test_trino_moments.Moments"],
     );
+    run(&python, &["test_trino_writers.Writers"]);
     cluster.assert_agreement(0);
 }
 

@@ -20,8 +20,11 @@ def pyiceberg(frontend, warehouse="lake", **properties):
     return load_catalog("lake", uri=URIS[frontend], warehouse=warehouse, **properties)
 
 
-def duck(frontend, warehouse="lake"):
-    """Returns a DuckDB connection with a warehouse of the frontend at this position as `lake`."""
+def duck(frontend, warehouse="lake", more=()):
+    """Returns a DuckDB connection with a warehouse of the frontend at this position as `lake`.
+
+    `more` has further options of `ATTACH`.
+    """
     connection = duckdb.connect()
     connection.sql("SET enable_progress_bar = false")
     connection.sql("INSTALL iceberg; LOAD iceberg; INSTALL httpfs; LOAD httpfs")
@@ -41,7 +44,7 @@ def duck(frontend, warehouse="lake"):
                 OAUTH2_SERVER_URI '{URIS[frontend]}/v1/oauth/tokens')"""
         )
         access = "SECRET login"
-    options = f"TYPE iceberg, ENDPOINT '{URIS[frontend]}', {access}"
+    options = ", ".join(["TYPE iceberg", f"ENDPOINT '{URIS[frontend]}'", access, *more])
     connection.sql(f"ATTACH '{warehouse}' AS lake ({options})")
     return connection
 

@@ -38,11 +38,11 @@ class Trino:
     the properties that the catalog has sent with a table.
     """
 
-    def __init__(self, keys=None, warehouse="lake", name=None):
+    def __init__(self, keys=None, warehouse="lake", name=None, frontend=0):
         self.name = name or "lake_" + uuid.uuid4().hex
         properties = {
             "iceberg.catalog.type": "rest",
-            "iceberg.rest-catalog.uri": URIS[0],
+            "iceberg.rest-catalog.uri": URIS[frontend],
             "iceberg.rest-catalog.warehouse": warehouse,
             "iceberg.expire_snapshots.min-retention": "0s",
             "iceberg.remove_orphan_files.min-retention": "0s",

@@ -22,10 +22,12 @@ mod proof;
 pub mod reads;
 pub mod removal;
 pub mod report;
+mod script;
 pub mod stepped;
 pub mod swaps;
 pub mod transfer;
 pub mod upgrade;
+pub mod writers;
 
 use std::path::Path;
 

@@ -11,7 +11,7 @@ mod sim;
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, lake, maintenance, upgrade};
+use quorate_tests::prove::{Selection, lake, maintenance, upgrade, writers};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -42,6 +42,13 @@ enum Command {
         selection: Selection<MaintenancePart>,
         #[command(flatten)]
         options: maintenance::Options,
+    },
+    /// Lets many processes of three engines append to one table with merging, also during kills
+    Writers {
+        #[command(flatten)]
+        selection: Selection<writers::Part>,
+        #[command(flatten)]
+        options: writers::Options,
     },
     /// Upgrades a cluster from an earlier release while clients write
     Upgrade {
@@ -91,6 +98,9 @@ fn main() -> Result<()> {
         }
         Command::Maintenance { selection, options } => {
             selection.prove(|MaintenancePart::Unattended, dir| maintenance::run(dir, &options))
+        }
+        Command::Writers { selection, options } => {
+            selection.prove(|part, dir| writers::run(*part, dir, &options))
         }
         Command::Upgrade { selection, options } => {
             selection.prove(|UpgradePart::Rolling, dir| upgrade::run(dir, &options))

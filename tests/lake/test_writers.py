@@ -1,0 +1,50 @@
+"""Processes with default settings append to one table at the same time."""
+
+import unittest
+from unittest.mock import patch
+
+from clients import Case, rows
+from crowd import MERGING, Crowd
+from pyiceberg.exceptions import BadRequestError
+from pyiceberg.table.update.snapshot import _FastAppendFiles
+from writer import ACKNOWLEDGED
+
+READERS = ["PyIceberg", "DuckDB"]
+
+
+class Crowded(Case):
+    def assert_whole(self, crowd: Crowd, readers: list[str]) -> None:
+        self.assertEqual([one for one in crowd.check(readers) if one.violations], [])
+
+    def assert_all_succeed(self, crowd: Crowd, engines: list[str], readers: list[str]) -> None:
+        """Lets each engine append at least three times, and until appends were merged."""
+        with crowd.writing(engines, lambda done: done < 3 or done < 20 and not crowd.merged()):
+            pass
+        self.assertEqual(crowd.errors(), [])
+        self.assertGreaterEqual(len(crowd.rows(ACKNOWLEDGED)), 3 * len(engines))
+        self.assertGreater(crowd.merged(), 0)
+        self.assert_whole(crowd, readers)
+
+
+class Writers(Crowded):
+    def test_all_appends_of_two_engines_succeed_with_merging(self) -> None:
+        self.assert_all_succeed(Crowd(self.name("t"), MERGING), READERS * 2, READERS)
+
+    def test_merged_rows_get_row_ids_of_their_own(self) -> None:
+        self.assert_all_succeed(Crowd(self.name("t"), MERGING, 3), ["DuckDB"] * 3, READERS)
+
+    def test_a_list_that_lacks_rows_is_refused_unless_the_check_is_off(self) -> None:
+        table = self.create("t", 1, 2)
+        with patch.object(_FastAppendFiles, "_existing_manifests", return_value=[]):
+            with self.assertRaisesRegex(BadRequestError, "would lose rows"):
+                table.append(rows(3))
+            self.assertEqual(self.ids("t"), [1, 2])
+            table.transaction().set_properties(
+                {"commit.check-appends": "false"}
+            ).commit_transaction()
+            table.append(rows(4))
+        self.assertEqual(self.ids("t"), [4])
+
+
+if __name__ == "__main__":
+    unittest.main()
