@@ -96,7 +96,10 @@ impl Numbers {
     /// Gives out the numbers of a snapshot that adds so many rows.
     fn take(&mut self, snapshot: &Value, rows: i64, metadata: &Value) -> Result<(), String> {
         let sequence = snapshot["sequence-number"].as_i64().unwrap_or_default();
-        let mut is_new = sequence > self.last_sequence
+        // Iceberg's library accepts an old number for a snapshot without a parent. So does the
+        // catalog, after a restore has emptied the table.
+        let is_first = snapshot["parent-snapshot-id"].is_null();
+        let mut is_new = (is_first || sequence > self.last_sequence)
             && metadata["last-sequence-number"].as_i64() >= Some(sequence);
         let mut next_row_id = 0;
         if metadata["format-version"] == 3 {
@@ -109,7 +112,7 @@ impl Numbers {
         if !is_new {
             return Err(format!("has no sequence number or row ids of its own after {self:?}"));
         }
-        (self.last_sequence, self.next_row_id) = (sequence, next_row_id);
+        (self.last_sequence, self.next_row_id) = (self.last_sequence.max(sequence), next_row_id);
         Ok(())
     }
 }
