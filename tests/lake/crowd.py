@@ -19,6 +19,9 @@ from trino import Trino
 from writer import ACKNOWLEDGED, REFUSED, UNKNOWN
 
 MERGING = {"commit.merge-appends": "true"}
+# From 100 manifests on, each append of Trino folds them. Such an append is never merged, and may
+# lose each race against writers whose appends are.
+MERGING_FOR_TRINO = MERGING | {"commit.manifest-merge.enabled": "false"}
 # The number of snapshots of a table that each engine reads. The files of all are read directly.
 SAMPLES = 4
 

@@ -2,7 +2,7 @@
 
 import unittest
 
-from crowd import MERGING, Crowd
+from crowd import MERGING_FOR_TRINO, Crowd
 from test_writers import Crowded
 from writer import UNKNOWN
 
@@ -13,7 +13,8 @@ APPENDS_MAX = 15
 
 class Writers(Crowded):
     def test_all_appends_of_trino_and_two_other_engines_succeed_with_merging(self) -> None:
-        self.assert_all_succeed(Crowd(self.name("t"), MERGING), ["Trino"] * 2 + ENGINES, ENGINES)
+        crowd = Crowd(self.name("t"), MERGING_FOR_TRINO)
+        self.assert_all_succeed(crowd, ["Trino"] * 2 + ENGINES, ENGINES)
 
     def test_appends_that_would_lose_rows_are_refused(self) -> None:
         # When Iceberg's Java library 1.4.2 repeats an append that has folded manifests, its new

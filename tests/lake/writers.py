@@ -8,7 +8,7 @@ import sys
 from collections import Counter
 from threading import Event
 
-from crowd import MERGING, Crowd, Finding
+from crowd import MERGING, MERGING_FOR_TRINO, Crowd, Finding
 from tools import becomes_true
 from writer import ACKNOWLEDGED
 
@@ -22,10 +22,11 @@ FORMATS = {
 # DuckDB 1.5.5 deletes the data files of a commit that gets no answer. If the commit has taken
 # effect, the table cannot be read any more. This option prevents that.
 KEEP_FILES = "REMOVE_FILES_ON_DELETE false"
-# The number of appends that each engine must get through before a kill, and after the last one.
+# The number of appends that an engine must get through for each of its writers, before a kill and
+# after the last one.
 PROGRESS = 2
 # The pause before each append during kills. It keeps the table small enough to read it often.
-PAUSE_SECONDS = 0.3
+PAUSE_SECONDS = 0.5
 
 
 def report(title: str, crowd: Crowd, failures: int, readers: list[str]) -> None:
@@ -48,13 +49,13 @@ def alone(engine: str, processes: int) -> None:
 def together(format: int, kills: int) -> None:
     """Appends may fail during kills, but each engine must go on after each."""
     engines, readers = FORMATS[format]
-    crowd, ended = Crowd(f"proof.format{format}", MERGING, format), Event()
+    crowd, ended = Crowd(f"proof.format{format}", MERGING_FOR_TRINO, format), Event()
 
     def acknowledged() -> Counter:
         return Counter(crowd.answers[id].engine for id in crowd.rows(ACKNOWLEDGED))
 
     def stalls() -> bool:
-        goal = acknowledged() + Counter(dict.fromkeys(engines, PROGRESS))
+        goal = acknowledged() + Counter(engines * PROGRESS)
         return not becomes_true(lambda: acknowledged() >= goal)
 
     with crowd.writing(engines, lambda _: not ended.wait(PAUSE_SECONDS), KEEP_FILES):
