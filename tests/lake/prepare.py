@@ -1,8 +1,7 @@
 """Writes Parquet files with one row each, and an Iceberg manifest for each file.
 
 Usage: prepare.py FOLDER COUNT. The column `id` contains the numbers from 0 on. The output has a
-line for each manifest, with its URL and its length. The first line is the path of an uncompressed
-manifest list, whose header is valid for every table with this column.
+line for each manifest, with its URL and its length.
 """
 
 import sys
@@ -17,7 +16,6 @@ from pyiceberg.manifest import (
     FileFormat,
     ManifestEntry,
     write_manifest,
-    write_manifest_list,
 )
 from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
 from pyiceberg.schema import Schema
@@ -50,11 +48,5 @@ for id in range(count):
         writer.add(ManifestEntry.from_args(data_file=data))
     manifests.append(writer.to_manifest_file())
 
-template = folder / "list.avro"
-with write_manifest_list(
-    2, io.new_output(template.as_uri()), None, None, 1, UNCOMPRESSED
-) as writer:
-    writer.add_manifests([])
-print(template)
 for manifest in manifests:
     print(manifest.manifest_path, manifest.manifest_length)

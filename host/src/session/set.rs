@@ -151,7 +151,8 @@ impl Session {
             let module = module.to_ascii_lowercase();
             draft.store("module", module.as_str().into());
             let context = StatementContext { module: Some(module), ..self.context(running) };
-            let checked = self.sessions.backend().execute(context, Statement::CheckChoice);
+            let backend = self.sessions.backend();
+            let checked = backend.execute(context, Statement::CheckChoice);
             lsn = running.wait(Effect::None, checked).await?.lsn;
         }
         if !draft.globals.is_empty() {

@@ -11,6 +11,10 @@ fn paths(file: &[u8]) -> anyhow::Result<Vec<[Option<Datum>; 2]>> {
     Ok(found)
 }
 
+/// The lengths of the mark after each block, and of the checksum of a block with Snappy.
+const SYNC_BYTES: usize = 16;
+const SNAPPY_CHECKSUM_BYTES: usize = 4;
+
 #[test]
 fn fields_are_found_by_their_ids_and_not_by_their_names() {
     let entries = [(1, "s3://b/ä".to_owned()), (2, String::new())];

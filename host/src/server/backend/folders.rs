@@ -43,7 +43,7 @@ async fn folders(health: &Health) -> Result<Vec<String>, Failure> {
     }
     let deadline = Instant::now() + READ_TIMEOUT;
     let context = StatementContext::without_session(deadline);
-    let state = Snapshot::of_module(view, &context, deadline.into_std());
+    let state = Snapshot::of_module(view, None, &context, deadline.into_std());
     blocking(health.cluster(), move || {
         let Some(relation) = state.find(&RelationName::new(HOST_DATABASE, RELATION))? else {
             return Ok(Vec::new());

@@ -79,7 +79,7 @@ impl Services {
             Place::Empty(columns) => return Ok(self.here(rows(columns, Vec::new()))),
             _ => self.barrier.wait(&context).await?,
         }
-        let snapshot = Snapshot::take(&self.health, &context, "").await?;
+        let snapshot = Snapshot::take(&self.health, &self.evaluator, &context, "").await?;
         let (limits, cancel) = (self.limits(&context), context.cancel.clone());
         let new = move || Schema::new(snapshot, &limits, cancel);
         let schema = blocking(&self.cluster, new).await?;

@@ -44,7 +44,8 @@ const STORED: [(&str, ReadRelation); 5] = [
 /// One consistent view of the state for one query.
 pub struct Snapshot {
     view: MachineView,
-    evaluator: Arc<Evaluator>,
+    /// Limits the calls of modules beside the default one. The host's own reads have none.
+    evaluator: Option<Arc<Evaluator>>,
     caller: Caller,
     /// The module that the client has chosen.
     module: Option<String>,
@@ -116,19 +117,19 @@ impl Snapshot {
             let rows = Ok(rows.await?);
             host.push(HostRelation { name: RelationName::new(schema, name), rows });
         }
-        Ok(Self { host, ..Self::of_module(view, evaluator, context, deadline) })
+        Ok(Self { host, ..Self::of_module(view, Some(evaluator), context, deadline) })
     }
 
     /// Creates a snapshot of a view with the relations of the modules only.
     pub fn of_module(
         view: MachineView,
-        evaluator: &Arc<Evaluator>,
+        evaluator: Option<&Arc<Evaluator>>,
         context: &StatementContext,
         deadline: Instant,
     ) -> Self {
         Self {
             view,
-            evaluator: Arc::clone(evaluator),
+            evaluator: evaluator.cloned(),
             caller: context.caller.clone(),
             module: context.module.clone(),
             deadline,
@@ -157,12 +158,12 @@ impl Snapshot {
         work: impl FnOnce(ReadCall) -> Result<T, ReadError>,
     ) -> Result<T, Failure> {
         let call = self.view.read_call_of(active, self.caller.clone(), self.deadline, &self.cancel);
-        let result = match active.is_beside {
-            true => {
-                let evaluator = self.evaluator.of(&self.view, Some(active))?;
+        let result = match self.evaluator.as_ref().filter(|_| active.is_beside) {
+            Some(evaluator) => {
+                let evaluator = evaluator.of(&self.view, Some(active))?;
                 evaluator.page(self.deadline, &self.cancel, || work(call))
             }
-            false => work(call),
+            None => work(call),
         };
         result.map_err(|error| self.failure(&error))
     }

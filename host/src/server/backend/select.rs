@@ -42,7 +42,7 @@ impl Services {
         let deadline = self.evaluator.system_deadline(context.deadline);
         let limits = query::Limits { deadline, ..self.limits(context) };
         let (lsn, cancel) = (view.lsn().0, context.cancel.clone());
-        let snapshot = Snapshot::of_module(view, &self.evaluator, context, deadline);
+        let snapshot = Snapshot::of_module(view, Some(&self.evaluator), context, deadline);
         let list = move || query::list(listing, &snapshot, &limits, &cancel);
         let rows = blocking(&self.cluster, list).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
