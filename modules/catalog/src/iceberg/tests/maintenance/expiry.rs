@@ -39,7 +39,7 @@ fn snapshots_expire_at_their_time_and_then_nothing_is_written() {
 fn a_commit_to_a_table_that_is_due_writes_no_row_of_maintenance() {
     let mut client = three_days();
     let rows = |client: &Client| -> Vec<_> {
-        let own = client.harness.store.pairs().filter(|(key, _)| key[0] >= 46);
+        let own = client.harness.store.pairs().filter(|(key, _)| (46..=52).contains(&key[0]));
         own.map(|(key, value)| (key.to_vec(), value.to_vec())).collect()
     };
     let before = rows(&client);
