@@ -1,5 +1,6 @@
 //! Iceberg tables, beside other catalogs.
 
+pub mod beside;
 mod long;
 mod many;
 mod site;

@@ -105,6 +105,11 @@ impl Site {
 pub struct Files(Option<Client>);
 
 impl Files {
+    /// Creates a client of a warehouse in a folder.
+    pub fn in_folder() -> Self {
+        Self(None)
+    }
+
     pub async fn read(&mut self, url: &str) -> Result<Bytes> {
         match &mut self.0 {
             Some(client) => send(client, "GET", url, Bytes::new()).await,

@@ -6,6 +6,7 @@
 //! With `--tables`, it measures statements of the catalog instead. With `--lake`, it compares
 //! Iceberg tables with other catalogs, and measures the price of history. With `--secure`, it
 //! measures the price of TLS and accounts. With `--state`, it measures a cluster with a large state.
+//! With `--beside`, it measures the catalog while other modules work beside it.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -59,6 +60,10 @@ pub struct Arguments {
     /// state instead
     #[arg(long)]
     state: bool,
+    /// Compares commits of the catalog alone with those beside other modules instead: one whose
+    /// commands use up their fuel, and one that serves leases
+    #[arg(long)]
+    beside: bool,
     /// Size of the large state in GiB
     #[arg(long, default_value_t = 1.0, requires = "state")]
     gib: f64,
@@ -66,7 +71,7 @@ pub struct Arguments {
 
 #[tokio::main]
 pub async fn run(arguments: Arguments) -> Result<()> {
-    let Arguments { lake, only, secure, state, gib, .. } = arguments;
+    let Arguments { lake, only, secure, state, gib, beside, .. } = arguments;
     let Arguments { clients, peers, seconds, rounds, dir, out, tables, .. } = arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
@@ -81,6 +86,9 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     if lake {
         let options = lake::Options { clients: 64, tables: 1000, snapshots: vec![10, 500], rounds };
         return lake::run(dir.path(), &options, only).await;
+    }
+    if beside {
+        return lake::beside::run(dir.path(), rounds).await;
     }
     if secure {
         return secure::run(dir.path(), &clients, rounds).await;
