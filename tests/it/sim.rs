@@ -66,6 +66,7 @@ fn a_seed_is_one_history() {
         "--seed=32",
         "--seed=1 --scenario=maintenance",
         "--seed=1 --scenario=crowd",
+        "--seed=1 --scenario=beside",
         "--seed=1 --scenario=chained-observers",
     ] {
         let trace = || {
@@ -108,6 +109,11 @@ fn initial_members_form_one_cluster_whatever_disks_they_lose() {
 #[test]
 fn merged_appends_are_there_once_although_answers_are_lost_and_requests_repeated() {
     reach(Scenario::Crowd);
+}
+
+#[test]
+fn leases_and_rules_hold_while_their_versions_change_beside_the_catalog() {
+    reach(Scenario::Beside);
 }
 
 #[test]

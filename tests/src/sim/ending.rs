@@ -229,7 +229,7 @@ impl World {
             Arc::strong_count(&world.clients_run) == 1
                 && (!world.plan.has_changes()
                     || (world.operator_is_done() && world.dropped_are_gone()))
-                && (!world.plan.has_swaps() || world.modules_are_settled())
+                && (!world.plan.installs_modules() || world.modules_are_settled())
                 && world.members().iter().all(has_applied)
         };
         if !self.until_all_is_well("all members have applied all entries", settled) {
@@ -295,6 +295,7 @@ impl World {
             self.context.violate(format!("digests differ at the end: {digests:?}"));
         }
         self.check_modules();
+        self.check_beside();
         self.check_feeds();
         self.history.lock().check(&self.oracle.lock().model, &self.context);
         self.context.say(&format!("the end, at LSN {wrote}"));

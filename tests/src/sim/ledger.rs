@@ -221,7 +221,7 @@ impl Ledger {
     }
 
     /// Checks that the voters that `order.ack_policy` asks for have acknowledged the module.
-    fn check_said(&self, order: &ActivationRequest, voters: &Electorate) -> Result<(), String> {
+    pub fn check_said(&self, order: &ActivationRequest, voters: &Electorate) -> Result<(), String> {
         let none = BTreeMap::new();
         let said = self.said.get(&order.to).unwrap_or(&none);
         let can = |node: &&NodeId| said.get(*node) == Some(&true);

@@ -9,6 +9,7 @@ use quorate::documents::MemoryDocuments;
 use quorate::types::{Action, Batch, Command, Lsn, Outcome, RequestId};
 use quorate_wire::{Codec, Reply};
 
+use super::beside::{Binding, Leases};
 use super::ledger::{Electorate, Ended, Ledger};
 use super::native::CATALOG;
 use super::tables::Tables;
@@ -32,6 +33,10 @@ pub(super) struct Model {
     pub ledger: Ledger,
     /// Iceberg tables.
     pub tables: Tables,
+    /// The module beside the default one.
+    pub leases: Leases,
+    /// The commit rule.
+    pub binding: Binding,
 }
 
 /// The outcome that the model expects of a command.
@@ -95,11 +100,17 @@ impl Model {
             return Ok(before.clone());
         }
         let expected = match command.action {
+            Action::Module { digest, payload } if self.leases.active_at(lsn) == Some(digest) => {
+                let time_us = self.tables.moments.time_us;
+                self.ledger.news.push(self.leases.apply(time_us, &payload, came)?);
+                Expected::Unknown
+            }
             Action::Module { digest, .. } if self.ledger.active_at(lsn) != Some(digest) => {
                 Expected::Changed(lsn)
             }
             Action::Module { payload, .. } => match payload.strip_prefix(CATALOG) {
                 Some(command) => {
+                    self.ledger.news.extend(self.binding.apply(command, came)?);
                     if let Some(Outcome::Applied(_)) = came {
                         self.tables.apply(lsn, command)?;
                     }
@@ -113,6 +124,10 @@ impl Model {
             Action::Host(command) => {
                 if let Some(came) = came {
                     self.ledger.host(lsn, &command, Ended::of(came), voters)?;
+                    if Ended::of(came) == Ended::Done {
+                        self.leases.host(lsn, &command, &mut self.ledger, voters)?;
+                        self.binding.host(&command)?;
+                    }
                 }
                 Expected::Unknown
             }

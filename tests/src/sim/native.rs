@@ -1,6 +1,8 @@
 //! Runs versions of the module `kv` that are compiled into the simulation: the code that ships as
 //! WebAssembly, without the engine. Each version also contains the catalog of Iceberg tables.
 
+pub(super) mod beside;
+
 use std::cell::Cell;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use quorate::wasm::{
     self, CallAccounts, ClientSession, EntryContext, Evaluation, Fault, JobChange, Native,
     NativeStore, Page,
 };
+use quorate_guest::rules::Verdict;
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::testing::{Accounts, EvaluationStore, Given, History, NativeAccounts};
 use quorate_guest::{
@@ -65,22 +68,37 @@ struct Store<'a, 'b> {
     has_refused: Cell<bool>,
     /// The first byte of the keys that scans do not find, because of an injected defect.
     hidden: Option<u8>,
+    /// The context of the call, if it may use commit rules.
+    entry: Option<&'a EntryContext>,
 }
 
 impl<'a, 'b> Store<'a, 'b> {
     fn new(inner: &'a mut NativeStore<'b>, prefix: &'static [u8]) -> Self {
-        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused: Cell::new(false), hidden: None }
+        let has_refused = Cell::new(false);
+        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused, hidden: None, entry: None }
     }
 
     /// Returns the store of the catalog for one request. If that may remove snapshots, a defect
     /// hides rows that tell which of them moments need.
-    fn of_catalog(inner: &'a mut NativeStore<'b>, may_expire: bool) -> Self {
+    fn of_catalog(
+        inner: &'a mut NativeStore<'b>,
+        entry: &'a EntryContext,
+        may_expire: bool,
+    ) -> Self {
         let tables = [
             (Defect::IgnoredHistory, UNDO.prefix(&0_u64)[0]),
             (Defect::IgnoredTags, TAG_ORDER.prefix(&0_u64)[0]),
         ];
         let hidden = tables.into_iter().find(|(defect, _)| may_expire && has_defect(*defect));
-        Self { hidden: hidden.map(|(_, first)| first), ..Self::new(inner, CATALOG) }
+        Self {
+            hidden: hidden.map(|(_, first)| first),
+            entry: Some(entry),
+            ..Self::new(inner, CATALOG)
+        }
+    }
+
+    fn entry(&self) -> &'a EntryContext {
+        self.entry.expect("only requests, commands and jobs of the catalog use rules")
     }
 
     /// Returns a key or a command with the prefix.
@@ -117,6 +135,14 @@ impl ReadStore for Store<'_, '_> {
             .map(|(key, _)| if reverse { key.clone() } else { [&key[..], &[0]].concat() });
         store::Page { pairs, next }
     }
+
+    fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
+        match self.inner.judge(self.entry(), rule, change, settings) {
+            wasm::Verdict::Accepted => Verdict::Accepted,
+            wasm::Verdict::Refused(reason) => Verdict::Refused(reason),
+            wasm::Verdict::Failed(reason) => Verdict::Failed(reason),
+        }
+    }
 }
 
 impl WriteStore for Store<'_, '_> {
@@ -147,6 +173,16 @@ impl WriteStore for Store<'_, '_> {
 
     fn delete_job(&mut self, key: &[u8]) {
         self.inner.change_job(JobChange::Delete(Bytes::copy_from_slice(key)));
+    }
+
+    fn native_retain(&mut self, rule: &str) -> Result<(), String> {
+        let entry = self.entry();
+        self.inner.retain(entry, rule)
+    }
+
+    fn native_release(&mut self, rule: &str) {
+        let entry = self.entry();
+        self.inner.release(entry, rule);
     }
 }
 
@@ -330,12 +366,12 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
                 evaluate::<M>(&store, entry, session, request, documents)
             }
             wasm::Request::Text(text) => {
-                let store = Store::of_catalog(store, text.starts_with("RUN TASK"));
+                let store = Store::of_catalog(store, entry, text.starts_with("RUN TASK"));
                 evaluate::<Catalog>(&store, entry, session, Request::Text(text), documents)
             }
             wasm::Request::Http(packed) => {
                 let http = HttpRequest::unpack(packed).map_err(malformed)?;
-                let store = Store::of_catalog(store, http.method == "POST");
+                let store = Store::of_catalog(store, entry, http.method == "POST");
                 evaluate::<Catalog>(&store, entry, session, Request::Http(&http), documents)
             }
         }
@@ -352,7 +388,9 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         command: &[u8],
     ) -> Result<Reply, Failure> {
         match command.strip_prefix(CATALOG) {
-            Some(command) => apply::<Catalog>(Store::new(store, CATALOG), entry, command),
+            Some(command) => {
+                apply::<Catalog>(Store::of_catalog(store, entry, false), entry, command)
+            }
             None => apply::<M>(Store::new(store, MACHINE), entry, command),
         }
     }
@@ -365,7 +403,7 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         key: &[u8],
         payload: &[u8],
     ) -> Result<(), Failure> {
-        Catalog::run_job(&context(entry), &mut Store::new(store, CATALOG), key, payload)
+        Catalog::run_job(&context(entry), &mut Store::of_catalog(store, entry, false), key, payload)
     }
 
     fn migrate(

@@ -121,6 +121,8 @@ pub(super) struct Plan {
     pub has_maintenance: bool,
     /// The writers that append to one table with merging.
     pub crowd: Option<Crowd>,
+    /// The seed of the clients of leases and rules, if the run has them.
+    pub beside: Option<u64>,
     /// The scenario that has shaped this plan.
     pub scenario: Option<Scenario>,
 }
@@ -196,6 +198,7 @@ impl Plan {
             has_initial_members: false,
             has_maintenance: false,
             crowd: None,
+            beside: None,
             scenario: None,
         }
     }

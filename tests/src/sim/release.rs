@@ -9,7 +9,11 @@ use quorate::types::ModuleDigest;
 use quorate::wasm::{Native, Runtime};
 
 use super::installed::InstalledReleases;
-use super::native::NativeModule;
+use super::native::{NativeModule, beside};
+
+/// The beginning of each file: a component's preamble and its import of commit rules. The host looks
+/// for that import before it lets a version replace one that uses a rule.
+const IMPORT: &[u8] = b"\0asm\x0d\0\x01\0\x0a\x1e\x01\0\x19quorate:rules/rules@0.2.2\x05\0";
 
 /// Returns a runtime that has the module `kv` as native code, and the text that stands for its
 /// file.
@@ -54,10 +58,7 @@ impl Release {
 
     /// Returns the text that stands for the module file.
     pub fn file(self) -> Bytes {
-        match self {
-            Self::First => Bytes::from_static(b"kv, compiled into the simulation"),
-            other => format!("{}, compiled into the simulation", other.name()).into(),
-        }
+        [IMPORT, self.name().as_bytes(), b", compiled into the simulation"].concat().into()
     }
 
     /// Returns the digest of that text, which identifies the version in the log.
@@ -80,6 +81,16 @@ impl Release {
         let with = |runtime: Runtime, release: Self| {
             runtime.with_native(&release.file(), release.native(Arc::clone(installed)))
         };
-        Self::ALL.into_iter().fold(Runtime::without_engine(), with)
+        Self::ALL.into_iter().fold(beside::runtime(), with)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_host_sees_that_each_version_can_run_rules() {
+        assert!(Release::ALL.iter().all(|release| quorate::wasm::imports_rules(&release.file())));
     }
 }

@@ -30,6 +30,8 @@ pub enum Scenario {
     InitialMembers,
     /// Many writers append to one table, and the catalog merges their appends.
     Crowd,
+    /// A second module and a commit rule come, change and go while clients use them.
+    Beside,
     /// Workers and engines delete files, while tags are made and moments are read and restored.
     Maintenance,
 }
@@ -49,6 +51,7 @@ impl Scenario {
             Self::ChainedObservers => {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
+            Self::Beside => &super::beside::EVENTS,
             Self::Crowd => &super::crowd::EVENTS,
             Self::InitialMembers => &[
                 "initial members: foundings given up",
@@ -99,7 +102,7 @@ impl Scenario {
         match self {
             Self::ModuleChanges => swaps(plan),
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
-            Self::HangingDisk | Self::Crowd | Self::Maintenance => plan,
+            Self::HangingDisk | Self::Crowd | Self::Beside | Self::Maintenance => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::Moves => Plan { moves: true, ..changes(plan) },

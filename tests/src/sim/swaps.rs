@@ -8,6 +8,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use bytes::Bytes;
 use quorate::cluster::modules::install;
 use quorate::state_machine::ModuleState;
 use quorate::types::Caller;
@@ -168,11 +169,15 @@ fn ask(world: &mut World, running: &Running, swap: Swap) {
 
 /// Installs a version through a frontend.
 pub(super) fn install(running: &Running, release: Release) -> ResultReceiver {
+    install_file(running, release.file())
+}
+
+/// Installs the file of any module or rule through a frontend.
+pub(super) fn install_file(running: &Running, file: Bytes) -> ResultReceiver {
     let (done, receiver) = oneshot::channel();
     let cluster = running.cluster.clone();
     running.handle().spawn(async move {
         let deadline = Instant::now() + ASK_TIMEOUT;
-        let file = release.file();
         let installed = install::install(&cluster, &Caller::root(), file, None, deadline).await;
         let _ = done.send(installed.map(drop));
     });

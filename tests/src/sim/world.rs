@@ -113,6 +113,7 @@ impl World {
             plan = plan.with_initial_members();
         }
         let plan = plan.with_maintenance(seed, variant).with_crowd(seed, variant);
+        let plan = plan.with_beside(seed, variant);
         context.say(&format!("seed {seed}: {plan:?}"));
         Self::new(Arc::clone(&context), plan).live();
         (context.counts(), context.violation())
@@ -223,6 +224,7 @@ impl World {
         }
         self.let_clients_in();
         self.let_crowd_in();
+        self.begin_beside();
     }
 
     /// Runs one step. Returns false after a violation.

@@ -253,6 +253,8 @@ impl Writer {
                 // The metadata file in the answer to an earlier attempt may be garbage by now.
                 Some((404, _)) if self.is_overdue(began_ms) => return Outcome::Unknown,
                 Some((404 | 409, _)) => return Outcome::Refused,
+                // An earlier attempt may still pass, once the rule is gone.
+                Some((403, answer)) if self.is_refusal_of_rule(&answer) => return outcome,
                 // This attempt has changed nothing, but an earlier one may still do so.
                 Some((503, _)) => {}
                 Some((500, answer)) if answer["error"]["type"] == "CommitStateUnknownException" => {

@@ -97,6 +97,9 @@ impl Oracle {
                 return self.context.violate(what);
             }
         };
+        if let Err(what) = self.model.leases.check_state(view) {
+            self.context.violate(format!("module at LSN {}: host {host} {what}", view.lsn()));
+        }
         let came = std::mem::take(&mut self.model.ledger.news);
         came.into_iter().chain(news).for_each(|what| self.context.count(what));
         if let Some(active) = view.active()
