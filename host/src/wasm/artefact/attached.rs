@@ -1,8 +1,8 @@
 //! Artefacts at the end of the program's own file, so that a first start compiles nothing.
 //!
 //! The loader of the operating system ignores them, and `strip` removes them. They are as
-//! trustworthy as the program. Each is followed by its file name, both lengths and [`MARK`], so they
-//! are read from the end.
+//! trustworthy as the program. Each is followed by its file name, both lengths and [`MARK`], so
+//! they are read from the end.
 
 use std::ffi::OsStr;
 use std::fs::File;
