@@ -359,3 +359,18 @@ fn the_data_directory_of_release_0_2_1_replays_to_its_digests_and_gives_its_answ
     release.catalog = "catalog@0.2.1".to_owned();
     release.assert_answers(&["read", "data", "write"]);
 }
+
+#[test]
+fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answers() {
+    let mut release = Release::with_archive("0.2.2/upgraded.tar.xz");
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    let client = release.frontend.mariadb();
+    assert_eq!(client.ok("SET module = 'kv'; GET beside").column("value"), ["kept"]);
+    client.error("CREATE TABLE third.ruled.refused (id BIGINT)", "needs the property 'owner'");
+    client.ok("ALTER TABLE third.ruled.wide ADD COLUMN d INT");
+    assert_eq!(client.ok("DESC third.ruled.wide").column("Field")[300..], ["a", "b", "c", "d"]);
+    assert_eq!(client.ok("DESC `third@late`.shop.items").column("Field"), ["id"]);
+    release.catalog = "catalog@0.2.2".to_owned();
+    release.assert_answers(&["read", "data", "write"]);
+}
