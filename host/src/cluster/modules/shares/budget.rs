@@ -43,9 +43,10 @@ impl Budget {
         let (now, (then, before)) = (Instant::now(), self.seen);
         self.seen = (now, total);
         let balance = self.balance + earned(self.rate, now.duration_since(then));
-        let balance = balance.min(earned(self.rate, SAVINGS_TIME));
+        // The limit comes last: the work may be that of hours, proposed by other frontends.
         let balance = balance - i128::from(total.wrapping_sub(before));
-        self.balance = balance.max(-earned(self.rate, DEBT_TIME));
+        self.balance =
+            balance.clamp(-earned(self.rate, DEBT_TIME), earned(self.rate, SAVINGS_TIME));
         let lacking = u64::try_from((self.reserved - self.balance) * NANOSECONDS / self.rate);
         lacking.ok().map(|nanoseconds| Duration::from_nanos(nanoseconds).max(PAUSE_MIN))
     }
@@ -84,6 +85,15 @@ mod tests {
         assert_eq!(budget.pause(9250), None);
         assert_eq!(budget.pause(10_500), Some(SECOND));
         assert_eq!(budget.pause(1 << 50), Some(DEBT_TIME));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_within_the_share_is_no_debt_however_long_ago_the_last_look_was() {
+        let mut budget = Budget::new(1000, 0);
+        advance(3600 * SECOND).await;
+        assert_eq!(budget.pause(3_000_000), None);
+        advance(SECOND).await;
+        assert_eq!(budget.pause(3_002_250), Some(SECOND));
     }
 
     #[tokio::test(start_paused = true)]
