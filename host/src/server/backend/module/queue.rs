@@ -47,6 +47,7 @@ pub struct Waiter<S> {
     pub request: Arc<Request>,
     pub deadline: Instant,
     caller: Caller,
+    module: Option<String>,
     database: Option<String>,
     cancel: Cancel,
     state: Mutex<State<S>>,
@@ -85,6 +86,7 @@ impl<S> Queues<S> {
             request: Arc::clone(request),
             deadline: context.deadline,
             caller: context.caller.clone(),
+            module: context.module.clone(),
             database: context.database.clone(),
             cancel: context.cancel.clone(),
             state: Mutex::new(State { is_withdrawn: false, share: None }),
@@ -157,6 +159,7 @@ impl<S> Place<'_, S> {
             let fits =
                 matches!((&*own.request, &*other.request), (Request::Http(_), Request::Http(_)))
                     && (&own.caller, &own.database) == (&other.caller, &other.database)
+                    && own.module == other.module
                     && other.deadline > soon
                     && bytes + size <= COMPANION_BYTES_MAX;
             if fits && other.is_open(&other.state.lock()) {
@@ -220,7 +223,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_http_requests_of_the_same_caller_with_time_left_are_offered() {
+    async fn only_http_requests_of_the_same_caller_and_module_with_time_left_are_offered() {
         let queues = Queues::default();
         let first = enter(&queues, &context(), 0);
         let other_roles = Caller { roles: Vec::new(), ..Caller::root() };
@@ -228,6 +231,7 @@ mod tests {
         let _others = [
             enter(&queues, &StatementContext { caller: other_roles, ..context() }, 2),
             enter(&queues, &StatementContext { deadline: Instant::now(), ..context() }, 3),
+            enter(&queues, &StatementContext { module: Some("kv".to_owned()), ..context() }, 4),
             enter(&queues, &context(), COMPANION_BYTES_MAX + 1),
             queues.enter("t".into(), &context(), &text).unwrap(),
         ];
