@@ -138,7 +138,9 @@ fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
 }
 
 fn texts(out: &mut Output, texts: &[String]) {
-    out.list(texts.iter().map(String::as_str));
+    out.open('[');
+    texts.iter().for_each(|text| out.string(text));
+    out.close(']');
 }
 
 fn count(out: &mut Output, count: u64) {
