@@ -214,6 +214,8 @@ impl<M: Machine> Harness<M> {
             Work::Command(_) => self.context(),
             Work::Job(_) => Context { caller: Caller::HOST, ..self.context() },
         };
+        // Keeps what the test has written directly to the store.
+        self.store.savepoint();
         let outcome = twice(&mut self.store, |store| run::<M>(&context, store, &work));
         if outcome.is_err() {
             self.store.roll_back();
