@@ -78,7 +78,11 @@ fn an_append_only_table_loses_no_rows() {
         vec![branch("main", 1)],
         vec![json!({ "action": "remove-snapshot-ref", "ref-name": "main" })],
     ] {
-        assert_eq!(commit(&mut client, &updates), 403, "{updates:?}");
+        // Without the requirement, a snapshot with another parent is taken for a lost race.
+        let head = json!({ "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": 2 });
+        let body = json!({ "requirements": [head], "updates": updates }).to_string();
+        let (status, answer) = rest(&mut client, "POST", ORDERS, &body);
+        assert!(status == 403 && answer.contains("rule.append-only"), "{body}: {answer}");
     }
     let register = json!({ "name": "orders", "metadata-location": file, "overwrite": true });
     let (status, body) =
