@@ -235,20 +235,32 @@ fn lineage(store: &dyn ReadStore, inner: Option<Namespace>) -> Vec<Namespace> {
     std::iter::successors(inner, parent).collect()
 }
 
-/// Checks properties that a client sets. `off` is valid for any name, because another version of
-/// the catalog may have that rule.
+/// Checks properties that a client sets where there are `old` ones. Each of those can be switched
+/// off, because another version of the catalog may have had its rule.
 ///
 /// # Errors
-/// Fails if one switches on a rule that does not exist, or has a value that the rule does not know.
+/// As [`check_properties`].
+pub fn check_changes<'p>(
+    old: &Properties,
+    set: impl IntoIterator<Item = (&'p String, &'p String)>,
+) -> Result<(), Refusal> {
+    let ends = |name: &String, value: &String| value == OFF && old.contains_key(name);
+    check_properties(set.into_iter().filter(|(name, value)| !ends(name, value)))
+}
+
+/// Checks properties that a client sets.
+///
+/// # Errors
+/// Fails if one has the name of a rule that does not exist, or a value that the rule does not know.
 pub fn check_properties<'p>(
     properties: impl IntoIterator<Item = (&'p String, &'p String)>,
 ) -> Result<(), Refusal> {
     for (name, value) in properties {
-        if !name.starts_with(PREFIX) || value == OFF {
+        if !name.starts_with(PREFIX) {
             continue;
         }
         let message = match Rule::find(name) {
-            Some(rule) if rule.setting(Some(value)).is_some() => continue,
+            Some(rule) if value == OFF || rule.setting(Some(value)).is_some() => continue,
             Some(Rule { values: Values::One(on) | Values::Many { called: on, .. }, .. }) => {
                 format!(
                     "Invalid value for {name}: {value}. Use {on} or {OFF}. With {WARN}: before \

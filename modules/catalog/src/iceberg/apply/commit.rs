@@ -126,18 +126,27 @@ impl Change<'_> {
         summary: Option<&Summary>,
     ) -> Result<(), Refusal> {
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
-        if let Some(summary) = summary {
-            let changes = summary.properties.iter();
-            rules::check_properties(
-                changes.filter_map(|one| Some((&one.name, one.value.as_ref()?))),
-            )?;
-            settings::check_commit(&self.access(), warehouse, object, summary)?;
-            let before = before.map(|before| &before.properties);
-            switches.check_object(&self.access(), before, &after.properties)?;
+        let old = before.map(|before| &before.properties);
+        let set = summary.properties.iter().filter_map(|it| Some((&it.name, it.value.as_ref()?)));
+        match old {
+            Some(old) => {
+                rules::check_changes(old, set.filter(|(name, new)| old.get(*name) != Some(new)))?;
+            }
+            None => rules::check_properties(set)?,
         }
-        let inherited = switches.inherited();
-        let namespace = inherited.as_ref().unwrap_or(namespace);
-        rules::check(&Case { warehouse, namespace, object, before, after, summary })
+        settings::check_commit(&self.access(), warehouse, object, summary)?;
+        switches.check_object(&self.access(), old, &after.properties)?;
+        let operation = match before {
+            _ if self.hearing.borrow().is_restore => Operation::Restore,
+            _ if settings::is_registered(summary) => Operation::Register,
+            None => Operation::Create,
+            Some(_) => Operation::Commit,
+        };
+        let side = |definition| Side::of(&namespace.levels, object, definition);
+        let after = Side { format: summary.format_version, location, ..side(after) };
+        let case = Case::of(self.store, operation, (warehouse, object), after);
+        let case = Case { before: before.map(side), summary: Some(summary), is_replaced, ..case };
+        self.hear(&case, (&switches, None))
     }
 
     /// Records a commit among the recent ones of a table or view.

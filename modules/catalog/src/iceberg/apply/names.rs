@@ -58,11 +58,12 @@ impl Change<'_> {
         remove: &[String],
     ) -> Result<(), Refusal> {
         let mut warehouse = self.warehouse(wanted.id)?;
+        rules::check_changes(&warehouse.properties, &set)?;
         warehouse.properties.retain(|name, _| !remove.contains(name));
         let names: Vec<_> = set.keys().chain(remove).cloned().collect();
         warehouse.properties.extend(set.clone());
         settings::check_catalog(&set, &warehouse.properties)?;
-        check(&warehouse.properties)?;
+        check_size(&warehouse.properties)?;
         self.set_retention(&warehouse, &names)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         self.configure((warehouse.id, warehouse.id), &set, remove);
@@ -167,7 +168,7 @@ impl Change<'_> {
         if set.is_empty() && removed.is_empty() {
             return Ok(answer);
         }
-        rules::check_properties(&set)?;
+        rules::check_changes(&before, &set)?;
         settings::check_database(&self.access(), &warehouse, &set)?;
         let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
         namespace.properties.extend(set.clone());

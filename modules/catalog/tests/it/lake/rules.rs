@@ -217,6 +217,10 @@ fn the_switch_of_an_unknown_rule_is_reported_and_can_be_ended() {
     for end in ["off", ""] {
         let mut client = shop();
         assert!(client.rows("CHECK COMMIT RULE 'RULE.NO-DROP'").is_empty());
+        for place in ["CATALOG lake", "DATABASE lake.shop", "TABLE lake.shop.orders"] {
+            let failure = client.fail(&format!("ALTER {place} SET ('rule.owner' = 'off')"));
+            assert!(failure.message.contains("no such commit rule"), "{place}: {failure}");
+        }
         let (id, mut lake) = WAREHOUSES.iter(&client.harness.store).next().unwrap();
         lake.properties.insert("rule.owner".into(), "required".into());
         WAREHOUSES.put(&mut client.harness.store, &id, &lake);
