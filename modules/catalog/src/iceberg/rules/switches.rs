@@ -83,15 +83,18 @@ impl<'a> Switches<'a> {
     ///
     /// # Errors
     /// Fails if it could be dropped there and not here, unless the caller may make that exception.
+    /// A stricter value of its own does not help, because that can be removed after the move.
     pub fn check_departure(
         &self,
         access: &Access<'_>,
         own: &Properties,
         to: &Switches<'_>,
     ) -> Result<(), Refusal> {
+        let none = Properties::new();
         for rule in RULES.iter().filter(|rule| rule.is_guard) {
-            if !own.contains_key(rule.property) {
-                let new = to.value(own, rule.property).unwrap_or(OFF);
+            let new = to.value(&none, rule.property).unwrap_or(OFF);
+            let old = own.get(rule.property).map(String::as_str);
+            if old.is_none() || is_weaker(rule.property, Some(new), old) {
                 self.check_exception(access, rule.property, new)?;
             }
         }

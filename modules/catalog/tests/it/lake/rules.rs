@@ -206,8 +206,14 @@ fn each_weaker_value_and_a_move_are_exceptions() {
         assert!(message.contains("ALTER privilege(s) on DATABASE shop"), "{weaker}: {message}");
     }
     client.run(&set("'rule.required-properties' = 'b,a,c', 'rule.max-format-version' = '1'"));
-    let (status, body) = move_orders(&mut client, "free");
-    assert!(status == 403 && body.contains("rule.no-drop is set on DATABASE shop"), "{body}");
+    for property in ["'note' = 'none'", "'rule.no-drop' = 'on'"] {
+        client.run(&set(property));
+        let (status, body) = move_orders(&mut client, "free");
+        assert!(status == 403 && body.contains("rule.no-drop is set on DATABASE shop"), "{body}");
+    }
+    allow(&mut client, &[&set("'rule.no-drop' = 'off', 'a' = '1', 'b' = '2', 'c' = '3'")]);
+    allow(&mut client, &[&set("'rule.max-format-version' = '2'")]);
+    assert_eq!(move_orders(&mut client, "free").0, 204);
 }
 
 #[test]
