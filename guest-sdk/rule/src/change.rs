@@ -106,7 +106,7 @@ pub struct Definition {
     pub properties: BTreeMap<String, String>,
     /// The top-level columns.
     pub columns: Vec<Column>,
-    /// The number of unchanged properties that are left out.
+    /// The number of properties that are left out, or more than 0 if some may be out of date.
     pub omitted_properties: u64,
     /// The number of last columns that are left out.
     pub omitted_columns: u64,

@@ -44,6 +44,9 @@ pub const PREFIX: &str = "rule.";
 const OFF: &str = "off";
 /// The word before a value with which a rule only warns.
 const WARN: &str = "warn";
+/// The number of changed properties, and their size in bytes, from which a summary may lack some.
+const CHANGED_MAX: usize = 1000;
+const CHANGED_BYTES_MAX: usize = 197_000;
 
 /// A built-in rule.
 struct Rule {
@@ -183,6 +186,14 @@ pub fn keeps_columns(switches: &Switches<'_>, own: &Properties) -> bool {
 /// Returns the switches that are on among these properties, and whose rules this catalog lacks.
 pub fn unknown(properties: &Properties) -> impl Iterator<Item = (&String, &String)> {
     switches_in(properties).filter(|(name, value)| Rule::find(name).is_none() && *value != OFF)
+}
+
+/// Returns whether more properties may have changed than a summary names. The definition after the
+/// change then lacks those changes too.
+fn may_lack_properties(summary: &Summary) -> bool {
+    let changes = summary.properties.iter();
+    let sizes = changes.map(|one| one.name.len() + one.value.as_ref().map_or(0, String::len));
+    summary.properties.len() >= CHANGED_MAX || sizes.sum::<usize>() >= CHANGED_BYTES_MAX
 }
 
 /// Returns the properties that are named like rules.

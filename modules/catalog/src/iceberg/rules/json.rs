@@ -1,6 +1,6 @@
 //! Writes a change as the JSON that installed rules get. Its size has a limit, whatever the table.
 
-use super::{Case, Operation, Side, append_only};
+use super::{Case, Operation, Side, append_only, may_lack_properties};
 use crate::iceberg::metadata::json::Output;
 use crate::iceberg::metadata::{Column, Extent, SnapshotSummary, Summary};
 
@@ -76,7 +76,7 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     };
     let all = definition.properties.iter();
     let changed = all.clone().filter(|(name, _)| is_changed(name));
-    let (mut bytes, mut omitted) = (0, 0);
+    let (mut bytes, mut omitted) = (0, u64::from(may_lack_properties(summary)));
     out.field("properties").open('{');
     for (name, value) in changed.chain(all.filter(|(name, _)| !is_changed(name))) {
         bytes += PROPERTY_BYTES + name.len() + value.len();

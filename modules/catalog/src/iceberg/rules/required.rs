@@ -1,7 +1,7 @@
 //! The rule `rule.required-properties=a,b`: new tables and views have these properties, and keep
 //! them.
 
-use super::{Case, Rule, Side, Values};
+use super::{Case, Rule, Side, Values, may_lack_properties};
 
 /// The length of the list, in characters. A summary cuts values at 256.
 const LIST_CHARS_MAX: usize = 250;
@@ -30,6 +30,15 @@ fn check(case: &Case<'_>, list: &str) -> Result<(), String> {
         side.definition.properties.get(name).is_some_and(|value| !value.trim().is_empty())
     };
     let is_due = |name: &&str| case.earlier_here().is_none_or(|before| has(before, name));
+    if let Some(summary) = case.summary.filter(|summary| may_lack_properties(summary))
+        && let Some(name) = names(list)
+            .filter(is_due)
+            .find(|name| summary.properties.iter().all(|change| change.name != *name))
+    {
+        return Err(format!(
+            "too many properties change at once to check {name}; use more commits"
+        ));
+    }
     let missing: Vec<_> = names(list).filter(|name| !has(after, name)).filter(is_due).collect();
     match missing[..] {
         [] => Ok(()),

@@ -163,6 +163,26 @@ fn versions_and_properties_are_required_of_new_tables_and_kept_by_old_ones() {
     }
 }
 
+/// Returns updates that remove the property `owner`, and set this many others before it.
+fn crowded_removal(count: usize, value: &str) -> [Value; 2] {
+    let others = (0..count).map(|number| (format!("a{number}"), json!(value)));
+    [
+        json!({ "action": "set-properties", "updates": Value::Object(others.collect()) }),
+        json!({ "action": "remove-properties", "removals": ["owner"] }),
+    ]
+}
+
+#[test]
+fn many_other_changes_do_not_hide_the_removal_of_a_required_property() {
+    let mut client = shop();
+    client.run("ALTER TABLE lake.shop.orders SET ('owner' = 'jill')");
+    client.run("ALTER CATALOG lake SET ('rule.required-properties' = 'owner')");
+    for (count, value) in [(1, "x".into()), (1000, "x".into()), (800, "x".repeat(256))] {
+        assert_eq!(commit(&mut client, &crowded_removal(count, &value)), 403, "{count}");
+    }
+    assert_eq!(commit(&mut client, &crowded_removal(999, "x")[..1]), 200);
+}
+
 #[test]
 fn a_rule_that_warns_lets_the_change_pass_and_is_recorded() {
     let mut client = shop();

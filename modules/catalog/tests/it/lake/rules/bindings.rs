@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use quorate_rule::{Change, Operation};
 use serde_json::json;
 
-use super::{JACK, allow, forbidden, move_orders, recorded, warnings};
+use super::{JACK, allow, commit, crowded_removal, forbidden, move_orders, recorded, warnings};
 use crate::client::Client;
 use crate::lake::{append, post, rest, shop};
 
@@ -132,6 +132,10 @@ fn a_rule_gets_a_part_of_a_very_wide_table() {
     let after = seen().remove(0).after.unwrap();
     assert!(after.omitted_columns > 0);
     assert_eq!(after.columns.len() as u64 + after.omitted_columns, 5000);
+    assert_eq!(after.omitted_properties, 0);
+    client.run("ALTER TABLE lake.shop.orders SET ('owner' = 'jill')");
+    assert_eq!(commit(&mut client, &crowded_removal(1000, "x")), 200);
+    assert!(seen().pop().unwrap().after.unwrap().omitted_properties > 0);
 }
 
 #[test]
