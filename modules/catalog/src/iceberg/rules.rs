@@ -8,13 +8,15 @@
 //!   by its old value.
 //! - An installed component is named by one of the [`bindings`], and gets the change as `json`.
 //!
-//! To add a built-in rule, write a file like `columns` and add its constant to `RULES`. A rule must
-//! depend on the [`Case`] only, because every frontend must come to the same result.
+//! To add a built-in rule, write a file like `columns` and add its constant to `RULES`. One that
+//! has a parameter or judges drops is written like `format` or `no_drop`, and goes to `FULL_RULES`.
+//! A rule must depend on its case only, because every frontend must come to the same result.
 
 use quorate_guest::ReadStore;
 
 use super::metadata::Summary;
 use super::model::{Definition, Namespace, Object, Properties, Warehouse};
+use super::names::dotted;
 use super::refusal::{Reason, Refusal};
 
 mod append_only;
@@ -35,9 +37,10 @@ pub mod trial;
 pub use judge::{Judge, Objection};
 pub use switches::Switches;
 
-/// All built-in rules.
-const RULES: [Rule; 6] =
-    [naming::RULE, columns::RULE, append_only::RULE, no_drop::RULE, format::RULE, required::RULE];
+/// The built-in rules that judge a [`Case`].
+const RULES: [Rule; 2] = [naming::RULE, columns::RULE];
+/// The built-in rules that judge a [`FullCase`].
+const FULL_RULES: [FullRule; 4] = [append_only::RULE, no_drop::RULE, format::RULE, required::RULE];
 /// The beginning of the properties that switch rules on.
 pub const PREFIX: &str = "rule.";
 /// The value that switches a rule off.
@@ -48,8 +51,21 @@ const WARN: &str = "warn";
 const CHANGED_MAX: usize = 1000;
 const CHANGED_BYTES_MAX: usize = 197_000;
 
-/// A built-in rule.
+/// A built-in rule with one value, which judges no drops.
 struct Rule {
+    /// The property that switches the rule on.
+    property: &'static str,
+    /// The value that does so.
+    on: &'static str,
+    /// True if the rule also holds where no property is set.
+    by_default: bool,
+    /// Returns the reason if the change breaks the rule.
+    check: fn(&Case<'_>) -> Result<(), String>,
+}
+
+/// Any built-in rule.
+#[derive(Clone, Copy)]
+struct FullRule {
     /// The property that switches the rule on.
     property: &'static str,
     /// The values that do so.
@@ -58,11 +74,21 @@ struct Rule {
     by_default: bool,
     /// True if the rule forbids drops.
     is_guard: bool,
-    /// Returns the reason if the change breaks the rule with this value.
-    check: fn(&Case<'_>, &str) -> Result<(), String>,
+    /// Returns the reason if the change breaks the rule.
+    check: Check,
+}
+
+/// The function of a rule.
+#[derive(Clone, Copy)]
+enum Check {
+    /// That of a [`Rule`].
+    Plain(fn(&Case<'_>) -> Result<(), String>),
+    /// One that also gets the value of the property.
+    Full(fn(&FullCase<'_>, &str) -> Result<(), String>),
 }
 
 /// The values that switch a rule on.
+#[derive(Clone, Copy)]
 enum Values {
     /// This word.
     One(&'static str),
@@ -99,8 +125,31 @@ pub enum Operation {
     Check,
 }
 
-/// A change that is judged. It has at least one side.
+/// A change after which the table or view exists.
 pub struct Case<'a> {
+    /// The warehouse.
+    pub warehouse: &'a Warehouse,
+    /// The namespace in which the object is after the change, with the rules of its parents.
+    pub namespace: &'a Namespace,
+    /// The object, with the name that it has after the change.
+    pub object: &'a Object,
+    /// The definition before the change; `None` if the object is new, or is checked as it is.
+    pub before: Option<&'a Definition>,
+    /// The definition after the change.
+    pub after: &'a Definition,
+    /// The change of the metadata document; `None` if that stays.
+    pub summary: Option<&'a Summary>,
+}
+
+impl Case<'_> {
+    /// Returns whether columns may have been added, dropped or renamed.
+    fn changes_columns(&self) -> bool {
+        self.summary.is_some_and(|it| it.columns.is_some() || !it.dropped.is_empty())
+    }
+}
+
+/// Any change that is judged. It has at least one side.
+pub struct FullCase<'a> {
     /// The state.
     pub store: &'a dyn ReadStore,
     /// The kind of the change.
@@ -142,7 +191,7 @@ impl<'a> Side<'a> {
     }
 }
 
-impl<'a> Case<'a> {
+impl<'a> FullCase<'a> {
     /// Returns a case in which the document stays, and which has only the side that the operation
     /// leaves or takes.
     pub fn of(
@@ -173,19 +222,44 @@ impl<'a> Case<'a> {
     }
 }
 
-/// Returns the properties of all built-in rules.
-pub fn properties() -> impl Iterator<Item = &'static str> {
-    RULES.iter().map(|rule| rule.property)
+/// Returns all built-in rules.
+fn all() -> impl Iterator<Item = FullRule> {
+    RULES.iter().map(Rule::full).chain(FULL_RULES)
 }
 
-/// Returns whether the columns of a table with these properties are judged.
-pub fn keeps_columns(switches: &Switches<'_>, own: &Properties) -> bool {
-    columns::RULE.setting(switches.value(own, columns::RULE.property)).is_some()
+/// Returns the properties of all built-in rules.
+pub fn properties() -> impl Iterator<Item = &'static str> {
+    all().map(|rule| rule.property)
+}
+
+/// Checks a change against the rules that judge a [`Case`]. [`Judge`] asks all rules.
+///
+/// # Errors
+/// Fails if it breaks one that does not only warn. The message names rule and reason.
+pub fn check(case: &Case<'_>) -> Result<(), Refusal> {
+    let own = &case.before.unwrap_or(case.after).properties;
+    let properties = [own, &case.namespace.properties, &case.warehouse.properties];
+    for rule in RULES.iter().filter(|rule| rule.setting(&properties).is_some_and(|it| !it.warns)) {
+        if let Err(why) = (rule.check)(case) {
+            let name = dotted(&case.namespace.levels, Some(&case.object.name));
+            let Rule { property, on, .. } = rule;
+            let message =
+                format!("Commit rule {property}={on} forbids this change of {name}: {why}");
+            return Err(Refusal::new(Reason::Forbidden, message));
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the columns of a table are judged. `properties` are those of the table, its
+/// namespace and its warehouse.
+pub fn keeps_columns(properties: &[&Properties]) -> bool {
+    columns::RULE.setting(properties).is_some()
 }
 
 /// Returns the switches that are on among these properties, and whose rules this catalog lacks.
 pub fn unknown(properties: &Properties) -> impl Iterator<Item = (&String, &String)> {
-    switches_in(properties).filter(|(name, value)| Rule::find(name).is_none() && *value != OFF)
+    switches_in(properties).filter(|(name, value)| FullRule::find(name).is_none() && *value != OFF)
 }
 
 /// Returns whether more properties may have changed than a summary names. The definition after the
@@ -202,8 +276,22 @@ fn switches_in(properties: &Properties) -> impl Iterator<Item = (&String, &Strin
 }
 
 impl Rule {
-    fn find(property: &str) -> Option<&'static Self> {
-        RULES.iter().find(|rule| rule.property == property)
+    fn full(&self) -> FullRule {
+        let (values, check) = (Values::One(self.on), Check::Plain(self.check));
+        let (property, by_default) = (self.property, self.by_default);
+        FullRule { property, values, by_default, is_guard: false, check }
+    }
+
+    /// Returns the setting in the first of these properties that have one.
+    fn setting<'v>(&self, properties: &[&'v Properties]) -> Option<Setting<'v>> {
+        let value = properties.iter().copied().find_map(|all| all.get(self.property));
+        self.full().setting(value.map(String::as_str))
+    }
+}
+
+impl FullRule {
+    fn find(property: &str) -> Option<Self> {
+        all().find(|rule| rule.property == property)
     }
 
     /// Returns what a value of the property means, or `None` if the rule is off.
@@ -227,7 +315,7 @@ impl Rule {
 
 /// Returns whether the value `new` of a property allows something that `old` forbids.
 fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) -> bool {
-    let Some(rule) = Rule::find(property) else {
+    let Some(rule) = FullRule::find(property) else {
         return new.is_none_or(|new| new == OFF) && old.is_some_and(|old| old != OFF);
     };
     let Some(old) = rule.setting(old) else { return false };
@@ -270,9 +358,11 @@ pub fn check_properties<'p>(
         if !name.starts_with(PREFIX) {
             continue;
         }
-        let message = match Rule::find(name) {
+        let message = match FullRule::find(name) {
             Some(rule) if value == OFF || rule.setting(Some(value)).is_some() => continue,
-            Some(Rule { values: Values::One(on) | Values::Many { called: on, .. }, .. }) => {
+            Some(FullRule {
+                values: Values::One(on) | Values::Many { called: on, .. }, ..
+            }) => {
                 format!(
                     "Invalid value for {name}: {value}. Use {on} or {OFF}. With {WARN}: before \
                      the value, the rule only warns"

@@ -14,7 +14,7 @@ use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
 use crate::iceberg::owners::{Holder, migration};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, Removal, STAGED_US};
-use crate::iceberg::rules::{self, Case, Operation, Side, Switches, guards};
+use crate::iceberg::rules::{self, FullCase, Operation, Side, Switches, guards};
 use crate::iceberg::{appends, history, moments, names};
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
@@ -144,8 +144,9 @@ impl Change<'_> {
         };
         let side = |definition| Side::of(&namespace.levels, object, definition);
         let after = Side { format: summary.format_version, location, ..side(after) };
-        let case = Case::of(self.store, operation, (warehouse, object), after);
-        let case = Case { before: before.map(side), summary: Some(summary), is_replaced, ..case };
+        let case = FullCase::of(self.store, operation, (warehouse, object), after);
+        let case =
+            FullCase { before: before.map(side), summary: Some(summary), is_replaced, ..case };
         self.hear(&case, (&switches, None))
     }
 

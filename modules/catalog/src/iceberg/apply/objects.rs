@@ -10,7 +10,7 @@ use crate::iceberg::names::{check_name, dotted};
 use crate::iceberg::owners::{self, Holder};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::{self, content};
-use crate::iceberg::rules::Switches;
+use crate::iceberg::rules::{FullCase, Operation, Side, Switches, guards};
 use crate::shared::grants;
 
 impl Change<'_> {
@@ -63,10 +63,37 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Lets the rules of both places judge a rename, and records the move for those that guard.
+    fn judge_rename(
+        &mut self,
+        (from, old): (&Place, &Object),
+        (to, new): (&Place, &Object),
+    ) -> Result<(), Refusal> {
+        let definition = DEFINITIONS.get(self.store, &new.id).unwrap_or_default();
+        let (warehouse, own) = (&to.warehouse, &definition.properties);
+        let [left, switches] = [from, to]
+            .map(|it| Switches::of(self.store, &it.warehouse, Some(it.namespace.clone())));
+        if old.namespace != new.namespace {
+            switches.check_object(&self.access(), None, own)?;
+            left.check_departure(&self.access(), own, &switches)?;
+        }
+        let before = Some(Side::of(&from.namespace.levels, old, &definition));
+        let after = Side::of(&to.namespace.levels, new, &definition);
+        let case = FullCase::of(self.store, Operation::Rename, (warehouse, new), after);
+        self.hear(&FullCase { before, ..case }, (&switches, Some(&left)))?;
+        guards::note(self.store, (warehouse.id, &from.namespace.levels, new.id), None);
+        guards::note(self.store, (warehouse.id, &to.namespace.levels, new.id), Some(own));
+        Ok(())
+    }
+
     pub(super) fn drop(&mut self, wanted: &Named, purge: bool) -> Result<(), Refusal> {
         let object = self.named(wanted)?;
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
+        let switches = Switches::of(self.store, &warehouse, Some(namespace.clone()));
+        let side = Side::of(&namespace.levels, &object, &definition);
+        let case = FullCase::of(self.store, Operation::Drop, (&warehouse, &object), side);
+        self.hear(&case, (&switches, None))?;
         let purge = purge && may_delete_files(&definition.properties);
         OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
         let dropped = self.dropped(warehouse, namespace.levels);
@@ -102,6 +129,12 @@ impl Change<'_> {
         OBJECT_NAMES.put(self.store, &name_key(namespace, &name), &Entry { id, kind: object.kind });
         let (version, from) = (object.version + 1, object.securable(warehouse.id));
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
+        let definition = DEFINITIONS.get(self.store, &id).unwrap_or_default();
+        let switches = Switches::of(self.store, &warehouse, Some(to.clone()));
+        let side = Side::of(&to.levels, &object, &definition);
+        let case = FullCase::of(self.store, Operation::Recover, (&warehouse, &object), side);
+        self.hear(&case, (&switches, None))?;
+        guards::note(self.store, (warehouse.id, &to.levels, id), Some(&definition.properties));
         OBJECTS.put(self.store, &id, &object);
         due::arrived(self.store, self.stamp.time_us, id);
         let on = object.securable(warehouse.id);

@@ -12,7 +12,7 @@ use crate::iceberg::names::dotted;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal;
 use crate::iceberg::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
-use crate::iceberg::rules::{Case, Judge, Operation, Side, Switches, guards};
+use crate::iceberg::rules::{FullCase, Judge, Operation, Side, Switches, guards};
 use crate::shared::grants::Securable;
 
 /// The number of warnings of one command.
@@ -54,7 +54,7 @@ impl Change<'_> {
     /// Judges a change. `switches` are those of the new place, and of the one that is left.
     pub(super) fn hear(
         &self,
-        case: &Case<'_>,
+        case: &FullCase<'_>,
         switches: (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Result<(), Refusal> {
         let hearing = &mut *self.hearing.borrow_mut();
@@ -85,7 +85,10 @@ impl Change<'_> {
     ) -> Result<usize, Refusal> {
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
         let side = Side::of(levels, object, &definition);
-        self.hear(&Case::of(self.store, operation, (warehouse, object), side), (switches, None))?;
+        self.hear(
+            &FullCase::of(self.store, operation, (warehouse, object), side),
+            (switches, None),
+        )?;
         Ok(columns::bytes(&definition.columns))
     }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Case, Rule, Values};
+use super::{Check, FullCase, FullRule, Values};
 use crate::iceberg::history;
 use crate::iceberg::metadata::{Need, SnapshotSummary, Summary};
 use crate::iceberg::model::Kind;
@@ -11,15 +11,15 @@ use crate::iceberg::model::Kind;
 /// The number of stored snapshots over which `main` can advance at once.
 const ADVANCE_MAX: usize = 1000;
 
-pub(super) const RULE: Rule = Rule {
+pub(super) const RULE: FullRule = FullRule {
     property: "rule.append-only",
     values: Values::One("on"),
     by_default: false,
     is_guard: true,
-    check,
+    check: Check::Full(check),
 };
 
-fn check(case: &Case<'_>, _: &str) -> Result<(), String> {
+fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
     if case.object.kind != Kind::Table || case.before.is_none() {
         return Ok(());
     }
@@ -59,7 +59,7 @@ fn keeps_rows(snapshot: &SnapshotSummary) -> Result<(), String> {
 }
 
 /// Checks that the new snapshot of `main` has all rows of the `old` one.
-fn descends(case: &Case<'_>, summary: &Summary, old: i64) -> Result<(), String> {
+fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), String> {
     let added: BTreeMap<_, _> = summary.added.iter().map(|one| (one.id, one.parent_id)).collect();
     let mut at = summary.current;
     for _ in 0..=added.len() + ADVANCE_MAX {

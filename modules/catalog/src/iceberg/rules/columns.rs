@@ -1,20 +1,15 @@
 //! The rule `rule.columns=keep`: a contract with the readers of a table. Columns and nested fields
 //! can neither be dropped nor renamed.
 
-use super::{Case, Rule, Values};
+use super::{Case, Rule};
 
 /// Version 2.0.0 of the module applies the rule to all tables, so that the demonstration shows a
 /// rule that begins to hold between two commits.
-pub(super) const RULE: Rule = Rule {
-    property: "rule.columns",
-    values: Values::One("keep"),
-    by_default: cfg!(feature = "v2"),
-    is_guard: false,
-    check,
-};
+pub(super) const RULE: Rule =
+    Rule { property: "rule.columns", on: "keep", by_default: cfg!(feature = "v2"), check };
 
-fn check(case: &Case<'_>, _: &str) -> Result<(), String> {
-    let Some(summary) = case.summary else { return Ok(()) };
+fn check(case: &Case<'_>) -> Result<(), String> {
+    let Some(summary) = case.summary.filter(|_| case.changes_columns()) else { return Ok(()) };
     match summary.dropped.iter().chain(summary.renamed.iter().map(|(old, _)| old)).next() {
         Some(name) => Err(format!("column {name} must stay")),
         None => Ok(()),

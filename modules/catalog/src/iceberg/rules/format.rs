@@ -1,9 +1,9 @@
 //! The rule `rule.max-format-version=N`: no table gets a version that some engines cannot read.
 
-use super::{Case, Rule, Values};
+use super::{Check, FullCase, FullRule, Values};
 use crate::iceberg::model::Kind;
 
-pub(super) const RULE: Rule = Rule {
+pub(super) const RULE: FullRule = FullRule {
     property: "rule.max-format-version",
     values: Values::Many {
         called: "1, 2, 3",
@@ -12,10 +12,10 @@ pub(super) const RULE: Rule = Rule {
     },
     by_default: false,
     is_guard: false,
-    check,
+    check: Check::Full(check),
 };
 
-fn check(case: &Case<'_>, value: &str) -> Result<(), String> {
+fn check(case: &FullCase<'_>, value: &str) -> Result<(), String> {
     let Some(after) = case.after.filter(|_| case.object.kind == Kind::Table) else { return Ok(()) };
     let had = case.earlier_here().map_or(0, |before| before.format);
     match after.format > had.max(value.parse().unwrap_or(u64::MAX)) {

@@ -7,7 +7,7 @@ use quorate_guest::store::prefix;
 use quorate_guest::{ReadStore, Table, WriteStore};
 
 use super::bindings::{self, BINDINGS};
-use super::{RULES, Switches};
+use super::{FULL_RULES, Switches};
 use crate::iceberg::keys::Levels;
 use crate::iceberg::model::Properties;
 use crate::shared::keys::tag;
@@ -17,7 +17,7 @@ pub const GUARDS: Table<(u64, Levels, u64), u64> = Table::new(tag::GUARDS);
 
 /// Returns whether properties switch on a rule that forbids drops.
 pub fn is_guarded(properties: &Properties) -> bool {
-    RULES.iter().filter(|rule| rule.is_guard).any(|rule| {
+    FULL_RULES.iter().filter(|rule| rule.is_guard).any(|rule| {
         properties.get(rule.property).is_some_and(|value| rule.setting(Some(value)).is_some())
     })
 }

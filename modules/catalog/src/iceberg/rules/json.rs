@@ -1,6 +1,6 @@
 //! Writes a change as the JSON that installed rules get. Its size has a limit, whatever the table.
 
-use super::{Case, Operation, Side, append_only, may_lack_properties};
+use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::iceberg::metadata::json::Output;
 use crate::iceberg::metadata::{Column, Extent, SnapshotSummary, Summary};
 
@@ -15,7 +15,7 @@ const PROPERTY_BYTES: usize = 6;
 const SNAPSHOTS_MAX: usize = 256;
 
 /// Returns the change that this user makes with these roles.
-pub(super) fn change(case: &Case<'_>, user: &str, roles: &[String]) -> String {
+pub(super) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> String {
     let mut out = Output::default();
     out.open('{');
     out.field("version").number(1);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_guest::Context;
 use quorate_guest::rules::{self, Verdict};
 
-use super::{Case, Operation, RULES, Rule, Switches, bindings, json};
+use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
 use crate::iceberg::model::Properties;
 use crate::iceberg::names::dotted;
 
@@ -29,7 +29,7 @@ pub struct Objection {
 
 impl Objection {
     /// Returns the text of the error or warning.
-    pub fn message(&self, case: &Case<'_>) -> String {
+    pub fn message(&self, case: &FullCase<'_>) -> String {
         let (Self { rule, reason, .. }, side) = (self, case.named());
         let name = dotted(side.levels, Some(side.name));
         let verb = match (self.has_failed, self.warns) {
@@ -57,12 +57,13 @@ impl Judge {
     pub fn objections(
         &mut self,
         context: &Context,
-        case: &Case<'_>,
+        case: &FullCase<'_>,
         (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
         let own = &case.ruling().definition.properties;
-        let built_in = |rule: &Rule| rule.objection(case, switches.value(own, rule.property));
-        let mut found: Vec<_> = RULES.iter().filter_map(built_in).collect();
+        let built_in =
+            |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
+        let mut found: Vec<_> = super::all().filter_map(built_in).collect();
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| Objection {
             rule: plain(&format!("{name}={value}")),
@@ -109,7 +110,7 @@ impl Judge {
     /// Runs an installed rule.
     pub(super) fn ask(
         &mut self,
-        case: &Case<'_>,
+        case: &FullCase<'_>,
         change: &str,
         rule: &str,
         settings: &Properties,
@@ -124,12 +125,28 @@ impl Judge {
     }
 }
 
-impl Rule {
+impl FullRule {
     /// Returns the objection to a change if the property has this value. A recovery is not judged:
     /// nobody can mend a dropped table, and after a day it is lost.
-    pub(super) fn objection(&self, case: &Case<'_>, value: Option<&str>) -> Option<Objection> {
+    pub(super) fn objection(
+        &self,
+        case: &FullCase<'_>,
+        switches: &Switches<'_>,
+        value: Option<&str>,
+    ) -> Option<Objection> {
         let setting = self.setting(value).filter(|_| case.operation != Operation::Recover)?;
-        let reason = plain(&(self.check)(case, setting.value).err()?);
+        let verdict = match self.check {
+            Check::Full(check) => check(case, setting.value),
+            Check::Plain(check) => check(&Case {
+                warehouse: case.warehouse,
+                after: case.after?.definition,
+                namespace: &switches.inherited()?,
+                object: case.object,
+                before: case.before.map(|side| side.definition),
+                summary: case.summary,
+            }),
+        };
+        let reason = plain(&verdict.err()?);
         let rule = format!("{}={}", self.property, setting.value);
         Some(Objection { rule, reason, warns: setting.warns, has_failed: false })
     }

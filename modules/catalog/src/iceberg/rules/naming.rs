@@ -1,29 +1,27 @@
 //! The rule `rule.naming=snake_case`: names of tables, views and new columns and nested fields
 //! have small letters, digits and `_` only.
 
-use super::{Case, Operation, Rule, Values};
+use super::{Case, Rule};
 use crate::iceberg::names::is_snake_case;
 
-pub(super) const RULE: Rule = Rule {
-    property: "rule.naming",
-    values: Values::One("snake_case"),
-    by_default: false,
-    is_guard: false,
-    check,
-};
+pub(super) const RULE: Rule =
+    Rule { property: "rule.naming", on: "snake_case", by_default: false, check };
 
-fn check(case: &Case<'_>, _: &str) -> Result<(), String> {
-    let Some(after) = case.after else { return Ok(()) };
-    let is_named = case.before.is_none() || case.operation == Operation::Rename;
-    if is_named && !is_snake_case(after.name) {
-        return Err(format!("{} is not in snake_case", after.name));
+fn check(case: &Case<'_>) -> Result<(), String> {
+    let is_named = case.before.is_none() || case.summary.is_none();
+    if is_named && !is_snake_case(&case.object.name) {
+        return Err(format!("{} is not in snake_case", case.object.name));
     }
-    let irregular = match case.summary.and_then(|summary| summary.effects.as_ref()) {
+    let effects = case.summary.and_then(|summary| summary.effects.as_ref());
+    let irregular = match effects {
         Some(effects) => effects.irregular_names.first(),
-        None if case.operation == Operation::Check => {
-            after.definition.columns.iter().map(|one| &one.name).find(|name| !is_snake_case(name))
+        None if case.before.is_none() && case.summary.is_none() => {
+            case.after.columns.iter().map(|one| &one.name).find(|name| !is_snake_case(name))
         }
         None => None,
     };
-    irregular.map_or(Ok(()), |name| Err(format!("column {name} is not in snake_case")))
+    match irregular {
+        Some(name) => Err(format!("column {name} is not in snake_case")),
+        None => Ok(()),
+    }
 }

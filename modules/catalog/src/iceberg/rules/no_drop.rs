@@ -1,16 +1,16 @@
 //! The rule `rule.no-drop=on`: tables and views are neither dropped nor erased.
 
-use super::{Case, Rule, Values};
+use super::{Check, FullCase, FullRule, Values};
 
-pub(super) const RULE: Rule = Rule {
+pub(super) const RULE: FullRule = FullRule {
     property: "rule.no-drop",
     values: Values::One("on"),
     by_default: false,
     is_guard: true,
-    check,
+    check: Check::Full(check),
 };
 
-fn check(case: &Case<'_>, _: &str) -> Result<(), String> {
+fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
     match case.after {
         Some(_) => Ok(()),
         None => Err(format!("the {} must stay", case.object.kind.name())),

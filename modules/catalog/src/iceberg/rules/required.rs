@@ -1,12 +1,12 @@
 //! The rule `rule.required-properties=a,b`: new tables and views have these properties, and keep
 //! them.
 
-use super::{Case, Rule, Side, Values, may_lack_properties};
+use super::{Check, FullCase, FullRule, Side, Values, may_lack_properties};
 
 /// The length of the list, in characters. A summary cuts values at 256.
 const LIST_CHARS_MAX: usize = 250;
 
-pub(super) const RULE: Rule = Rule {
+pub(super) const RULE: FullRule = FullRule {
     property: "rule.required-properties",
     values: Values::Many {
         called: "names with commas between them (at most 250 characters)",
@@ -17,14 +17,14 @@ pub(super) const RULE: Rule = Rule {
     },
     by_default: false,
     is_guard: false,
-    check,
+    check: Check::Full(check),
 };
 
 fn names(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim)
 }
 
-fn check(case: &Case<'_>, list: &str) -> Result<(), String> {
+fn check(case: &FullCase<'_>, list: &str) -> Result<(), String> {
     let Some(after) = case.after else { return Ok(()) };
     let has = |side: Side<'_>, name: &str| {
         side.definition.properties.get(name).is_some_and(|value| !value.trim().is_empty())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_guest::ReadStore;
 use quorate_sql::ObjectPrivilege;
 
-use super::{OFF, RULES, is_weaker, lineage, switches_in, unknown};
+use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
 use crate::iceberg::model::{Namespace, Properties, Warehouse};
 use crate::iceberg::names::dotted;
 use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
@@ -22,6 +22,17 @@ impl<'a> Switches<'a> {
     /// Reads the switches for something in a namespace, or directly in the warehouse.
     pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, inner: Option<Namespace>) -> Self {
         Self { warehouse, namespaces: lineage(store, inner) }
+    }
+
+    /// Returns the nearest namespace with the rules that it inherits among its properties.
+    pub fn inherited(&self) -> Option<Namespace> {
+        let (nearest, outer) = self.namespaces.split_first()?;
+        let mut nearest = nearest.clone();
+        let all = outer.iter().flat_map(|namespace| &namespace.properties);
+        for (name, value) in all.filter(|(name, _)| name.starts_with(PREFIX)) {
+            nearest.properties.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+        Some(nearest)
     }
 
     /// Returns the ids of the namespaces and of the warehouse.
@@ -48,7 +59,7 @@ impl<'a> Switches<'a> {
     /// Returns whether a rule that forbids drops is on here.
     pub(super) fn is_guarded(&self) -> bool {
         let none = Properties::new();
-        let mut guards = RULES.iter().filter(|rule| rule.is_guard);
+        let mut guards = FULL_RULES.iter().filter(|rule| rule.is_guard);
         guards.any(|rule| rule.setting(self.value(&none, rule.property)).is_some())
     }
 
@@ -91,7 +102,7 @@ impl<'a> Switches<'a> {
         to: &Switches<'_>,
     ) -> Result<(), Refusal> {
         let none = Properties::new();
-        for rule in RULES.iter().filter(|rule| rule.is_guard) {
+        for rule in FULL_RULES.iter().filter(|rule| rule.is_guard) {
             let new = to.value(&none, rule.property).unwrap_or(OFF);
             let old = own.get(rule.property).map(String::as_str);
             if old.is_none() || is_weaker(rule.property, Some(new), old) {
@@ -110,7 +121,7 @@ impl<'a> Switches<'a> {
     ) -> Result<(), Refusal> {
         let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
         let mut names: BTreeSet<&str> = switches_in(after).map(|(name, _)| &**name).collect();
-        names.extend(RULES.iter().map(|rule| -> &str { rule.property }));
+        names.extend(super::all().map(|rule| -> &str { rule.property }));
         for property in names {
             let old = before.and_then(|old| old.get(property)).map(String::as_str);
             let new = after.get(property).map(String::as_str);

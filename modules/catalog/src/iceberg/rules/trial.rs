@@ -9,7 +9,7 @@ use quorate_sql::{RuleStatement, RuleUse};
 use super::bindings::{self, BINDINGS};
 use super::judge::plain;
 use super::statements::{check_rule, find, key, settings, unknown};
-use super::{Case, Judge, Operation, PREFIX, Rule, Side, Switches, check_properties, json};
+use super::{FullCase, FullRule, Judge, Operation, PREFIX, Side, Switches, check_properties, json};
 use crate::iceberg::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
 use crate::iceberg::metadata::columns;
 use crate::iceberg::model::{Object, Properties};
@@ -42,7 +42,7 @@ pub(super) fn columns() -> Columns {
 /// The rule that is tried.
 enum Tried {
     /// A built-in one with this value, or else with the value that counts for each table.
-    BuiltIn(&'static Rule, Option<String>),
+    BuiltIn(FullRule, Option<String>),
     /// An installed one with its settings.
     Installed(String, Properties),
 }
@@ -207,7 +207,7 @@ impl<'a> Trial<'a> {
         sheet.progress.changes += u64::from(past.is_some());
         let case = match &past {
             Some(past) => past.case(store, (&warehouse, object), side),
-            None => Case::of(store, Operation::Check, (&warehouse, object), side),
+            None => FullCase::of(store, Operation::Check, (&warehouse, object), side),
         };
         let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
         let Some(reason) = self.reason(sheet, &case, &switches, user)? else { return Ok(()) };
@@ -234,7 +234,7 @@ impl<'a> Trial<'a> {
     fn reason(
         &self,
         sheet: &mut Sheet,
-        case: &Case<'_>,
+        case: &FullCase<'_>,
         switches: &Switches<'_>,
         user: &str,
     ) -> Result<Option<String>, Failure> {
@@ -243,7 +243,7 @@ impl<'a> Trial<'a> {
             Tried::BuiltIn(rule, value) => {
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
-                return Ok(rule.objection(case, value).map(|objection| objection.reason));
+                return Ok(rule.objection(case, switches, value).map(|objection| objection.reason));
             }
         };
         match sheet.judge.ask(case, &json::change(case, user, &[]), rule, settings) {
@@ -264,8 +264,8 @@ impl<'a> Trial<'a> {
 }
 
 /// Returns the built-in rule with this property.
-fn built_in(property: &str) -> Result<&'static Rule, Failure> {
-    Rule::find(property).ok_or_else(|| {
+fn built_in(property: &str) -> Result<FullRule, Failure> {
+    FullRule::find(property).ok_or_else(|| {
         let known = super::properties().collect::<Vec<_>>().join(", ");
         refusal::invalid(format!("Unknown commit rule '{property}'. Built in are {known}"))
     })

@@ -203,6 +203,20 @@ fn a_rule_that_warns_lets_the_change_pass_and_is_recorded() {
 }
 
 #[test]
+fn a_check_finds_the_names_of_columns_and_those_that_were_dropped() {
+    let mut client = shop();
+    client.run("ALTER TABLE lake.shop.orders ADD COLUMN Bad INT");
+    client.run("ALTER TABLE lake.shop.orders DROP COLUMN total");
+    for (rule, reason) in [
+        ("naming=snake_case", "column Bad is not in snake_case"),
+        ("columns=keep", "column total must stay"),
+    ] {
+        let check = format!("CHECK COMMIT RULE USING 'rule.{rule}' ON CATALOG lake");
+        assert_eq!(client.column(&check, 2), [reason]);
+    }
+}
+
+#[test]
 fn each_weaker_value_and_a_move_are_exceptions() {
     let mut client = shop();
     client.harness.accounts.add_user(JACK, "jack");

@@ -5,7 +5,7 @@ use quorate_guest::ReadStore;
 use crate::iceberg::metadata::json;
 use crate::iceberg::metadata::{Effects, Need, SnapshotSummary, Summary};
 use crate::iceberg::model::{Kind, Object, Warehouse};
-use crate::iceberg::rules::{Case, Operation, Side};
+use crate::iceberg::rules::{FullCase, Operation, Side};
 use crate::shared::changes::Change;
 
 /// The known facts of an earlier change.
@@ -61,10 +61,10 @@ impl Past {
         store: &'a dyn ReadStore,
         subject: (&'a Warehouse, &'a Object),
         side: Side<'a>,
-    ) -> Case<'a> {
-        let case = Case::of(store, self.operation, subject, side);
+    ) -> FullCase<'a> {
+        let case = FullCase::of(store, self.operation, subject, side);
         let is_new = matches!(self.operation, Operation::Create | Operation::Recover);
         let (summary, is_replaced) = (self.summary.as_ref(), self.is_replaced);
-        Case { before: (!is_new).then_some(side), summary, is_replaced, ..case }
+        FullCase { before: (!is_new).then_some(side), summary, is_replaced, ..case }
     }
 }
