@@ -213,7 +213,7 @@ fn the_outline_follows_each_move_of_the_pointer() {
     client.run_as_root(&["DROP TABLE lake.shop.orders", "RECOVER TABLE lake.shop.orders"]);
     assert_eq!(is_current(&client), Some(true));
 
-    client.run_as_root(&["RESTORE TABLE lake.shop.orders TO 'before'"]);
+    client.harness.text_to_end("RESTORE TABLE lake.shop.orders TO 'before'").unwrap();
     assert_eq!(is_current(&client), None);
     client.done("POST", ORDERS, &set(json!({ "owner": "jill" })));
     client.run_as_root(&[
@@ -222,14 +222,17 @@ fn the_outline_follows_each_move_of_the_pointer() {
          retain_last => 150)",
     ]);
     let recent = RECENT.get(&client.harness.store, &orders(&client).id).unwrap();
-    assert_eq!((is_current(&client), recent.snapshots), (Some(true), 150));
+    // The tag with which the restore can be undone keeps one more.
+    assert_eq!((is_current(&client), recent.snapshots), (Some(true), 151));
 
     let location = orders(&client).metadata.location;
     let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
     client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
     assert_eq!(is_current(&client), None);
     for (codec, has_outline) in [("none", Some(true)), ("gzip", None), ("none", Some(true))] {
-        client.done("POST", ORDERS, &set(json!({ "write.metadata.compression-codec": codec, "at": orders(&client).version.to_string() })));
+        let at = orders(&client).version.to_string();
+        let properties = json!({ "write.metadata.compression-codec": codec, "at": at });
+        client.done("POST", ORDERS, &set(properties));
         assert_eq!(is_current(&client), has_outline);
     }
     client.check();
