@@ -2,7 +2,9 @@
 //! summary claims to add.
 //!
 //! Only the rows in added and existing data files count. So a writer may fold manifests, and leave
-//! out those of deleted files or of outdated deletes. The totals in summaries prove nothing.
+//! out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
+//! But some writers count too many rows in their lists, and a writer that folds their manifests
+//! corrects that. So a list that agrees with the total of its parent is accepted, as unchecked.
 
 use quorate_avro::lists;
 
@@ -93,6 +95,7 @@ impl Appends<'_> {
             let appended = appended.get_or_insert_default();
             let own = list.as_ref().and_then(|list| lists.tally(list));
             appended.last = own.or(appended.last);
+            let mut total = None;
             let before = match snapshot.parent().filter(|_| own.is_some()) {
                 None => Some(0),
                 Some(id) => {
@@ -101,12 +104,16 @@ impl Appends<'_> {
                         None => old.snapshot(id)?,
                         found => found,
                     };
+                    total = parent.and_then(|parent| parent.facts().ok()?.total_records());
                     parent.and_then(|parent| Some(lists.tally(&parent.list()?)?.rows))
                 }
             };
-            match own.zip(before) {
-                Some((own, before)) => judge(snapshot, own.rows, before).map_err(Halt::Refused)?,
-                None => appended.unchecked += 1,
+            let rows = own.map(|own| own.rows);
+            let claimed = total.and_then(|total| total.checked_add(snapshot.added_records()?));
+            match rows.zip(before).map(|(rows, before)| judge(snapshot, rows, before)) {
+                Some(Ok(())) => {}
+                Some(Err(why)) if rows != claimed => return Err(Halt::Refused(why)),
+                _ => appended.unchecked += 1,
             }
         }
         lists.files.need_all()?;

@@ -97,6 +97,11 @@ impl SnapshotFacts {
     pub fn added_records(&self) -> Option<u64> {
         self.count("added-records")
     }
+
+    /// Returns the number of rows that the summary claims for the whole table.
+    pub fn total_records(&self) -> Option<u64> {
+        self.count("total-records")
+    }
 }
 
 impl Snapshot<'_> {

@@ -56,6 +56,21 @@ fn folded_manifests_dropped_deletes_and_wrong_totals_pass() {
 }
 
 #[test]
+fn a_fold_that_corrects_the_counts_of_another_writer_passes() {
+    let mut lake = with_two(2);
+    // Some releases of ClickHouse note the total of the table for a new manifest.
+    let mut inflated = lake.draft(4);
+    inflated.entries[0].rows[1] = Some(7);
+    assert_eq!(lake.send(&inflated), 200);
+    let mut folded = lake.draft(8);
+    folded.entries.truncate(1);
+    (folded.entries[0].files[1], folded.entries[0].rows[1]) = (Some(3), Some(6));
+    assert_eq!(lake.refused(&folded).0, 400);
+    folded.entries[0].rows[1] = Some(7);
+    assert_eq!((lake.send(&folded), lake.health().1), (200, [0, 0, 1]));
+}
+
+#[test]
 fn each_snapshot_of_a_commit_is_compared_with_its_own_parent() {
     for (lacks_rows, status) in [(false, 200), (true, 400)] {
         let mut lake = with_two(2);
