@@ -86,7 +86,7 @@ reasons! {
     17 Damaged 500 "InternalServerError" DAMAGED_TABLE;
     /// The caller lacks a privilege.
     18 Denied 403 "ForbiddenException" DENIED;
-    /// The request must wait for a migration. Nothing was changed.
+    /// The request must wait, for example for a migration. Nothing was changed.
     19 Busy 503 "ServiceUnavailableException" BUSY;
 }
 

@@ -1,4 +1,4 @@
-//! The manifest lists and manifests that a commit reads. None of them can make it fail.
+//! The manifest lists and manifests that a commit reads. Only [`Files::settle`] can make it fail.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -11,6 +11,7 @@ use crate::iceberg::folders::{self, is_in};
 use crate::iceberg::model::{Object, Warehouse};
 use crate::iceberg::owners;
 use crate::iceberg::prepare::Scope;
+use crate::iceberg::refusal::{Reason, Refusal};
 
 /// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -28,6 +29,8 @@ pub struct Files<'a> {
     used: BTreeSet<String>,
     /// The files that the host has not read yet.
     wanted: Vec<String>,
+    /// The first file that the host has not given. It is missing or too large, or came too late.
+    absent: Option<String>,
     /// The work that is left for their contents.
     pub budget: Budget,
 }
@@ -41,7 +44,8 @@ impl<'a> Files<'a> {
         bytes: u64,
     ) -> Self {
         let (paths, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
-        Self { scope, warehouse, object, paths, count, bytes, used, wanted: Vec::new(), budget }
+        let (wanted, absent) = (Vec::new(), None);
+        Self { scope, warehouse, object, paths, count, bytes, used, wanted, absent, budget }
     }
 
     /// Returns a location in normal form, if it is in a folder of the table. A client must learn
@@ -64,8 +68,14 @@ impl<'a> Files<'a> {
             return Some(url);
         }
         let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
-        let is_read = self.scope.documents.iter().any(|document| document.location == url);
-        let bytes = if is_read { parts::size(store, &url)? } else { bytes_max };
+        let is_read = self.reads(&url) > 0;
+        let Some(bytes) = (if is_read { parts::size(store, &url) } else { Some(bytes_max) }) else {
+            self.absent.get_or_insert(url);
+            return None;
+        };
+        if bytes > bytes_max {
+            return None;
+        }
         (self.count, self.bytes) = (self.count.checked_sub(1)?, self.bytes.checked_sub(bytes)?);
         if !is_read {
             parts::read_as(store, &url, Reading { is_held: true, optional_bytes_max: Some(bytes) });
@@ -90,6 +100,29 @@ impl<'a> Files<'a> {
     /// Returns the files that the host has not read yet.
     pub fn wanted(self) -> Vec<String> {
         self.wanted
+    }
+
+    /// Fails if a file may be absent only because its store was slow. That file is read again as a
+    /// needed document, for which a slow store fails the request. An evaluation does so only once,
+    /// because nothing but the limit of the host bounds the size of such a document.
+    pub fn settle(&self) -> Result<(), Halt> {
+        let Some(url) = self.absent.as_ref().filter(|url| self.reads(url) == 1) else {
+            return Ok(());
+        };
+        if self.scope.documents.iter().any(|document| self.reads(&document.location) > 1) {
+            let message = format!(
+                "The append cannot be merged now, because the store has not given {url} in time. \
+                 Nothing was changed. Send the same request again"
+            );
+            return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
+        }
+        parts::read_as(self.scope.store, url, Reading { is_held: true, optional_bytes_max: None });
+        Err(Halt::Read(vec![url.clone()]))
+    }
+
+    /// Returns how often the host has tried to read a file for this evaluation.
+    fn reads(&self, url: &str) -> usize {
+        self.scope.documents.iter().filter(|document| document.location == url).count()
     }
 
     /// Fails if the host has not read all files yet.

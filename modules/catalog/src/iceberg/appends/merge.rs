@@ -103,7 +103,7 @@ impl Appends<'_> {
     /// taken as it is, or can be.
     ///
     /// # Errors
-    /// Never refuses.
+    /// Refuses only with status 503, if the store is slow.
     pub fn merge(
         &self,
         commit: &Commit<'_>,
@@ -130,14 +130,21 @@ impl Appends<'_> {
         let parents = members.iter().map(|member| parent(member).transpose());
         let parents = parents.collect::<Result<Vec<_>, _>>()?;
         let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
+        // A stale append that is left out gets 409, and its client deletes files. So no other copy
+        // of the request, which may still be on its way, must be luckier with the store.
+        let is_stale = members[0].append.is_stale(table);
+        let give_up = |files: &Files<'_>| match is_stale {
+            true => files.settle().map(|()| None),
+            false => Ok(None),
+        };
         if head.as_ref().is_some_and(|(_, list)| files.want(list, FILE_BYTES_MAX).is_none()) {
-            return Ok(None);
+            return give_up(&files);
         }
         let mut all = Vec::new();
         for (member, parent) in members.iter().zip(parents) {
             match (list(member, parent, table, &mut files), member.further) {
                 (Some(listed), _) => all.push(listed),
-                (None, None) if !files.awaits(&member.append.list) => return Ok(None),
+                (None, None) if !files.awaits(&member.append.list) => return give_up(&files),
                 _ => {}
             }
         }
