@@ -37,6 +37,7 @@ mod entry;
 mod evaluation;
 mod exports;
 mod history;
+mod idle;
 mod imports;
 mod inspection;
 mod installed_rules;

@@ -42,8 +42,8 @@ const RULE_STACK_BYTES: usize = STACK_BYTES / 4;
 /// The maximum number of instances on the apply engine. One instance applies; the others check,
 /// migrate on trial and replay. A call beyond this limit ends as a fault and is tried again.
 const APPLY_INSTANCES: u32 = 16;
-/// Pool slots of the read engine for idle instances: enough for eight modules.
-const IDLE_INSTANCES: u32 = 8 * super::read::IDLE_MAX as u32;
+/// Pool slots of the read engine for idle instances.
+const IDLE_INSTANCES: u32 = super::idle::ALL_IDLE_MAX as u32;
 
 /// The maximum number of core modules in one component. Components built by wit-component have
 /// three or four.

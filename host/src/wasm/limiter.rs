@@ -20,6 +20,7 @@ use wasmtime::{Engine, UpdateDeadline};
 
 use super::Runtime;
 use super::call_error::ImportError;
+use super::idle::AllIdle;
 use super::program::{CallEnd, RunningInstance};
 use super::read::IDLE_BYTES_MAX;
 use crate::types::Caller;
@@ -58,6 +59,7 @@ pub(in crate::wasm) struct ReadLimiter {
     shared: Arc<Shared>,
     ticker: Option<JoinHandle<()>>,
     meters: OnceLock<Meters>,
+    pub idle: AllIdle,
 }
 
 struct Shared {
@@ -108,7 +110,7 @@ impl ReadLimiter {
             let shared = Arc::clone(&shared);
             move || shared.tick(&engine)
         })?;
-        Ok(Self { shared, ticker: Some(ticker), meters: OnceLock::new() })
+        Ok(Self { shared, ticker: Some(ticker), meters: OnceLock::new(), idle: AllIdle::default() })
     }
 
     /// Works as [`take_for`](Self::take_for) for a call of the host itself.

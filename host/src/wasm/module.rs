@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
 use quorate_wire::{Codec, Description, Limits};
 use wasmtime::Engine;
 use wasmtime::component::Linker;
@@ -16,6 +15,7 @@ use super::call_error::{CallError, Fault};
 use super::commit_rule::CommitRule;
 use super::dialect::Dialect;
 use super::engine::MEMORY_BYTES_MAX;
+use super::idle::Idle;
 use super::interfaces::{self, Needs};
 use super::limiter::ReadLimiter;
 use super::module_log::{ModuleLog, Origin};
@@ -134,7 +134,7 @@ pub(super) struct Compiled {
     pub read: Program,
     pub limiter: Arc<ReadLimiter>,
     /// Idle instances on the read engine.
-    pub idle: Mutex<Vec<RunningInstance>>,
+    pub idle: Idle,
 }
 
 /// An engine and the imports that it offers to components.
@@ -296,9 +296,8 @@ impl Module {
         }
 
         let name = full_name(&description);
-        let limiter = Arc::clone(limiter);
-        let code =
-            Code::Component(Box::new(Compiled { apply, read, limiter, idle: Mutex::default() }));
+        let (idle, limiter) = (Idle::new(&limiter.idle, &name), Arc::clone(limiter));
+        let code = Code::Component(Box::new(Compiled { apply, read, limiter, idle }));
         Ok(Self { digest, description, packed: packed.into(), needs, name, code })
     }
 }

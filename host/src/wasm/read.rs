@@ -29,8 +29,6 @@ use super::program::{Answer, CallEnd, RunningInstance, thread_time};
 use super::round::{Asked, Given};
 use crate::types::{Cancel, View};
 
-/// The maximum number of idle instances of a module. Further ones are dropped.
-pub(super) const IDLE_MAX: usize = 4;
 /// The maximum memory of an idle instance. An instance whose memory has grown beyond it is dropped.
 pub(super) const IDLE_BYTES_MAX: usize = 16 << 20;
 /// The number of calls after which an instance is dropped, to free the memory that it has
@@ -244,8 +242,7 @@ impl Module {
         let reader = (purpose == Purpose::Page).then_some(context.caller.id);
         let mode = if purpose == Purpose::Failure { Mode::Describe } else { Mode::Read };
         let _slot = compiled.limiter.take_for(&end, reader).ok_or(ReadError::Deadline)?;
-        let idle = compiled.idle.lock().pop();
-        let live = match idle {
+        let live = match compiled.idle.take() {
             Some(mut live) => {
                 live.renew(end.clone());
                 live.store.data_mut().begin(mode, Overlay::new(view), context);
@@ -299,9 +296,8 @@ impl Compiled {
     fn keep(&self, mut live: RunningInstance) {
         live.store.data_mut().end();
         let is_small = live.store.data().memory.held_bytes <= IDLE_BYTES_MAX;
-        let mut idle = self.idle.lock();
-        if idle.len() < IDLE_MAX && live.calls < CALLS_MAX && is_small {
-            idle.push(live);
+        if live.calls < CALLS_MAX && is_small {
+            self.idle.keep(live);
         }
     }
 }

@@ -8,11 +8,14 @@ use quorate_wire::{
     Body, BodyPart, ColumnType, Failure, HttpAnswer, RelationColumn, RelationName, Value,
 };
 
+use crate::wasm::idle::ALL_IDLE_MAX;
 use crate::wasm::program::thread_time;
 use crate::wasm::testing::{
     BrokenView, MapView, description, guest, guest_with, module, read_call, runtime,
 };
-use crate::wasm::{ClientSession, Evaluation, Module, ReadCall, ReadError, Request};
+use crate::wasm::{
+    ClientSession, Evaluation, Module, ReadCall, ReadError, Request, Runtime, RuntimeOptions,
+};
 
 fn session() -> ClientSession {
     ClientSession { id: 1, database: Some("d".into()) }
@@ -162,4 +165,19 @@ fn a_failure_becomes_an_answer_in_the_form_of_the_module() {
     let answer = module().http_failure(call, &failure).unwrap();
     let body = vec![BodyPart::Bytes(failure.message.into_bytes())];
     assert_eq!(answer, HttpAnswer { body, ..HttpAnswer::new(200) });
+}
+
+#[test]
+fn idle_instances_of_many_modules_leave_a_slot_for_each_call() {
+    let runtime = Runtime::new(RuntimeOptions { read_slots: 1 }).unwrap();
+    let compiled = tempfile::tempdir().unwrap();
+    let (runtime, file) = (runtime.with_artefact_directory(compiled.path()), guest());
+    let ask = |module: &Module| evaluate_on(module, read_call(Arc::new(MapView::default())), "c");
+    let mut modules = Vec::new();
+    for _ in 0..ALL_IDLE_MAX + 2 {
+        let module = runtime.load(&file).unwrap();
+        ask(&module).unwrap();
+        modules.push(module);
+    }
+    assert_eq!(ask(&modules[0]), ask(&modules[ALL_IDLE_MAX]));
 }
