@@ -114,12 +114,19 @@ impl CommitRule {
     }
 
     /// Runs the rule in a new instance. Returns its verdict, and the fuel that the caller must pay.
+    /// The rule gets at most the caller's `fuel_left`. If it needs more, the caller cannot pay.
     ///
     /// # Errors
     /// Fails if this frontend could not run the rule.
-    pub fn judge(&self, change: &str, settings: Settings<'_>) -> Result<(Verdict, u64), Fault> {
+    pub fn judge(
+        &self,
+        change: &str,
+        settings: Settings<'_>,
+        fuel_left: u64,
+    ) -> Result<(Verdict, u64), Fault> {
         let pairs = settings.iter().map(|(key, value)| key.len() + value.len());
         let granted = FUEL + BYTE_FUEL * (change.len() + pairs.sum::<usize>()) as u64;
+        let granted = granted.min(fuel_left);
         let (mut store, mut buffer) = (self.store(), None);
         let answer = self.start(&mut store).and_then(|instance| {
             store.set_fuel(granted)?;

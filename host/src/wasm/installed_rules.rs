@@ -73,6 +73,7 @@ impl EntryContext {
         rule: &str,
         change: &str,
         settings: Settings<'_>,
+        fuel_left: u64,
     ) -> Result<(Verdict, u64), Fault> {
         let digest = match self.find_rule(rule, RuleUse::Judge) {
             Ok(digest) => digest,
@@ -80,7 +81,7 @@ impl EntryContext {
         };
         let rules = self.rules.as_ref().expect("only a lookup finds a rule");
         match &rules.load(digest, state)?.code {
-            Code::Rule(rule) => rule.judge(change, settings),
+            Code::Rule(rule) => rule.judge(change, settings, fuel_left),
             Code::Native(rule) => Ok((rule.judge(change, settings), 0)),
             Code::Component(_) => Err(Fault(format!("'{rule}' was loaded as a module"))),
         }

@@ -186,7 +186,7 @@ impl<'a> NativeStore<'a> {
         change: &str,
         settings: &[(String, String)],
     ) -> Verdict {
-        match context.judge(self.overlay, rule, change, settings) {
+        match context.judge(self.overlay, rule, change, settings, u64::MAX) {
             Ok((verdict, _)) => verdict,
             Err(fault) => Verdict::Failed(self.fault.lock().get_or_insert(fault).to_string()),
         }

@@ -63,11 +63,19 @@ fn verdicts_and_their_fuel_are_the_same_on_every_engine() {
         let module = runtime.load(&rule_with(&[])).unwrap();
         let Code::Rule(rule) = &module.code else { panic!("it is no rule") };
         cases.each_ref().map(|(change, expected)| {
-            let (verdict, fuel) = rule.judge(change, &[]).unwrap();
+            let (verdict, fuel) = rule.judge(change, &[], u64::MAX).unwrap();
             assert_eq!(verdict, *expected, "{codegen:?}");
             fuel
         })
     });
     assert_eq!([fuel[1], fuel[2]], [fuel[0]; 2]);
     assert!(fuel[0][3] < 100_000 && fuel[0][7] == 10_060_200, "{fuel:?}");
+}
+
+#[test]
+fn a_rule_ends_when_it_has_used_more_than_its_caller_can_pay() {
+    let module = runtime().load(&rule_with(&[])).unwrap();
+    let Code::Rule(rule) = &module.code else { panic!("it is no rule") };
+    assert_eq!(rule.judge("l", &[], 5000).unwrap().1, 65_000);
+    assert_eq!(rule.judge("a", &[], 5000), rule.judge("a", &[], u64::MAX));
 }
