@@ -189,6 +189,11 @@ impl Modules {
         self.ready.lock().kept = kept;
     }
 
+    /// Adds a module to those that are never dropped, until the next [`keep`](Self::keep).
+    pub fn keep_also(&self, digest: ModuleDigest) {
+        self.ready.lock().kept.insert(digest);
+    }
+
     /// Loads a module file that need not be installed. A later installation does not compile it
     /// again.
     pub fn inspect(

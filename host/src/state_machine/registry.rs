@@ -260,6 +260,8 @@ impl Registry {
         let mut place = Place::load(view, at)?;
         if let Some((digest, schema, since)) = rows::find(view, &keys::at(at, &keys::ACTIVE))? {
             let installed = self.modules.get(&digest).ok_or(LoadError::Unknown(digest))?;
+            // A snapshot needs all its active modules at once, so none may displace another.
+            modules.keep_also(digest);
             let (manifest, get) = (&installed.manifest, |key: &[u8]| view.get(key));
             let module = match wait {
                 Wait::ForCompiler => {

@@ -22,7 +22,8 @@ impl Host<'_> {
             return outcome(Ok(0));
         };
         let mut run = command_run(&active.module, active.place(), self.tracer.clone());
-        let context = EntryContext { caller: Caller::HOST, ..self.context.clone() };
+        let context =
+            EntryContext { caller: Caller::HOST, schema: active.schema, ..self.context.clone() };
         let fuel = run.fuel_left();
         let ended = run.run_job(self.overlay, context, &id.key, &job.payload)?;
         if let Some(name) = active.place() {

@@ -11,7 +11,7 @@ use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
 use crate::state_machine::modules::read_chunks;
 use crate::state_machine::registry::{Installed, Upload};
-use crate::types::{ModuleDigest, ModuleManifest, NodeId};
+use crate::types::{Level, ModuleDigest, ModuleManifest, NodeId};
 use crate::wasm::imports_rules;
 
 /// Largest chunk, in bytes. A larger one is refused.
@@ -128,7 +128,7 @@ impl Host<'_> {
         if let Some(signed) = &signed {
             self.put(keys::signature(digest), signed.pack());
         }
-        if imports_rules(&file) {
+        if self.registry.level >= Level::FOURTH && imports_rules(&file) {
             self.put(keys::rule_asker(digest), true.pack());
             self.registry.rules.askers.insert(digest);
         }

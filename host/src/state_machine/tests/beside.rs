@@ -1,12 +1,15 @@
 //! Tests of modules beside the default one.
 
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use bytes::Bytes;
 use quorate_wire::{Codec, ColumnType, Description, Relation, RelationColumn, RelationName};
 
 use super::cluster::*;
 use super::support::*;
 use crate::state_machine::{
-    BESIDE_FUEL_MAX, BESIDE_MAX, ChangeBody, ChangeCursor, Migration, Place, keys, words,
+    BESIDE_FUEL_MAX, BESIDE_MAX, ChangeBody, ChangeCursor, Migration, Place, READY_MAX, keys, words,
 };
 use crate::types::{
     AccountCommand, AccountName, ActivationRequest, ActivationTime, Command, GranteeName,
@@ -93,6 +96,46 @@ fn each_module_has_its_own_rows_jobs_and_instance_also_after_a_restart_and_a_rep
         other.apply(&cluster.log.entries);
         assert_eq!(other.machine.applied(), cluster.node.machine.applied());
     }
+}
+
+#[test]
+fn a_job_of_a_module_beside_sees_the_schema_of_its_own_module() {
+    let description = describe("b", "1.0.0", 7, &[]);
+    // The letter `c` stores the schema of its context under the key that follows.
+    let put = "(call $put (local.get $arg) (i32.const 1) (i32.const 2584) (i32.const 1))";
+    let file = guest_with(&description, |text| {
+        text.replace("(call $bytes (i32.const 2560) (i32.const 12))", put)
+    });
+    let b = Guest::described(file.into(), description.pack());
+    let mut cluster = Cluster::started().at_fourth_level();
+    cluster.put_beside(&b, None);
+    cluster.run([module(&b, "ca"), module(&b, "qjcb")]);
+    let job = cluster.place_of_b().first_job.unwrap();
+    assert_eq!(affected(&cluster.host(PlaceCommand::RunJob(job).at(AT))), 1);
+    for key in ["a", "b"] {
+        assert_eq!(cluster.value_of_b(key), Some(Bytes::from_static(&[7])), "{key}");
+    }
+}
+
+#[test]
+fn a_snapshot_is_loaded_although_it_has_more_active_modules_than_stay_ready() {
+    let (mut ahead, state) = (Cluster::started(), Disk::memory().open());
+    let mut behind = Node::open(Arc::clone(&state), &runtime().with_background_compiler().unwrap());
+    behind.apply(&ahead.log.entries);
+    ahead = ahead.at_fourth_level();
+    for number in 0..READY_MAX {
+        ahead.put_beside(&Guest::written(&format!("n{number}"), "1.0.0", 1, &[]), None);
+    }
+    state.commit(behind.dump().into_iter().map(|(key, _)| (key, None)).collect()).unwrap();
+    let snapshot = ahead.node.dump().into_iter().map(|(key, value)| (key, Some(value)));
+    state.commit(snapshot.collect()).unwrap();
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while let Err(fault) = behind.applier.reload() {
+        assert!(Instant::now() < deadline, "{fault}");
+        std::thread::yield_now();
+    }
+    assert_eq!(behind.machine.view().active_modules().count(), 1 + READY_MAX);
+    assert_eq!(behind.machine.applied(), ahead.node.machine.applied());
 }
 
 #[test]

@@ -7,7 +7,8 @@ use quorate_wire::{Codec, Description};
 use super::cluster::*;
 use super::support::*;
 use crate::types::{
-    ActivationRequest, BreakingApproval, HostCommand, Level, Levels, ModuleCommand, NodeId, Outcome,
+    ActivationRequest, BreakingApproval, Generation, HostCommand, Level, Levels, ModuleCommand,
+    NodeId, Outcome, PlaceCommand,
 };
 use crate::wasm::Runtime;
 use crate::wasm::testing::rules::{asker, rule_with};
@@ -110,6 +111,45 @@ fn a_rule_stays_installed_from_a_command_that_retains_it_to_one_that_releases_it
         assert_eq!(said(&mut cluster, "-r@1.0.0"), "");
         assert_eq!(affected(&cluster.host(retire(&rule("r")))), 1);
         assert_eq!(said(&mut cluster, "?a"), "rule 'r@1.0.0' is not installed");
+    }
+}
+
+#[test]
+fn a_recovery_from_a_copy_keeps_retained_rules_and_modules_beside_without_acknowledgements() {
+    for disk in Disk::kinds() {
+        let (runtime, b) = (runtime(), Guest::written("b", "1.0.0", 1, &[]));
+        let mut cluster = cluster(&disk, &runtime);
+        for guest in [&rule("r"), &rule("s"), &b] {
+            cluster.ready(guest);
+        }
+        let order = PlaceCommand::Activate(ActivationRequest::new(b.digest(), None));
+        assert_eq!(affected(&cluster.host(order.at(Some("b")))), 1);
+        cluster.run([module(&b, "qjpav")]);
+        assert_eq!(said(&mut cluster, "+r@1.0.0"), "");
+
+        let folder = tempfile::tempdir().unwrap();
+        let copy = folder.path().join("copy");
+        cluster.node.machine.checkpoint(&copy).unwrap();
+        let node = Node::open(disk.open_checkpoint(&copy), &runtime);
+        let mut before = std::mem::replace(&mut cluster.node, node);
+        let (id, generation) = before.machine.view().cluster().unwrap();
+        let recover = HostCommand::Recover {
+            cluster: id,
+            generation: Generation(generation.0 + 1),
+            frontend: frontend(9),
+            note: String::new(),
+        };
+        assert_eq!(affected(&cluster.host(recover)), 1);
+
+        assert_eq!(said(&mut cluster, "?reason"), "reason");
+        assert!(said(&mut cluster, "+s@1.0.0").contains("is not acknowledged"));
+        assert!(refusal(&cluster.host(retire(&rule("r")))).contains("is used by module 'm'"));
+        let job = cluster.node.machine.view().place(Some("b")).first_job.clone().unwrap();
+        assert_eq!(affected(&cluster.host(PlaceCommand::RunJob(job).at(Some("b")))), 1);
+        before.apply(&cluster.log.entries);
+        assert_eq!(before.machine.applied(), cluster.node.machine.applied());
+        // The copy must be closed before its folder is removed.
+        drop(cluster);
     }
 }
 
