@@ -72,8 +72,10 @@ impl Splices {
             if !content.is_empty() {
                 return Err(ReadError::Trap(format!("{location} is spliced and has a content")));
             }
-            let parts: Vec<&[u8]> = parts.iter().map(|part| &part[..]).collect();
-            *content = Bytes::from(parts.concat());
+            *content = match &parts[..] {
+                [whole] => whole.clone(),
+                _ => parts.iter().map(|part| &part[..]).collect::<Vec<_>>().concat().into(),
+            };
         }
         Ok(evaluation)
     }

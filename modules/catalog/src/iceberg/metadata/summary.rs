@@ -287,7 +287,7 @@ fn properties(
     let set = set.map(|(name, value)| (name, Some(cut(value))));
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name, None));
     let mut changes: Vec<_> = set.chain(removed).collect();
-    changes.sort_by_key(|(name, _)| (!is_essential(name), *name));
+    changes.sort_by_key(|(name, _)| (!name.starts_with("rule."), !is_essential(name), *name));
     changes.truncate(PROPERTIES_MAX);
     let mut bytes = 0;
     changes.retain(|(name, value)| {

@@ -56,7 +56,7 @@ fn all_ways_in_refuse_the_same_properties_but_registration_takes_odd_ones() {
         ("write.metadata.path", "s3://other/x"),
         ("write.data.path", "relative"),
         ("encryption.key-id", "k"),
-        ("rule.none", "on"),
+        ("rule.none", "off"),
         ("write.format.default", "csv"),
         ("read.split.target-size", "128MB"),
         ("schema.name-mapping.default", "{"),
