@@ -281,9 +281,9 @@ impl Registry {
     pub fn module_name(&self, digest: ModuleDigest) -> String {
         self.modules.get(&digest).map_or_else(
             || format!("module {}", digest.short()),
-            |Installed { description, .. }| {
-                let kind = if self.is_rule(description) { "rule" } else { "module" };
-                format!("{kind} '{}@{}'", description.name, description.version)
+            |Installed { description, .. }| match self.is_rule(description) {
+                true => format!("rule '{}@{}'", description.name, description.version),
+                false => format!("module '{}@{}'", description.name, description.version),
             },
         )
     }

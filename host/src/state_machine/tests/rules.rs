@@ -165,7 +165,7 @@ fn a_version_that_cannot_run_a_retained_rule_needs_the_token_even_for_a_rollback
     let plan = cluster.node.machine.view().plan(&order).unwrap();
     assert_eq!(plan.breaks, ["rule 'r@1.0.0' is in use, and this version cannot run rules"]);
     let waived = cluster.host(Guest::first().activate(Some(&asking())));
-    assert!(refusal(&waived).contains("rule 'r@1.0.0' is in use"));
+    assert!(refusal(&waived).contains("rule 'r@1.0.0' is in use"), "{waived:?}");
     let approval = BreakingApproval::Token(plan.token.unwrap());
     let approved = ModuleCommand::Activate(ActivationRequest { approval, ..order });
     assert_eq!(affected(&cluster.host(HostCommand::ModuleCommand(approved))), 1);
