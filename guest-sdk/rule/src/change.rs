@@ -123,7 +123,7 @@ object!(Definition {
 pub struct Column {
     /// The name.
     pub name: String,
-    /// The type as `DESC` shows it, for example `bigint`.
+    /// The type as `DESC` shows it, for example `bigint(20)` or `string`.
     pub column_type: String,
     /// True if the column cannot be null.
     pub required: bool,
@@ -183,7 +183,7 @@ impl Change {
             after: Some(after),
             ..Self::default()
         };
-        change.with_column("id", "bigint")
+        change.with_column("id", "bigint(20)")
     }
 
     /// Returns the change that follows this one: it begins with the definition after this one, and
@@ -253,7 +253,7 @@ mod tests {
             format!(
                 r#"{{ "database": ["shop"], "name": "orders", "format-version": 2,
                 "location": "s3://bucket/lake/shop/orders", "properties": {{ {properties} }},
-                "columns": [{{ "name": "id", "type": "bigint", "required": false, "doc": null,
+                "columns": [{{ "name": "id", "type": "bigint(20)", "required": false, "doc": null,
                 "later": [{{}}] }}], "omitted-columns": 0 }}"#
             )
         };

@@ -158,6 +158,8 @@ fn a_version_that_cannot_run_a_retained_rule_needs_the_token_even_for_a_rollback
     let disk = Disk::memory();
     let mut cluster = cluster(&disk, &runtime());
     cluster.ready(&rule("r"));
+    // The change of the level has removed the first acknowledgement.
+    cluster.host(Guest::first().acknowledge(1));
     let order = ActivationRequest::new(Guest::first().digest(), Some(asking().digest()));
     assert!(cluster.node.machine.view().plan(&order).unwrap().breaks.is_empty());
     assert_eq!(said(&mut cluster, "+r@1.0.0"), "");

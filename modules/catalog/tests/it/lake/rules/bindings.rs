@@ -96,7 +96,7 @@ fn a_rule_is_asked_about_every_kind_of_change() {
     assert_eq!(change.database, ["shop"]);
     assert_eq!(change.snapshots[0].count("added-records"), Some(10));
     let after = change.after.unwrap();
-    assert_eq!((after.format_version, &*after.columns[0].column_type), (2, "bigint"));
+    assert_eq!((after.format_version, &*after.columns[0].column_type), (2, "bigint(20)"));
     assert_eq!(change.before, Some(after));
     client.run("RESTORE TABLE lake.shop.orders TO 't'");
     client.run("CREATE TABLE lake.shop.u (a INT)");
