@@ -55,19 +55,21 @@ impl Lists<'_> {
 }
 
 impl Appends<'_> {
-    fn lists(&self) -> Lists<'_> {
+    /// Makes room for the lists of some snapshots and of their parents. Each gets an equal share
+    /// of the bytes, so that all can be asked for before the size of any is known.
+    fn lists(&self, snapshots: usize) -> Lists<'_> {
         let tables = self.company.tables;
-        let count = (DOCUMENTS_MAX / tables).saturating_sub(1).min(LISTS_MAX);
+        let count = (DOCUMENTS_MAX / tables).saturating_sub(1).min(LISTS_MAX).min(2 * snapshots);
         let bytes = BYTES_MAX / tables as u64;
         let known = self.counts.last.into_iter().collect();
-        Lists { files: self.files(count, bytes), bytes_max: bytes / 4, known }
+        Lists { files: self.files(count, bytes), bytes_max: bytes / count.max(4) as u64, known }
     }
 
     /// Returns the lists of the new appends, and of their parents in the same commit. The state
     /// knows the rows of the last append, which is the usual parent.
     pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
-        let (mut lists, added) = (self.lists(), commit.added());
-        let mut parent = None;
+        let added = commit.added();
+        let (mut lists, mut parent) = (self.lists(added.len()), None);
         for (snapshot, list) in added.iter().rev().filter(|_| self.is_checking) {
             let is_needed = is_append(snapshot) || parent == Some(snapshot.id);
             if let Some(list) = list.as_ref().filter(|_| is_needed) {
@@ -89,8 +91,8 @@ impl Appends<'_> {
         old: &Table<'_>,
         new: &Table<'_>,
     ) -> Result<Option<Appended>, Halt> {
-        let (mut lists, mut appended) = (self.lists(), None::<Appended>);
         let added = if self.is_checking { commit.added() } else { Vec::new() };
+        let (mut lists, mut appended) = (self.lists(added.len()), None::<Appended>);
         for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {
             let appended = appended.get_or_insert_default();
             let own = list.as_ref().and_then(|list| lists.tally(list));

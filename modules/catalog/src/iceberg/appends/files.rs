@@ -29,8 +29,8 @@ pub struct Files<'a> {
     used: BTreeSet<String>,
     /// The files that the host has not read yet.
     wanted: Vec<String>,
-    /// The first file that the host has not given. It is missing or too large, or came too late.
-    absent: Option<String>,
+    /// The files that the host has not given. They are missing or too large, or came too late.
+    absent: Vec<String>,
     /// The work that is left for their contents.
     pub budget: Budget,
 }
@@ -44,7 +44,7 @@ impl<'a> Files<'a> {
         bytes: u64,
     ) -> Self {
         let (paths, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
-        let (wanted, absent) = (Vec::new(), None);
+        let (wanted, absent) = (Vec::new(), Vec::new());
         Self { scope, warehouse, object, paths, count, bytes, used, wanted, absent, budget }
     }
 
@@ -70,7 +70,11 @@ impl<'a> Files<'a> {
         let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
         let is_read = self.reads(&url) > 0;
         let Some(bytes) = (if is_read { parts::size(store, &url) } else { Some(bytes_max) }) else {
-            self.absent.get_or_insert(url);
+            // It keeps its place. Otherwise each round of reading would ask for further files.
+            if !self.absent.contains(&url) {
+                self.absent.push(url);
+                self.count = self.count.saturating_sub(1);
+            }
             return None;
         };
         if bytes > bytes_max {
@@ -106,7 +110,7 @@ impl<'a> Files<'a> {
     /// needed document, for which a slow store fails the request. An evaluation does so only once,
     /// because nothing but the limit of the host bounds the size of such a document.
     pub fn settle(&self) -> Result<(), Halt> {
-        let Some(url) = self.absent.as_ref().filter(|url| self.reads(url) == 1) else {
+        let Some(url) = self.absent.first().filter(|url| self.reads(url) == 1) else {
             return Ok(());
         };
         if self.scope.documents.iter().any(|document| self.reads(&document.location) > 1) {

@@ -88,6 +88,31 @@ fn each_snapshot_of_a_commit_is_compared_with_its_own_parent() {
 }
 
 #[test]
+fn a_commit_of_many_appends_is_checked_as_far_as_the_limit_allows() {
+    // The lists exist; the 15th lacks rows; no list exists.
+    for (has_lists, wrong, status, unchecked) in
+        [(true, 0, 200, 184), (true, 15, 400, 0), (false, 0, 200, 200)]
+    {
+        let mut lake = with_two(2);
+        let (mut updates, mut last) = (Vec::new(), None::<Draft>);
+        for number in 1..=200 {
+            let mut draft = lake.draft(4);
+            if let Some(last) = last {
+                draft.entries.truncate(1);
+                draft.entries.extend(last.entries.into_iter().skip(usize::from(number == wrong)));
+                draft.snapshot["parent-snapshot-id"] = last.id.into();
+            }
+            draft.snapshot["sequence-number"] = (2 + number).into();
+            let commit = if has_lists { lake.write(&draft) } else { draft.commit() };
+            updates.extend(commit["updates"].as_array().unwrap().iter().cloned());
+            last = Some(draft);
+        }
+        assert_eq!(lake.client.ask("POST", ORDERS, &json!({ "updates": updates })).status, status);
+        assert_eq!(lake.health().1, [0, 0, unchecked]);
+    }
+}
+
+#[test]
 fn a_list_that_cannot_be_read_is_accepted_and_counted() {
     let without_counts = avro(&[512], &[(vec![None], "m")]);
     let contents = [None, Some(b"PAR1".to_vec()), Some(without_counts), Some(vec![0; 17 << 20])];
