@@ -41,9 +41,8 @@ async fn folders(health: &Health) -> Result<Vec<String>, Failure> {
     if view.active().is_none() {
         return Ok(Vec::new());
     }
-    let deadline = Instant::now() + READ_TIMEOUT;
-    let context = StatementContext::without_session(deadline);
-    let state = Snapshot::of_module(view, None, &context, deadline.into_std());
+    let context = StatementContext::without_session(Instant::now() + READ_TIMEOUT);
+    let state = Snapshot::of_module(view, None, &context, std::time::Instant::now() + READ_TIMEOUT);
     blocking(health.cluster(), move || {
         let Some(relation) = state.find(&RelationName::new(HOST_DATABASE, RELATION))? else {
             return Ok(Vec::new());

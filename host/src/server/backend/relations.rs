@@ -74,8 +74,8 @@ impl Snapshot {
         sql: &str,
     ) -> Result<Self, Failure> {
         let view = health.cluster().machine().view();
-        let (caller, deadline) = (context.caller.clone(), context.deadline.into_std());
-        let cancel = context.cancel.clone();
+        let (caller, cancel) = (context.caller.clone(), context.cancel.clone());
+        let deadline = evaluator.system_deadline(context.deadline);
         let sql = sql.to_ascii_lowercase();
         let mut host = Vec::new();
 

@@ -39,10 +39,9 @@ impl Services {
         view: MachineView,
         listing: Listing,
     ) -> Result<Answer, Failure> {
-        let deadline = self.evaluator.system_deadline(context.deadline);
-        let limits = query::Limits { deadline, ..self.limits(context) };
+        let limits = self.limits(context);
         let (lsn, cancel) = (view.lsn().0, context.cancel.clone());
-        let snapshot = Snapshot::of_module(view, Some(&self.evaluator), context, deadline);
+        let snapshot = Snapshot::of_module(view, Some(&self.evaluator), context, limits.deadline);
         let list = move || query::list(listing, &snapshot, &limits, &cancel);
         let rows = blocking(&self.cluster, list).await?;
         Ok(Answer::new(Reply::from(Body::Rows(rows)), lsn))
@@ -64,7 +63,7 @@ impl Services {
 
     pub(super) fn limits(&self, context: &StatementContext) -> query::Limits {
         query::Limits {
-            deadline: context.deadline.into_std(),
+            deadline: self.evaluator.system_deadline(context.deadline),
             memory_bytes: self.cluster.config().get().query_mem_limit,
             clients: Arc::clone(&self.memory),
             rows_max: ROWS_MAX,

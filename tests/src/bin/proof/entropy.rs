@@ -5,8 +5,9 @@
 //! and a symbol of the program takes precedence over that of the C library.
 #![allow(unsafe_code, reason = "a symbol of the C library is replaced")]
 
+use std::cell::Cell;
 use std::ffi::c_int;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_tests::sim::mix;
 
@@ -14,7 +15,12 @@ use quorate_tests::sim::mix;
 const ENTROPY_BYTES_MAX: usize = 256;
 
 static IS_REPLACED: AtomicBool = AtomicBool::new(false);
-static STATE: AtomicU64 = AtomicU64::new(0);
+
+thread_local! {
+    /// Each thread has its own numbers. The threads that compile a module ask at moments that
+    /// differ between runs, and must not take those of the simulation.
+    static STATE: Cell<u64> = const { Cell::new(0) };
+}
 
 unsafe extern "C" {
     /// Gets random bytes from the kernel. In glibc it does not call the symbol `getrandom`.
@@ -26,14 +32,14 @@ pub fn replace() {
     IS_REPLACED.store(true, Ordering::Relaxed);
 }
 
-/// Sets the seed of all random numbers. Must run before a library requests one.
+/// Sets the seed of this thread's random numbers. Must run before a library requests one.
 pub fn seed(seed: u64) {
-    STATE.store(seed.wrapping_mul(2).wrapping_add(1), Ordering::Relaxed);
+    STATE.set(seed.wrapping_mul(2).wrapping_add(1));
 }
 
 fn next() -> u64 {
     // An odd increment, so that no state repeats.
-    mix(STATE.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::Relaxed))
+    mix(STATE.replace(STATE.get().wrapping_add(0x9e37_79b9_7f4a_7c15)))
 }
 
 /// Fills `buffer` with at most `length` random bytes, and returns their number or -1. Replaces the
