@@ -160,22 +160,24 @@ fn two_alterations_at_once_do_not_take_the_majority_away() {
     let cluster = Cluster::start(3);
     let [leader, one, other] = cluster.leader_and_followers();
     let client = cluster.frontends[leader].mariadb();
-    // Runs two statements at the same time. One of them must fail.
-    let one_succeeds = |statements: [String; 2]| {
+    // Runs two statements at the same time, and returns how many succeed.
+    let successes = |statements: [String; 2]| {
         let client = &client;
         let results = std::thread::scope(|scope| {
             let running = statements.map(|sql| scope.spawn(move || client.run(&sql)));
             running.map(|running| running.join().expect("the client does not panic"))
         });
-        assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 1, "{results:?}");
+        results.iter().filter(|result| result.is_ok()).count()
     };
-    one_succeeds([one, other].map(|at| drop_follower(&cluster.frontends[at])));
-    eventually("two frontends are a majority", || {
+    // Both succeed only if the first has ended before the second arrives.
+    let dropped = successes([one, other].map(|at| drop_follower(&cluster.frontends[at])));
+    assert!(dropped > 0);
+    eventually("the remaining frontends are a majority", || {
         client.run("CREATE DATABASE IF NOT EXISTS x").ok()
     });
-    assert_eq!(client.ok("SHOW FRONTENDS").rows().len(), 2);
+    assert_eq!(client.ok("SHOW FRONTENDS").rows().len(), 3 - dropped);
     // The same address cannot be added twice.
-    one_succeeds([(); 2].map(|()| "ALTER SYSTEM ADD OBSERVER '127.0.0.1:1'".to_owned()));
+    assert_eq!(successes([(); 2].map(|()| "ALTER SYSTEM ADD OBSERVER '127.0.0.1:1'".into())), 1);
 }
 
 #[test]

@@ -371,6 +371,8 @@ fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answ
     client.ok("ALTER TABLE third.ruled.wide ADD COLUMN d INT");
     assert_eq!(client.ok("DESC third.ruled.wide").column("Field")[300..], ["a", "b", "c", "d"]);
     assert_eq!(client.ok("DESC `third@late`.shop.items").column("Field"), ["id"]);
+    // The stored answers have no database of another module.
+    client.ok("DEACTIVATE MODULE 'kv'");
     release.catalog = "catalog@0.2.2".to_owned();
     release.assert_answers(&["read", "data", "write"]);
 }
