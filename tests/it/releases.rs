@@ -371,8 +371,12 @@ fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answ
     client.ok("ALTER TABLE third.ruled.wide ADD COLUMN d INT");
     assert_eq!(client.ok("DESC third.ruled.wide").column("Field")[300..], ["a", "b", "c", "d"]);
     assert_eq!(client.ok("DESC `third@late`.shop.items").column("Field"), ["id"]);
-    // The stored answers have no database of another module.
-    client.ok("DEACTIVATE MODULE 'kv'");
     release.catalog = "catalog@0.2.2".to_owned();
-    release.assert_answers(&["read", "data", "write"]);
+    // Lists of modules and of databases have gained rows since the answers were stored.
+    let is_added = |row: &str| matches!(row.split('\t').next(), Some("kv" | "needs-owner"));
+    for (request, expected) in ["read", "data", "write"].into_iter().flat_map(section) {
+        let mut answer = release.answer(&request);
+        answer.retain(|row| !is_added(row));
+        assert_eq!(answer, expected, "{request}");
+    }
 }
