@@ -1,6 +1,7 @@
 //! The commits with which the catalog itself expires snapshots.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 
@@ -12,7 +13,7 @@ use crate::iceberg::appends;
 use crate::iceberg::maintenance::model::{Order, Round};
 use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::properties::may_delete_files;
-use crate::iceberg::metadata::{Commit, Expiry, Need, Needed, Table};
+use crate::iceberg::metadata::{Commit, Expiry, Need, Needed, Table, snapshots_of};
 use crate::iceberg::model::Object;
 use crate::iceberg::moments;
 use crate::iceberg::refusal::Refusal;
@@ -95,7 +96,13 @@ impl Scope<'_> {
 fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) -> Round {
     let holds = || table.holds().map(|(_, id)| id);
     let waiting = expiry.snapshots.iter().copied().chain(holds());
-    let held: Vec<_> = waiting.filter_map(|id| needed.snapshots.get(&id).copied()).collect();
+    // Time does not free a snapshot that the present needs. A commit does, and makes an expiry due.
+    let mut present = BTreeSet::new();
+    if expiry.refs.is_empty() {
+        present.extend(snapshots_of(&table.own_refs()).chain(table.current_snapshot_id));
+    }
+    let until = |id| Some(needed.snapshots.get(&id)?.filter(|_| !present.contains(&id)));
+    let held: Vec<_> = waiting.filter_map(until).collect();
     let is_free = |id: &i64| !needed.snapshots.contains_key(id);
     let by_policy = expiry.next_ms.and_then(|ms| u64::try_from(ms).ok()?.checked_mul(1000));
     // A snapshot in a branch can only expire once its hold is gone.
