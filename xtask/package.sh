@@ -71,7 +71,8 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || 
 export SOURCE_DATE_EPOCH
 
 # Without debug information, but with the names of functions, which crash reports contain.
-strip --strip-debug -o "$work/program" "$program"
+strip --strip-debug -o "$work/stripped" "$program"
+"$work/stripped" precompile "$work/program"
 if [ -z "$lease" ]; then
     cargo run --locked -q -p xtask -- modules --out "$work" lease@0.1.0 >/dev/null
     lease=$work/lease-0.1.0.wasm

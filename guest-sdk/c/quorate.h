@@ -258,6 +258,29 @@ typedef struct {
 __attribute__((import_module("quorate:session/requests@0.2.1"), import_name("lsn-of")))
 void qr_lsn_of(uint64_t generation, uint64_t lsn, qr_position *found);
 
+/* A module that calls one of the next three functions needs release 0.2.2 and level 4. `rule` is
+ * `name@version` of an installed commit rule. */
+enum { QR_ACCEPTED, QR_REFUSED, QR_FAILED };
+typedef struct {
+    /* `QR_ACCEPTED`, or one of the other two constants with a reason. */
+    uint8_t kind;
+    qr_bytes reason;
+} qr_verdict;
+typedef struct {
+    qr_bytes key, value;
+} qr_setting;
+/* Runs a rule on a change in JSON. The caller pays for its fuel. */
+__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("judge")))
+void qr_rule_judge(const uint8_t *rule, uint32_t rule_length, const uint8_t *change,
+                   uint32_t change_length, const qr_setting *settings, uint32_t setting_count,
+                   qr_verdict *verdict);
+/* Keeps a rule installed until `qr_rule_release`, or sets `refusal` to the reason why the rule
+ * cannot be used. Only `apply` and `run_job` may call these two. */
+__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("retain")))
+void qr_rule_retain(const uint8_t *rule, uint32_t length, qr_optional *refusal);
+__attribute__((import_module("quorate:rules/rules@0.2.2"), import_name("release")))
+void qr_rule_release(const uint8_t *rule, uint32_t length);
+
 /* ---- parts of documents, and turns ----------------------------------------------------------- */
 
 /* Only `evaluate` may call these functions. A module that does needs release 0.2.2 and level 4.

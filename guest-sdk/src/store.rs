@@ -82,6 +82,18 @@ pub trait ReadStore {
         panic!("only `evaluate` can name documents to delete, on a `testing::EvaluationStore`");
     }
 
+    /// Stands for the host in [`judge`](crate::rules::judge).
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_judge(
+        &self,
+        _rule: &str,
+        _change: &str,
+        _: &[(String, String)],
+    ) -> crate::rules::Verdict {
+        panic!("only a `testing::MemoryStore` has rules");
+    }
+
     /// Stands for the host in [`parts`](crate::parts) and [`turns`](crate::turns).
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]

@@ -19,6 +19,7 @@ mod memory;
 mod replay;
 mod requests;
 mod round;
+mod rules;
 
 #[cfg(test)]
 mod tests;

@@ -81,6 +81,7 @@ pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
 pub use read::{Page, ReadCall};
 pub use round::{Asked, Given, ReadAs};
+pub use structure::imports_rules;
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
 
 use compiler::start_compiler;

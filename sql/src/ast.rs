@@ -44,6 +44,7 @@ mod module;
 mod moment;
 mod name;
 mod partition;
+mod rule;
 mod session;
 mod show;
 mod table;
@@ -73,6 +74,7 @@ pub use partition::{
     Every, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue,
     PartitionValues, TimeUnit,
 };
+pub use rule::{RuleStatement, RuleTarget, RuleUse};
 pub use session::{
     Assignment, Completion, KillTarget, Scope, SessionStatement, SetValue, TransactionMode,
 };
@@ -153,4 +155,6 @@ pub enum CatalogStatement {
     Restore(RestoreStatement),
     /// `ALTER TABLE .. EXECUTE`, or another statement about maintenance.
     Task(TaskStatement),
+    /// `CREATE`, `ALTER`, `DROP`, `SHOW` or `CHECK` of commit rules.
+    Rule(Box<RuleStatement>),
 }

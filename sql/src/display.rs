@@ -10,6 +10,7 @@ mod external;
 mod iceberg;
 mod moment;
 mod partition;
+mod rule;
 mod show;
 mod table;
 mod task;
@@ -48,6 +49,7 @@ impl Display for CatalogStatement {
             CatalogStatement::Show(statement) => statement.fmt(f),
             CatalogStatement::Describe(statement) => statement.fmt(f),
             CatalogStatement::Moment(statement) => statement.fmt(f),
+            CatalogStatement::Rule(statement) => statement.fmt(f),
             CatalogStatement::Restore(statement) => statement.fmt(f),
             CatalogStatement::Task(statement) => statement.fmt(f),
         }

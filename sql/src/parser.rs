@@ -22,6 +22,7 @@ mod module;
 mod moment;
 mod name;
 mod partition;
+mod rule;
 mod session;
 mod set;
 mod show;

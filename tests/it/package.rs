@@ -24,6 +24,7 @@ const EXPOSURE_MAX: u32 = 20;
 /// Makes the packages of the program under test in a folder.
 pub(crate) fn make(out: &Path) {
     let mut script = Command::new(xtask::workspace().join("xtask/package.sh"));
+    script.env(COMPILED_MODULES, compiled_modules());
     script.args(["--draft", "--lease", modules::LEASE]);
     Ended::of(script.arg(binary()).arg(out)).expect(0, &[".deb", ".tar.gz"]);
 }

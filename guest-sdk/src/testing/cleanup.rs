@@ -96,6 +96,10 @@ impl ReadStore for EvaluationStore<'_> {
         named.push(location.to_owned());
     }
 
+    fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
+        self.store.native_judge(rule, change, settings)
+    }
+
     fn native_round(&self) -> &Round<'_> {
         &self.round
     }

@@ -238,10 +238,12 @@ impl Ready {
         self.time += 1;
         let is_rule = module.description().is_rule();
         let is_alike = |other: &Module| other.description().is_rule() == is_rule;
-        let most = if is_rule { RULES_READY_MAX } else { READY_MAX };
+        let uncounted = self.kept.len().saturating_sub(KEPT_COUNTED);
+        let most = if is_rule { RULES_READY_MAX } else { READY_MAX + uncounted };
         self.modules.insert((Runtime::rules_since(level), digest), (self.time, module));
-        while self.modules.len() > READY_MAX + self.kept.len().saturating_sub(KEPT_COUNTED) {
-            let loose = self.modules.iter().filter(|((_, digest), _)| !self.kept.contains(digest));
+        while self.modules.values().filter(|(_, other)| is_alike(other)).count() > most {
+            let alike = self.modules.iter().filter(|(_, (_, other))| is_alike(other));
+            let loose = alike.filter(|((_, digest), _)| !self.kept.contains(digest));
             let oldest = loose.min_by_key(|(_, (used, _))| *used).map(|(which, _)| *which);
             let Some(oldest) = oldest else { return };
             self.modules.remove(&oldest);

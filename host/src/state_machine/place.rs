@@ -109,7 +109,7 @@ impl Place {
     }
 }
 
-/// How an active module stands, for monitoring.
+/// The state of an active module, for monitoring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ModuleStanding {
     /// The name of the module.

@@ -10,6 +10,7 @@ pub(super) mod accounts;
 pub(super) mod cleanup;
 pub(super) mod parts;
 pub(super) mod requests;
+pub(super) mod rules;
 pub(super) mod turns;
 
 use bytes::Bytes;

@@ -98,6 +98,19 @@ const INTERFACES: &[Interface] = &[
         functions: &["take", "waiting", "serve"],
         link: Some(imports::turns::link),
     },
+    Interface {
+        name: "quorate:rules/rules@0.2.2",
+        level: Level::FOURTH,
+        functions: &["judge", "retain", "release"],
+        link: Some(imports::rules::link),
+    },
+    Interface {
+        name: JUDGING,
+        level: Level::FOURTH,
+        functions: &["describe", "judge"],
+        link: None,
+    },
+    Interface { name: PANICS, level: Level::FOURTH, functions: &["buffer"], link: None },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

@@ -9,3 +9,4 @@ mod load;
 mod mutation;
 mod read;
 mod rounds;
+mod rules;

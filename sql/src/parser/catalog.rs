@@ -46,6 +46,8 @@ impl Parser<'_> {
             Ok(statement)
         } else if let Some(statement) = self.task_statement()? {
             Ok(CatalogStatement::Task(statement))
+        } else if let Some(statement) = self.rule_statement()? {
+            Ok(CatalogStatement::Rule(Box::new(statement)))
         } else if self.accept("CREATE") {
             self.create()
         } else if self.accept("DROP") {

@@ -26,6 +26,16 @@ fn statements_are_printed_as_they_are_parsed() {
         "RESTORE DATABASE `lake`.`shop` TO '2026-12-01T00:00:00Z'",
         "EXPLAIN RESTORE CATALOG `lake` TO '1:4711'",
         "RESUME RESTORE 7",
+        "CREATE COMMIT RULE `r` USING 'a@1' ON CATALOG `lake`",
+        "CREATE COMMIT RULE IF NOT EXISTS `r` USING 'a@1' ON DATABASE `lake`.`shop` WARN",
+        "CREATE COMMIT RULE `r` USING 'a@1' ON TABLE `t` PROPERTIES (\"a\" = \"b\")",
+        "ALTER COMMIT RULE `r` USING 'a@2' PROPERTIES (\"a\" = \"\") REFUSE",
+        "ALTER COMMIT RULE `r` WARN",
+        "DROP COMMIT RULE IF EXISTS `r`",
+        "SHOW COMMIT RULES",
+        "SHOW COMMIT RULES FROM `lake`",
+        "CHECK COMMIT RULE `rule.no-drop` ON CATALOG `lake`",
+        "CHECK COMMIT RULE USING 'a@1' ON CATALOG `lake` PROPERTIES (\"a\" = \"b\")",
         "WAIT FOR TASK 7",
         "PAUSE MAINTENANCE",
         "RESUME MAINTENANCE",
@@ -35,6 +45,22 @@ fn statements_are_printed_as_they_are_parsed() {
         "FINISH TASK 7 LEASE 2 PROPERTIES (\"state\" = \"done\")",
     ] {
         assert_printed(text, text);
+    }
+}
+
+#[test]
+fn commit_rules_have_other_spellings_and_clear_errors() {
+    assert_printed("check commit rule rule.naming", "CHECK COMMIT RULE `rule.naming`");
+    let tried = "CHECK COMMIT RULE USING 'a@1' ON TABLE `v`";
+    assert_printed("CHECK COMMIT RULE r USING 'a@1' ON VIEW v", tried);
+    for (text, expected) in [
+        ("ALTER COMMIT RULE r", "USING, PROPERTIES, WARN or REFUSE"),
+        ("CREATE COMMIT RULE r ON CATALOG lake", "expected USING"),
+        ("CREATE COMMIT RULE r USING 'a@1' ON lake", "CATALOG, DATABASE"),
+        ("SHOW COMMIT RULE", "expected RULES"),
+    ] {
+        let error = catalog_statement(text).unwrap_err().to_string();
+        assert!(error.contains(expected), "{text}: {error}");
     }
 }
 

@@ -147,6 +147,8 @@ impl Services {
             // A command without documents is refused as it is: see `NextStep` of the interface.
             let may_repeat = written.is_some() && conflicts < CONFLICTS_MAX;
             let written = written.unwrap_or_default();
+            let admitted = self.admit(&context, command.len()).await;
+            let _admitted = admitted.inspect_err(|_| self.discard(&written))?;
             progress.set_proposed(true);
             let ended = match turn.as_mut().filter(|_| !served.is_empty()) {
                 Some(own) => {
@@ -190,7 +192,7 @@ impl Services {
         if !is_deferred {
             self.barrier.wait(context).await.map_err(|failure| passing(request, failure))?;
         }
-        if self.cluster.machine().view().active().is_none() {
+        if self.cluster.machine().view().module(context.module.as_deref()).is_none() {
             // A frontend that has just joined may not have applied the first activation yet.
             self.barrier.catch_up(context.deadline).await?;
         }

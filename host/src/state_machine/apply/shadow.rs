@@ -39,6 +39,7 @@ use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
     Runtime, Tracer,
 };
+pub use results::{ComparedOutcome, Migrated, Written};
 use steps::{Steps, told};
 use stoppable::Stoppable;
 

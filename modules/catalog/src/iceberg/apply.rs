@@ -6,6 +6,8 @@
 //! each refusal. So a refusal here is the result of a race: [`logged`] makes the host evaluate the
 //! request again.
 
+use std::cell::RefCell;
+
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
 use super::answer;
@@ -31,6 +33,7 @@ mod names;
 mod objects;
 mod privileges;
 mod restore;
+mod rules;
 mod tasks;
 mod tenure;
 
@@ -44,10 +47,20 @@ pub fn logged(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Failure> {
-    run(context, store, command).map_err(|refusal| match refusal.reason {
-        Reason::Forbidden | Reason::Denied => refusal.into(),
-        _ => Failure::of(errors::CONFLICT, refusal.message),
-    })
+    let binding = match &command.action {
+        Action::Bind { name, .. } => Some(name.clone()),
+        _ => None,
+    };
+    let run = |store: &mut dyn WriteStore| {
+        run(context, store, command).map_err(|refusal| match refusal.reason {
+            Reason::Forbidden | Reason::Denied => refusal.into(),
+            _ => Failure::of(errors::CONFLICT, refusal.message),
+        })
+    };
+    match binding {
+        Some(name) => rules::retaining(store, &name, run),
+        None => run(store),
+    }
 }
 
 /// Runs one command.
@@ -69,12 +82,15 @@ pub fn run(
     }
     let wants_keys = matches!(client, Client::Engine { .. });
     let store = &mut Recorder::new(store, Stamp::of(context));
-    let mut change = Change { store, stamp: Stamp::of(context), context };
+    let mut change =
+        Change { store, stamp: Stamp::of(context), context, hearing: RefCell::default() };
     change.check_privileges(&action)?;
     if let Action::Restore(step) = action {
-        return change.restore(*step);
+        change.hearing.get_mut().is_restore = true;
+        return change.restore(*step).map(|reply| change.warned(reply, true));
     }
     if let Action::Maintain(step) = action {
+        change.hearing.get_mut().is_exempt = true;
         return change.maintain(*step);
     }
     let effects = match &action {
@@ -86,15 +102,16 @@ pub fn run(
     for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);
         let outcome = Outcome { time_us, caller, answer: answer.clone(), object };
-        outcome::record(store, key, &outcome);
+        outcome::record(change.store, key, &outcome);
     }
-    Ok(match client {
+    let reply = match client {
         Client::Sql => warnings.into_iter().fold(Reply::done(), |reply, text| {
             reply.with_warning(errors::UNSUPPORTED.number, text)
         }),
         Client::Http { .. } => Reply::http(answer),
         Client::Engine { .. } => Reply::http(with_keys.unwrap_or(answer)),
-    })
+    };
+    Ok(change.warned(reply, client == Client::Sql))
 }
 
 /// The command that is being applied.
@@ -102,6 +119,7 @@ struct Change<'a> {
     store: &'a mut dyn WriteStore,
     stamp: Stamp,
     context: &'a Context,
+    hearing: RefCell<rules::Hearing>,
 }
 
 /// The answer to an HTTP request, and the table or view in it.

@@ -45,6 +45,8 @@ pub struct Event<'a> {
     pub old_name: Option<&'a str>,
     /// The position that a restore goes back to, and the one before the restore.
     pub restored: Option<[&'a str; 2]>,
+    /// The name of a commit rule, and its warning or what it is bound to.
+    pub rule: Option<[&'a str; 2]>,
 }
 
 impl Event<'_> {
@@ -59,6 +61,10 @@ impl Event<'_> {
         if let Some([moment, before]) = self.restored {
             out.field("moment").string(moment);
             out.field("before").string(before);
+        }
+        if let Some([rule, text]) = self.rule {
+            out.field("rule").string(rule);
+            out.field("text").string(text);
         }
         if let Some(object) = self.object {
             out.field("uuid").string(&object.uuid);

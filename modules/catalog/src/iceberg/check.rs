@@ -19,6 +19,7 @@ use crate::shared::names::fold;
 
 mod moments;
 mod owners;
+mod rules;
 mod tasks;
 
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
@@ -47,7 +48,8 @@ impl<'a> Check<'a> {
             tag::LAKE_OBJECT_NAMES => self.object_name(decoded_key(key)?, decoded(value)?),
             // The definition of a dropped object stays until it can no longer be recovered.
             tag::DEFINITIONS => {
-                decoded_key::<u64>(key).and_then(|_| decoded::<Definition>(value)).map(drop)
+                let (id, definition): (u64, Definition) = (decoded_key(key)?, decoded(value)?);
+                self.switches_of(id, &definition.properties)
             }
             tag::HISTORY => self.commit(decoded_key(key)?, &decoded(value)?),
             tag::SNAPSHOTS => self.snapshot(decoded_key(key)?, decoded(value)?),
@@ -76,6 +78,7 @@ impl<'a> Check<'a> {
             }
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::TALLIES => self.row_of_tasks(tag, stored, value),
+            tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
             _ => unknown_tag(tag),
         }
     }
@@ -85,7 +88,8 @@ impl<'a> Check<'a> {
         let name = &warehouse.name;
         ensure(warehouse.id == id, || format!("catalog '{name}' is stored under id {id}"))?;
         let named = self.audit.read(&WAREHOUSE_NAMES.stored_key(&(fold(name), name.clone())))?;
-        ensure(named == Some(id), || format!("the index of names lacks catalog '{name}'"))
+        ensure(named == Some(id), || format!("the index of names lacks catalog '{name}'"))?;
+        rules::switches(&warehouse.properties, &format!("catalog '{name}'"))
     }
 
     fn warehouse_name(&self, (folded, name): (String, String), id: u64) -> Verdict {
@@ -106,6 +110,7 @@ impl<'a> Check<'a> {
         ensure(matches, || format!("namespace '{name}' has other levels than its parent"))?;
         let named = self.audit.read(&NAMESPACE_NAMES.stored_key(&namespace_key(namespace)))?;
         ensure(named == Some(id), || format!("the index of names lacks namespace '{name}'"))?;
+        rules::switches(&namespace.properties, &format!("namespace '{name}'"))?;
         let warehouse = WAREHOUSES.stored_key(&namespace.warehouse);
         match self.audit.read::<Warehouse>(&warehouse)? {
             Some(_) => self.owned(id, &name),

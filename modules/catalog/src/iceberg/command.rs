@@ -15,6 +15,7 @@ use super::metadata::{Effects, Summary};
 use super::model::{Kind, Pointer, Properties};
 use super::refusal::Refusal;
 use super::restore::model::Step;
+use super::rules::bindings::Edit;
 use crate::shared::model::{Ref, Stamp};
 
 /// A change, and the client that waits for its answer.
@@ -188,6 +189,13 @@ pub enum Action {
     Restore(Box<Step>),
     /// Changes the tasks of maintenance. It may include the commit of an expiry.
     Maintain(Box<maintenance::model::Step>),
+    /// Creates, changes or drops the binding of a commit rule.
+    Bind {
+        /// The name, in small letters.
+        name: String,
+        /// The change.
+        edit: Box<Edit>,
+    },
     /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
     Refuse(Refusal),
     /// Counts an append that another commit has come before, and answers with its refusal.

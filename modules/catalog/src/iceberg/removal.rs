@@ -15,6 +15,7 @@ use super::maintenance::{due, jobs};
 use super::model::{Dropped, Object};
 use super::moments::{HELD, Recorder, prune};
 use super::owners::{self, Holder};
+use super::rules::bindings;
 use crate::shared::grants;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
@@ -84,6 +85,11 @@ pub enum Removal {
     },
     /// Does a job of maintenance.
     Maintenance(jobs::Job),
+    /// Allows to uninstall a commit rule, unless a binding uses it.
+    Rule {
+        /// The name and version.
+        rule: String,
+    },
 }
 codec!(enum Removal {
     0 = Dropped { warehouse, levels, name, id },
@@ -94,6 +100,7 @@ codec!(enum Removal {
     5 = Moments { warehouse },
     6 = UnheldHistory { id, history },
     13 = Maintenance(job),
+    16 = Rule { rule },
 });
 
 impl Removal {
@@ -118,6 +125,10 @@ impl Removal {
             }
             Removal::Staged { id } => (tag::STAGED, *id).encode_key(&mut key),
             Removal::Maintenance(job) => job.key(&mut key),
+            Removal::Rule { rule } => {
+                key.push(tag::BINDING_RULES);
+                key.extend(digest(rule.as_bytes()));
+            }
             Removal::Content => key.push(tag::DROPPED_PLACES),
         }
         key
@@ -223,6 +234,9 @@ pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64
 /// Fails if the payload is not one of these jobs.
 pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
     let removal = Removal::unpack(payload).map_err(|_| unknown_job())?;
+    if let Removal::Rule { rule } = &removal {
+        bindings::release(store, rule);
+    }
     let store = &mut Recorder::new(store, now);
     match removal {
         Removal::Dropped { warehouse, levels, name, id } => {
@@ -247,6 +261,7 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result
             }
             history::remove(store, history, &ids, end);
         }
+        Removal::Rule { .. } => {}
         Removal::Staged { id } => unstage(store, id),
         Removal::Content => content::remove(store, now, None),
     }

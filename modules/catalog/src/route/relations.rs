@@ -9,7 +9,7 @@ use quorate_sql::{CatalogStatement, Show, catalog_statement};
 use super::grants;
 use crate::iceberg::moments::relation as history;
 use crate::iceberg::sql::recycled;
-use crate::iceberg::{self, inventory, maintenance};
+use crate::iceberg::{self, inventory, maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
 use crate::shared::sql::list::SHOW;
@@ -21,6 +21,7 @@ pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
     let lake = maintenance::relations::describe().chain(inventory::describe());
+    let lake = lake.chain([rules::relation::describe()]);
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
@@ -50,16 +51,21 @@ pub fn scan(
     if name.catalog.is_some() {
         return iceberg::scan(access, name, constraints, cursor);
     }
-    if name.schema == SHOW
-        && let Ok(CatalogStatement::Show(Show::RecycleBin(filter))) = catalog_statement(&name.name)
-    {
-        return Ok(recycled::scan(access, filter.as_ref(), cursor));
+    match (name.schema == SHOW).then(|| catalog_statement(&name.name)) {
+        Some(Ok(CatalogStatement::Show(Show::RecycleBin(filter)))) => {
+            return Ok(recycled::scan(access, filter.as_ref(), cursor));
+        }
+        Some(Ok(CatalogStatement::Rule(statement))) => {
+            return rules::statements::scan(access, &statement, cursor);
+        }
+        _ => {}
     }
     match (name.schema.as_str(), name.name.as_str()) {
         (DATABASE, changes::NAME) => Ok(changes::scan(access, constraints, cursor)),
         (DATABASE, grants::relation::NAME) => {
             Ok(grants::relation::scan(access, constraints, cursor))
         }
+        (DATABASE, rules::relation::NAME) => Ok(rules::relation::scan(access, None, cursor)),
         (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
         (DATABASE, name) => maintenance::relations::scan(access, name, cursor)
             .map_or_else(|| inventory::scan(access, name, cursor), Ok),

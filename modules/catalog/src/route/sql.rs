@@ -10,8 +10,8 @@ use quorate_sql::{
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
 use super::{apply, grants};
-use crate::iceberg::maintenance;
 use crate::iceberg::sql::{catalogs, recycled};
+use crate::iceberg::{maintenance, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::CATALOG;
@@ -77,6 +77,9 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         CatalogStatement::Moment(statement) => return moment(scope, statement),
         CatalogStatement::Restore(statement) => return restore(scope, statement),
         CatalogStatement::Task(statement) => return task(scope, statement),
+        CatalogStatement::Rule(statement) => {
+            return rules::statements::evaluate(scope, *statement).map(wrap);
+        }
         CatalogStatement::AlterCatalog(ref alter) => Some(alter.name.as_str()),
         CatalogStatement::CreateDatabase(CreateDatabase { ref name, .. })
         | CatalogStatement::DropDatabase(DropDatabase { ref name, .. })
@@ -232,6 +235,7 @@ pub fn statements() -> Vec<StatementKind> {
         "SET CATALOG name",
         "EXPLAIN RESTORE ..",
         "WAIT FOR TASK number",
+        "CHECK COMMIT RULE ..",
     ];
     let writes = [
         "CREATE EXTERNAL CATALOG ..",
@@ -257,11 +261,19 @@ pub fn statements() -> Vec<StatementKind> {
         "RENEW TASK ..",
         "RUN TASK ..",
         "FINISH TASK ..",
+        "CREATE COMMIT RULE ..",
+        "ALTER COMMIT RULE ..",
+        "DROP COMMIT RULE ..",
         "CREATE VIEW ..",
         "ALTER VIEW ..",
         "DROP VIEW ..",
         "GRANT .. ON .. TO ..",
         "REVOKE .. ON .. FROM ..",
     ];
-    reads.map(StatementKind::reads).into_iter().chain(writes.map(StatementKind::writes)).collect()
+    // The host tells statements apart by their words in capitals. So it is a breaking change to
+    // activate a catalog that lacks one of these rules.
+    let rules = rules::properties()
+        .map(|name| StatementKind::reads(&format!("CHECK COMMIT RULE '{}'", name.to_uppercase())));
+    let reads = reads.map(StatementKind::reads).into_iter().chain(rules);
+    reads.chain(writes.map(StatementKind::writes)).collect()
 }

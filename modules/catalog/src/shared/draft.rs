@@ -41,6 +41,16 @@ impl<'a> Draft<'a> {
 }
 
 impl ReadStore for Draft<'_> {
+    #[cfg(not(target_family = "wasm"))]
+    fn native_judge(
+        &self,
+        rule: &str,
+        change: &str,
+        settings: &[(String, String)],
+    ) -> quorate_guest::rules::Verdict {
+        self.base.native_judge(rule, change, settings)
+    }
+
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
         match self.writes.get(key) {
             Some(written) => written.clone(),

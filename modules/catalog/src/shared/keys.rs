@@ -64,6 +64,12 @@ pub mod tag {
     pub const ERASED: u8 = 38;
     pub const DOCUMENT_PARTS: u8 = 39;
 
+    // The tables in `iceberg/rules/`.
+    pub const BINDINGS: u8 = 60;
+    pub const BINDING_PLACES: u8 = 61;
+    pub const BINDING_RULES: u8 = 62;
+    pub const GUARDS: u8 = 63;
+
     // The tables in `iceberg/restore/model.rs`.
     pub const RESTORES: u8 = 42;
     pub const RESTORE_DRAFTS: u8 = 43;

@@ -6,6 +6,7 @@ mod databases;
 mod duties;
 mod history;
 mod relations;
+mod rules;
 mod script;
 mod seams;
 mod shown;

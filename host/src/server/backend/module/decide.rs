@@ -15,7 +15,7 @@ use crate::server::backend::choice::chosen;
 use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::MachineView;
-use crate::types::{Caller, Cancel, ModuleDigest, Rejection};
+use crate::types::{Caller, Cancel, ModuleDigest};
 use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
@@ -182,7 +182,8 @@ impl Services {
         let session = ClientSession { id: context.session_id, database: context.database.clone() };
         let (caller, size, request) = (context.caller.clone(), request.size(), Arc::clone(request));
         let size = size + turn.waiting.iter().map(|request| request.size()).sum::<usize>();
-        let cancel = context.cancel.clone();
+        let (cancel, module) = (context.cancel.clone(), context.module.clone());
+        let evaluator = self.evaluator_of(module.as_deref())?;
         let environment = self.cluster.environment();
         let (now_us, seed) = (environment.now_us(), environment.seed());
         let evaluation = move |(deadline, processor_time), view: Option<_>, reading: Reading| {
@@ -199,7 +200,7 @@ impl Services {
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX
-            && let Some(short) = self.evaluator.short()
+            && let Some(short) = evaluator.short()
         {
             let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME));
             let evaluated = short.run(|| evaluation(limits, view.clone(), reading))?;
@@ -213,7 +214,7 @@ impl Services {
             reading = evaluated.reading;
         }
         let evaluation = move |limit| evaluation((limit, None), view, reading);
-        Box::pin(self.evaluator.run(context.caller.id, context.deadline, evaluation)).await
+        Box::pin(evaluator.run(context.caller.id, context.deadline, evaluation)).await
     }
 
     /// Lets a module turn a failure into the answer to an HTTP request. Returns `None` if the

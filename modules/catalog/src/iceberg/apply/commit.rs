@@ -33,7 +33,11 @@ impl Change<'_> {
         let (mut object, place, before) = self.aim(target, metadata)?;
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
-        self.judge(&place, &object, before.as_ref(), &after, Some(&summary))?;
+        self.judge(
+            (&place, &object),
+            (before.as_ref(), &after),
+            (&summary, &location, is_replaced),
+        )?;
         if settings::is_registered(&summary) {
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
@@ -49,6 +53,10 @@ impl Change<'_> {
         }
         if before.as_ref() != Some(&after) {
             DEFINITIONS.put(self.store, &object.id, &after);
+            if before.iter().chain([&after]).any(|one| guards::is_guarded(&one.properties)) {
+                let key = (place.warehouse.id, &place.namespace.levels[..], object.id);
+                guards::note(self.store, key, Some(&after.properties));
+            }
         }
 
         let effects = summary.effects.clone().unwrap_or_default();
@@ -96,7 +104,10 @@ impl Change<'_> {
     pub(super) fn stage(&mut self, swap: &Swap) -> Result<Option<Keys>, Refusal> {
         let Swap { target, metadata, uuid, location, summary } = swap;
         let (object, place, _) = self.aim(target.clone(), metadata.clone())?;
-        self.judge(&place, &object, None, &defined(Definition::default(), summary), Some(summary))?;
+        let after = defined(Definition::default(), summary);
+        self.judge((&place, &object), (None, &after), (summary, location, false))?;
+        // The commit that creates the table gets the warnings.
+        self.hearing.get_mut().withdraw();
         let Object { id, kind, namespace, name, .. } = object;
         let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
         let who = Claimant {
@@ -115,15 +126,13 @@ impl Change<'_> {
         Ok(Keys::of_stagings(&self.access(), &place, &name, user))
     }
 
-    /// Checks a change against the commit rules, and its exceptions from them. Without a summary,
-    /// the object only gets another name.
-    pub(super) fn judge(
+    /// Checks a new document against the commit rules, and its exceptions from them. `object` has
+    /// the format and the location from before.
+    fn judge(
         &self,
-        Place { warehouse, namespace }: &Place,
-        object: &Object,
-        before: Option<&Definition>,
-        after: &Definition,
-        summary: Option<&Summary>,
+        (Place { warehouse, namespace }, object): (&Place, &Object),
+        (before, after): (Option<&Definition>, &Definition),
+        (summary, location, is_replaced): (&Summary, &str, bool),
     ) -> Result<(), Refusal> {
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
         let old = before.map(|before| &before.properties);

@@ -193,6 +193,7 @@ impl Change<'_> {
         let warehouse = self.warehouse(warehouse)?;
         let has_history = JOURNALS.contains(self.store, &warehouse.id);
         for id in tables {
+            self.hear_of_erasure(&warehouse, *id)?;
             if has_history {
                 ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
                 self.mark(warehouse.id, *id);

@@ -13,7 +13,7 @@ use crate::iceberg::owners::databases::{self, LOCATION};
 use crate::iceberg::owners::migration;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal::content;
-use crate::iceberg::rules::Switches;
+use crate::iceberg::rules::{Switches, bindings, guards};
 use crate::iceberg::{answer, folders, rules};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Ref;
@@ -79,7 +79,9 @@ impl Change<'_> {
             let message = format!("Catalog {} is not empty", warehouse.name);
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
+        self.hear_of_content(&warehouse, None)?;
         self.end_history(&warehouse, force)?;
+        bindings::forget(self.store, warehouse.id, warehouse.id);
         WAREHOUSES.delete(self.store, &warehouse.id);
         due::forgotten(self.store, warehouse.id, warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
@@ -117,6 +119,7 @@ impl Change<'_> {
         settings::check_database(&self.access(), &warehouse, &namespace.properties)?;
         self.place_database(&warehouse, &namespace)?;
         NAMESPACES.put(self.store, &id, &namespace);
+        self.note_guards(&namespace);
         NAMESPACE_NAMES.put(self.store, &key, &id);
         self.configure((warehouse.id, id), &namespace.properties, &[]);
         let event = Event { action: "create namespace", ..Event::default() };
@@ -134,6 +137,10 @@ impl Change<'_> {
     /// Tells maintenance of the new properties of a warehouse, or of a namespace in it.
     fn configure(&mut self, ids: (u64, u64), set: &Properties, removed: &[String]) {
         due::configured(self.store, self.stamp.time_us, ids, (set, removed));
+    }
+
+    fn note_guards(&mut self, Namespace { id, warehouse, levels, properties, .. }: &Namespace) {
+        guards::note(self.store, (*warehouse, levels, *id), Some(properties));
     }
 
     /// Checks the exceptions from commit rules that the new properties of a namespace make.
@@ -178,6 +185,7 @@ impl Change<'_> {
             self.place_database(&warehouse, &namespace)?;
         }
         NAMESPACES.put(self.store, &namespace.id, &namespace);
+        self.note_guards(&namespace);
         self.configure((warehouse.id, namespace.id), &set, remove);
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);
@@ -187,7 +195,11 @@ impl Change<'_> {
 
     /// Drops a namespace. With `force`, it may have content.
     pub(super) fn drop_namespace(&mut self, id: u64, force: bool) -> Result<(), Refusal> {
-        let Place { warehouse, namespace: Namespace { levels, .. } } = self.place(id)?;
+        let Place { warehouse, namespace } = self.place(id)?;
+        if force {
+            self.hear_of_content(&warehouse, Some(&namespace))?;
+        }
+        let levels = namespace.levels;
         if !force {
             let nested = NAMESPACE_NAMES.prefix(&(warehouse.id, id));
             let what = match has_keys(self.store, &OBJECT_NAMES.prefix(&id)) {

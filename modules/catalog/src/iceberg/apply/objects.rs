@@ -39,14 +39,9 @@ impl Change<'_> {
         }
         OBJECT_NAMES.put(self.store, &name_key(namespace, &name), &entry);
         let version = object.version + 1;
+        let old = object.clone();
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
-        let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
-        if old_place.namespace.id != namespace {
-            let switches =
-                Switches::of(self.store, &place.warehouse, Some(place.namespace.clone()));
-            switches.check_object(&self.access(), None, &definition.properties)?;
-        }
-        self.judge(&place, &object, Some(&definition), &definition, None)?;
+        self.judge_rename((&old_place, &old), (&place, &object))?;
         let Place { warehouse, namespace: to } = place;
         OBJECTS.put(self.store, &object.id, &object);
         due::arrived(self.store, self.stamp.time_us, object.id);

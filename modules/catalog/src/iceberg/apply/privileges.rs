@@ -16,6 +16,7 @@
 //! | restore | as for each of its changes |
 //! | maintenance | see [`tasks`](super::tasks) |
 //! | choose a folder | see [`folders`](super::folders) |
+//! | bind a commit rule, or change its binding | `ALTER` on its catalog, namespace or table |
 //! | make an exception from a commit rule | `ALTER` where the rule was set |
 
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
@@ -94,7 +95,9 @@ impl Change<'_> {
             // Only a writer of the table gets this far.
             Action::CountConflict { .. } => Ok(()),
             // These check each of their changes.
-            Action::Restore(_) | Action::Maintain(_) | Action::Refuse(_) => Ok(()),
+            Action::Restore(_) | Action::Maintain(_) | Action::Bind { .. } | Action::Refuse(_) => {
+                Ok(())
+            }
         }
     }
 

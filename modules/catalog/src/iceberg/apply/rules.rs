@@ -22,6 +22,8 @@ const JUDGED_MAX: usize = 1000;
 /// The number of bindings on one object, and in one warehouse.
 const PLACE_BINDINGS_MAX: usize = 16;
 const WAREHOUSE_BINDINGS_MAX: usize = 1000;
+/// The action of a dropped binding in `quorate.changes`.
+const DROP: &str = "drop commit rule";
 /// The size of the settings of a binding, in bytes.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 
@@ -77,7 +79,7 @@ impl Change<'_> {
     }
 
     /// Judges a change that has one side. Returns the size of the columns.
-    pub(super) fn hear_of(
+    fn hear_of(
         &self,
         operation: Operation,
         (warehouse, levels, object): (&Warehouse, &[String], &Object),
@@ -151,7 +153,12 @@ impl Change<'_> {
         for Warning { on, object, rule, message } in self.hearing.take().warnings {
             let (action, rule) = ("rule warning", Some([rule.as_str(), message.as_str()]));
             let who = (self.stamp, self.context.caller.name.as_str());
-            changes::tell(self.store, who, (on, object), &Event { action, rule, ..Event::default() });
+            changes::tell(
+                self.store,
+                who,
+                (on, object),
+                &Event { action, rule, ..Event::default() },
+            );
             if is_sql {
                 reply = reply.with_warning(errors::RULE_VIOLATED.number, message);
             }
@@ -162,7 +169,7 @@ impl Change<'_> {
     /// Checks the privilege for the change of a binding, and applies it.
     pub(super) fn bind(&mut self, name: String, edit: Edit) -> Result<(), Refusal> {
         let (user, changed) = (self.context.caller.name.clone(), self.stamp);
-        let (action, mut binding) = match (edit, BINDINGS.get(self.store, &name)) {
+        let (action, binding) = match (edit, BINDINGS.get(self.store, &name)) {
             (Edit::Create { .. }, Some(_)) => {
                 let message = format!("Commit rule '{name}' already exists");
                 return Err(Refusal::new(Reason::NamespaceExists, message));
@@ -195,9 +202,12 @@ impl Change<'_> {
         let gone = || Refusal::new(Reason::NoTable, "The object of the rule was dropped");
         let found = bindings::locate(self.store, binding.warehouse, binding.place);
         // A table that has lost its definition can no longer be recovered.
-        let found = found.filter(|it| !it.is_dropped || DEFINITIONS.contains(self.store, &binding.place));
+        let found =
+            found.filter(|it| !it.is_dropped || DEFINITIONS.contains(self.store, &binding.place));
         let found = found.ok_or_else(gone)?;
-        self.access().check(ObjectPrivilege::Alter, found.on, &found.full_name())?;
+        let is_seen = self.access().sees(found.on);
+        let called = if is_seen { found.full_name() } else { format!("of commit rule {name}") };
+        self.access().check(ObjectPrivilege::Alter, found.on, &called)?;
         let bytes: usize = binding.settings.iter().map(|(key, text)| key.len() + text.len()).sum();
         if bytes > SETTINGS_BYTES_MAX {
             let message = format!(
@@ -209,8 +219,8 @@ impl Change<'_> {
             DROP => drop(BINDINGS.delete(self.store, &name)),
             _ => BINDINGS.put(self.store, &name, &binding),
         }
-        binding.rule.push_str(if binding.warns { " WARN" } else { "" });
-        let rule = Some([name.as_str(), &format!("USING {}", binding.rule)]);
+        let text = format!("USING {}{}", binding.rule, if binding.warns { " WARN" } else { "" });
+        let rule = Some([name.as_str(), text.as_str()]);
         let who = (self.stamp, self.context.caller.name.as_str());
         let event = Event { action, rule, ..Event::default() };
         changes::tell(self.store, who, (found.on, found.full_name()), &event);

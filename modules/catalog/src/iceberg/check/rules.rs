@@ -3,8 +3,8 @@
 use quorate_guest::Table;
 
 use super::Check;
-use crate::iceberg::keys::{DEFINITIONS, Levels, NAMESPACES, WAREHOUSES};
-use crate::iceberg::model::{Definition, Namespace, Properties, Warehouse};
+use crate::iceberg::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::iceberg::model::{Definition, Namespace, Object, Properties, Warehouse};
 use crate::iceberg::rules::bindings::{BY_PLACE, BY_RULE, Binding};
 use crate::iceberg::rules::{self, guards};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -31,7 +31,8 @@ impl Check<'_> {
     fn binding(&self, name: &String, binding: &Binding) -> Verdict {
         let Binding { warehouse, place, .. } = binding;
         let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
-        let exists = catalog.is_some() && (place == warehouse || self.properties(*place)?.is_some());
+        let exists =
+            catalog.is_some() && (place == warehouse || self.properties(*place)?.is_some());
         ensure(exists, || format!("commit rule '{name}' is bound to the unknown id {place}"))?;
         self.audit.indexed(&BY_PLACE, name, binding)?;
         self.audit.indexed(&BY_RULE, name, binding)
@@ -46,13 +47,23 @@ impl Check<'_> {
         Ok(definition.map(|definition| definition.properties))
     }
 
-    /// Checks that this catalog has the rules that the properties of an object switch on.
-    pub(super) fn switches(properties: &Properties, object: &str) -> Verdict {
-        rules::unknown(properties).next().map_or(Ok(()), |(name, value)| {
-            Err(format!(
-                "{object} has '{name}' = '{value}', but this catalog lacks that commit rule; set \
-                 the property to off, or use a catalog that has the rule"
-            ))
-        })
+    /// Checks the switches of a table or view, unless it is dropped.
+    pub(super) fn switches_of(&self, id: u64, properties: &Properties) -> Verdict {
+        if rules::unknown(properties).next().is_none() {
+            return Ok(());
+        }
+        let object: Option<Object> = self.audit.read(&OBJECTS.stored_key(&id))?;
+        object
+            .map_or(Ok(()), |it| switches(properties, &format!("{} '{}'", it.kind.name(), it.name)))
     }
+}
+
+/// Checks that this catalog has the rules that the properties of an object switch on.
+pub(super) fn switches(properties: &Properties, object: &str) -> Verdict {
+    rules::unknown(properties).next().map_or(Ok(()), |(name, value)| {
+        Err(format!(
+            "{object} has '{name}' = '{value}', but this catalog lacks that commit rule; set the \
+             property to off, or use a catalog that has the rule"
+        ))
+    })
 }

@@ -174,6 +174,16 @@ impl<'a> Recorder<'a> {
 }
 
 impl ReadStore for Recorder<'_> {
+    #[cfg(not(target_family = "wasm"))]
+    fn native_judge(
+        &self,
+        rule: &str,
+        change: &str,
+        settings: &[(String, String)],
+    ) -> quorate_guest::rules::Verdict {
+        self.store.native_judge(rule, change, settings)
+    }
+
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
         self.store.get(key)
     }

@@ -18,6 +18,7 @@ use crate::iceberg::maintenance::due;
 use crate::iceberg::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
 use crate::iceberg::names::dotted;
 use crate::iceberg::owners::{self, Holder, migration};
+use crate::iceberg::rules::{bindings, guards};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
 
@@ -65,6 +66,8 @@ pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &Dropped
     NAMESPACE_NAMES.delete(store, &namespace_key(&namespace));
     let Namespace { warehouse, levels, .. } = namespace;
     due::forgotten(store, warehouse, id);
+    bindings::forget(store, warehouse, id);
+    guards::note(store, (warehouse, &levels, id), None);
     // Those on tables stay as long as the tables can be recovered.
     let on = Securable::database(warehouse, id);
     grants::removal::begin(store, &on.without_content());
@@ -84,6 +87,7 @@ pub fn retire(
     purge: bool,
 ) {
     OBJECTS.delete(store, &object.id);
+    guards::note(store, (place.warehouse, &place.levels, object.id), None);
     due::dropped(store, place.warehouse, &object, purge);
     migration::adopt(store, place.warehouse, Holder::Live, &object);
     let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };

@@ -45,7 +45,8 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
 pub(super) fn jumps(summary: &Summary) -> bool {
     let updates = summary.effects.as_ref().is_some_and(|it| it.needs.contains(&Need::Update));
     // A snapshot that overwrites has the same need.
-    let is_plain = |one: &SnapshotSummary| matches!(&*one.operation, "append" | "replace" | "delete");
+    let is_plain =
+        |one: &SnapshotSummary| matches!(&*one.operation, "append" | "replace" | "delete");
     updates && summary.added.iter().all(is_plain)
 }
 

@@ -71,9 +71,8 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     count(out.field("format-version"), side.format);
     out.field("location").string(side.location);
 
-    let is_changed = |name: &String| {
-        summary.properties.binary_search_by(|change| change.name.cmp(name)).is_ok()
-    };
+    let is_changed =
+        |name: &String| summary.properties.binary_search_by(|change| change.name.cmp(name)).is_ok();
     let all = definition.properties.iter();
     let changed = all.clone().filter(|(name, _)| is_changed(name));
     let (mut bytes, mut omitted) = (0, u64::from(may_lack_properties(summary)));

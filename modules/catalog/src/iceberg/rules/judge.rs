@@ -65,13 +65,16 @@ impl Judge {
             |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
         let mut found: Vec<_> = super::all().filter_map(built_in).collect();
         let unknown = switches.unknown(&case.named().definition.properties);
-        found.extend(unknown.into_iter().map(|(name, value)| Objection {
-            rule: plain(&format!("{name}={value}")),
-            reason: "this version of the catalog lacks it. Activate one that has it, or set the \
+        found.extend(unknown.into_iter().map(|(name, value)| {
+            Objection {
+                rule: plain(&format!("{name}={value}")),
+                reason:
+                    "this version of the catalog lacks it. Activate one that has it, or set the \
                      property to off"
-                .to_owned(),
-            warns: true,
-            has_failed: true,
+                        .to_owned(),
+                warns: true,
+                has_failed: true,
+            }
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let mut change = None;

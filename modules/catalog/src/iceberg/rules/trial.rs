@@ -197,8 +197,8 @@ impl<'a> Trial<'a> {
         }
         let Some(definition) = DEFINITIONS.get(store, &object.id) else { return Ok(()) };
         let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
-        sheet.judge.bytes += (columns::bytes(&definition.columns) + properties.sum::<usize>())
-            .min(PAGE_BYTES_MAX);
+        sheet.judge.bytes +=
+            (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
         let side = Side::of(&levels, object, &definition);
         let past = match change.map(|change| past::of(change, object)) {
             Some(None) => return Ok(()),
