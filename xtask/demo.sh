@@ -34,9 +34,9 @@ die() {
     tail -n 5 "$work"/*/fe.log "$work/appends.err" >&2 || true
     exit 1
 }
-# Runs a command until it succeeds, for up to half a minute.
+# Runs a command until it succeeds, for up to three minutes.
 until_ok() {
-    for _ in $(seq 300); do
+    for _ in $(seq 1800); do
         "$@" && return 0
         sleep 0.1
     done
@@ -84,6 +84,10 @@ is_appended() { # number of rows
 }
 is_whole() { # frontend to ask
     [ 3 = "$(value "$1" "SELECT count(*) FROM quorate.frontends WHERE Alive = 'true'" 2>/dev/null)" ]
+}
+is_compiled() { # frontend to ask, module
+    local plan
+    plan=$(value "$1" "EXPLAIN ACTIVATE MODULE '$2'") && ! grep -q '^MissingVoters.*[0-9]' <<<"$plan"
 }
 agree() {
     [ 1 = "$(value "$1" "SELECT count(*) = 3 AND count(DISTINCT AppliedLsn) = 1 AND \
@@ -218,6 +222,7 @@ printf 'frontend %s is back\n\n' "$first"
 endpoints="127.0.0.1:$(port "$second" 1)"
 printf '$ quorate module --endpoints %s install %s\n' "$endpoints" "$(basename "$catalog_2")"
 "$program" module --endpoints "$endpoints" install "$catalog_2"
+until_ok is_compiled "$third" catalog@2.0.0 || die "a frontend has not compiled the new catalog"
 before=$(wc -l <"$work/appends")
 on "$third" "ACTIVATE MODULE 'catalog@2.0.0'"
 until_ok is_appended $((before + 10)) || die "the cluster did not recover"
@@ -244,6 +249,7 @@ refused=$(on "$third" "CREATE TABLE lake.shop.returns (id BIGINT)" 2>&1) &&
 printf '%s\n' "$refused"
 [[ $refused == *"needs the property 'owner'"* ]] || die "the rule was not the reason"
 on "$third" "CREATE TABLE lake.shop.returns (id BIGINT) PROPERTIES ('owner' = 'jill')"
-on "$third" "CHECK COMMIT RULE owner"
+# The list has a row for each append.
+on "$third" "CHECK COMMIT RULE owner" | awk 'NR <= 7; END { print "… and " NR - 8 " more" }'
 
 say "done"
