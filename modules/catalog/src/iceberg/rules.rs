@@ -81,9 +81,9 @@ struct FullRule {
 /// The function of a rule.
 #[derive(Clone, Copy)]
 enum Check {
-    /// That of a [`Rule`].
+    /// The check of a [`Rule`], which gets only the change.
     Plain(fn(&Case<'_>) -> Result<(), String>),
-    /// One that also gets the value of the property.
+    /// A check that gets the change and the value of the rule's property.
     Full(fn(&FullCase<'_>, &str) -> Result<(), String>),
 }
 

@@ -22,9 +22,9 @@ pub const COUNTS: Table<u64, Counts> = Table::new(tag::APPENDS);
 pub struct Counts {
     /// The counted appends that were refused because another commit came first.
     pub conflicts: u64,
-    /// Those of them since the last long pause.
+    /// The number of these conflicts since the last long pause between two of them.
     pub series: u64,
-    /// The second of the last one, since 1970, and the number of those in it.
+    /// The second of the last conflict, since 1970, and the number of conflicts in that second.
     pub second: (u64, u64),
     /// The appends that got another place in the history than their clients had chosen.
     pub merged: u64,
