@@ -1,9 +1,10 @@
-//! The HTTP server: liveness, readiness, metrics, and information about the cluster.
+//! The HTTP server: liveness, readiness, metrics, information about the cluster, and the console.
 //!
 //! Liveness does not depend on a quorum or on the lag of this frontend, so that a frontend is not
 //! restarted while it recovers. Readiness does: it tells whether clients should use this frontend.
 
 mod access;
+mod console;
 mod entrance;
 mod metrics;
 mod proc;
@@ -38,15 +39,16 @@ fn routes(services: Arc<dyn FrontendServices>) -> Router {
             Arc::new(Semaphore::new(proc::LISTINGS_MAX)),
             proc::limit,
         ));
-    Router::new()
+    let others = Router::new()
         .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .route("/metrics", get(metrics::metrics))
         .route("/api/bootstrap", get(bootstrap))
         .route("/api/health", get(health))
         .merge(listings)
-        .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check))
-        .with_state(services)
+        .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check));
+    // The last router decides who gets to know that a path does not exist.
+    console::routes(&services).merge(others).with_state(services)
 }
 
 /// Returns the part of a reason that a client may read. Strangers get no details, which can name

@@ -36,6 +36,8 @@ impl Dev {
         };
         let ports: Vec<_> = printed.iter().filter_map(port).collect();
         assert_eq!(ports.len(), 3, "one command for each frontend: {printed:?}");
+        let console = "Open the console: http://127.0.0.1:";
+        assert!(printed.iter().any(|line| line.starts_with(console)), "{printed:?}");
         Self { child, printed, ports }
     }
 

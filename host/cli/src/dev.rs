@@ -309,6 +309,7 @@ async fn greet(
     let rows =
         rows.map(|row| shown.map(|name| table::cell(frontends, row, name).unwrap_or_default()));
     table::print_table(shown, rows)?;
+    table::print(&format!("\nOpen the console: http://127.0.0.1:{}/", members[0].ports[3]))?;
     table::print("\nConnect to any frontend with mysql or mariadb:\n")?;
     for member in members {
         table::print(&format!("  mariadb -h 127.0.0.1 -P {} -u root", member.ports[2]))?;

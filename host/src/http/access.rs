@@ -3,7 +3,7 @@
 //! Every client can use the probes, which only tell whether this frontend is alive and ready. All
 //! other paths are limited to trusted clients ([`session::web`](crate::session::web)), which log in
 //! ([`session::credentials`](crate::session::credentials)). Every user can read the metrics. The
-//! lists need the privilege OPERATE.
+//! lists need the privilege OPERATE. The [console](super::console) has a check of its own.
 
 use axum::extract::{ConnectInfo, Request, State};
 use axum::http::StatusCode;

@@ -1,0 +1,305 @@
+//! The calls of the console's pages.
+//!
+//! A statement that fails is an answer like any other: it has status 200, with `error` and `code`.
+//! Status 401 asks for a login, and has no challenge, or the browser would show its own dialog.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::{Body, Bytes, to_bytes};
+use axum::extract::{ConnectInfo, Extension, Query, Request, State};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, StatusCode};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_sql::SystemPrivilege;
+use quorate_wire::{Body as Content, ColumnType, Failure, HttpRequest, Reply, Value, errors};
+use serde::Deserialize;
+use serde_json::{Value as JsonValue, json};
+use tokio::time::{Instant, timeout};
+
+use crate::access::Login;
+use crate::http::Services;
+use crate::query::Held;
+use crate::session::credentials::{Credentials, Peer, log_in};
+use crate::session::{
+    Consistency, FrontendServices, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session, Sessions,
+    keep_with, permit, shortened,
+};
+use crate::types::LogPosition;
+
+/// The time limit for the arrival of a body, and that for the installation of a module.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time limit of a statement, unless it comes with a `SET query_timeout`.
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(300);
+/// Maximum number of statements that prepare the session of another one.
+const SETTINGS_MAX: usize = 64;
+
+/// Returns an answer that refuses a request.
+pub(super) fn failed(status: StatusCode, reason: &str) -> Response {
+    (status, Json(json!({ "error": reason }))).into_response()
+}
+
+fn not_logged_in(failure: Failure) -> Response {
+    let status = match errors::ACCESS_DENIED.is(&failure) {
+        true => StatusCode::UNAUTHORIZED,
+        false => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    failed(status, &shortened(failure).message)
+}
+
+/// Returns the answer to a call of a user. It is charged until the client has received it.
+fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> Response {
+    let body = result.unwrap_or_else(|failure| {
+        let Failure { code, message, .. } = shortened(failure);
+        json!({ "error": message, "code": code }).to_string().into_bytes()
+    });
+    let held = Held::existing(&sessions.settings().memory, body.len());
+    ([(CONTENT_TYPE, "application/json")], keep_with(body.into(), held)).into_response()
+}
+
+/// Runs a request if its credentials are right. Handlers find the login among its extensions.
+pub(super) async fn identify(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (mut head, body) = request.into_parts();
+    match log_in(services.sessions(), &peer, &head.headers).await {
+        Ok(login) => head.extensions.insert(login),
+        Err(failure) => return not_logged_in(failure),
+    };
+    next.run(Request::from_parts(head, body)).await
+}
+
+/// Exchanges a password for a login token. A token in the place of the password stays the same.
+pub(super) async fn login(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    headers: HeaderMap,
+) -> Response {
+    match token(services.sessions(), &peer, &headers).await {
+        Ok(token) => Json(json!({ "token": token })).into_response(),
+        Err(failure) => not_logged_in(failure),
+    }
+}
+
+async fn token(sessions: &Sessions, peer: &Peer, headers: &HeaderMap) -> Result<String, Failure> {
+    let missing = || Failure::of(errors::ACCESS_DENIED, "Access denied: send user and password");
+    let credentials = Credentials::of(headers)?.ok_or_else(missing)?;
+    let (Credentials::Password { password: secret, .. } | Credentials::Token(secret)) =
+        &credentials;
+    let secret = secret.clone();
+    let login = credentials.log_in(sessions, peer).await?;
+    match login.is_by_token() {
+        true => Ok(secret),
+        false => Ok(sessions.logins().issue(&login).await?.0),
+    }
+}
+
+fn invalid(reason: String) -> Failure {
+    Failure::of(errors::INVALID_ARGUMENT, reason)
+}
+
+async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failure> {
+    let received = timeout(UPLOAD_TIMEOUT, to_bytes(body, bytes_max)).await;
+    let received =
+        received.map_err(|_| invalid("the request did not arrive in time".to_owned()))?;
+    received.map_err(|_| invalid(format!("the request is incomplete, or over {bytes_max} bytes")))
+}
+
+fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Login) -> Result<Session, Failure> {
+    let mut session = sessions.open(peer.address)?;
+    session.authenticate(login);
+    Ok(session)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Asked {
+    statement: String,
+    /// Statements such as `USE` and `SET`, which run first.
+    #[serde(default)]
+    settings: Vec<String>,
+    /// The `position` of the page's last answer. The statement sees all that happened up to it.
+    position: Option<String>,
+}
+
+/// Runs a statement in a new session.
+pub(super) async fn statement(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    Extension(login): Extension<Login>,
+    body: Body,
+) -> Response {
+    let sessions = services.sessions();
+    answer(sessions, run(sessions, &peer, login, body).await)
+}
+
+async fn run(
+    sessions: &Arc<Sessions>,
+    peer: &Peer,
+    login: Login,
+    body: Body,
+) -> Result<Vec<u8>, Failure> {
+    let mut session = open(sessions, peer, login)?;
+    let body = receive(body, PACKET_BYTES_MAX).await?;
+    let mut held = Held::none(session.memory());
+    held.resize(body.len())?;
+    let asked: Asked = serde_json::from_slice(&body)
+        .map_err(|error| invalid(format!("the request is malformed: {error}")))?;
+    if asked.settings.len() > SETTINGS_MAX {
+        return Err(invalid(format!("a statement has at most {SETTINGS_MAX} settings")));
+    }
+    let position = asked.position.as_deref().map(str::parse::<LogPosition>).transpose();
+    let position = position.map_err(|error| invalid(error.to_string()))?;
+    session.set_options(Consistency::Session, STATEMENT_TIMEOUT, position.unwrap_or_default());
+    for setting in &asked.settings {
+        session.execute(setting).await?;
+    }
+    let mut result = result(session.execute(&asked.statement).await?);
+    result["position"] = session.take_changes().last_lsn.map(|last| last.to_string()).into();
+    Ok(result.to_string().into_bytes())
+}
+
+fn result(reply: Reply) -> JsonValue {
+    let warnings: Vec<String> = reply.warnings.into_iter().map(|found| found.message).collect();
+    let mut result = json!({ "columns": [], "rows": [], "warnings": warnings });
+    match reply.body {
+        Content::Rows(rows) => {
+            let columns = rows.columns.into_iter().map(|column| {
+                use ColumnType::{Decimal, Double, Int, UInt};
+                let is_numeric = matches!(column.column_type, Int | UInt | Double | Decimal);
+                json!({ "name": column.name, "numeric": is_numeric })
+            });
+            let row = |row: Vec<Value>| row.into_iter().map(cell).collect::<JsonValue>();
+            result["columns"] = columns.collect();
+            result["rows"] = rows.rows.into_iter().map(row).collect();
+        }
+        Content::Done { affected } => result["affected"] = affected.into(),
+        Content::Bytes(bytes) => {
+            result["columns"] = json!([{ "name": "Answer", "numeric": false }]);
+            result["rows"] = json!([[cell(Value::Bytes(bytes))]]);
+        }
+        Content::Http(_) => {}
+    }
+    result
+}
+
+/// Returns a value as text, because JavaScript would round the ids of snapshots.
+fn cell(value: Value) -> Option<String> {
+    Some(match value {
+        Value::Null => return None,
+        Value::Int(number) => number.to_string(),
+        Value::UInt(number) => number.to_string(),
+        Value::Double(number) => number.to_string(),
+        Value::Text(text) => text,
+        Value::Bytes(bytes) => String::from_utf8(bytes).unwrap_or_else(|error| {
+            let digits = error.as_bytes().iter().map(|byte| format!("{byte:02x}"));
+            digits.fold("0x".to_owned(), |text, digits| text + &digits)
+        }),
+    })
+}
+
+#[derive(Deserialize)]
+pub(super) struct Table {
+    catalog: String,
+    /// The names of the namespace, joined as in Iceberg's protocol.
+    namespace: String,
+    table: String,
+}
+
+/// Loads a table as an engine does, because SQL does not show its earlier schemas. The request has
+/// no headers, so the answer has no keys of the storage.
+pub(super) async fn table(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    Extension(login): Extension<Login>,
+    Query(asked): Query<Table>,
+) -> Response {
+    let [catalog, namespace, table] = [&asked.catalog, &asked.namespace, &asked.table]
+        .map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC).to_string());
+    let request = HttpRequest {
+        method: "GET".to_owned(),
+        path: format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}"),
+        query: "snapshots=refs".to_owned(),
+        headers: Vec::new(),
+        body: Vec::new(),
+    };
+    let loaded = match open(services.sessions(), &peer, login) {
+        Ok(mut session) => Ok(session.execute_http(&request).await.body.concat()),
+        Err(failure) => Err(failure),
+    };
+    answer(services.sessions(), loaded)
+}
+
+#[derive(Deserialize)]
+pub(super) struct Upload {
+    signature: Option<String>,
+}
+
+/// Installs a module or a rule.
+pub(super) async fn install(
+    State(services): Services,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    Extension(login): Extension<Login>,
+    Query(upload): Query<Upload>,
+    body: Body,
+) -> Response {
+    answer(services.sessions(), installed(&*services, &peer, login, upload, body).await)
+}
+
+async fn installed(
+    services: &dyn FrontendServices,
+    peer: &Peer,
+    login: Login,
+    upload: Upload,
+    body: Body,
+) -> Result<Vec<u8>, Failure> {
+    let needed = &[SystemPrivilege::Plugin];
+    let login = permit(services.sessions(), peer, login, needed, "InstallModule").await?;
+    let component = receive(body, MODULE_BYTES_MAX).await?;
+    let deadline = Instant::now() + UPLOAD_TIMEOUT;
+    let done = services.install_module(login.caller, component, upload.signature, deadline).await?;
+    let refused = done.acknowledgements.iter().filter(|one| !one.refusal.is_empty());
+    let refusals: Vec<_> =
+        refused.map(|one| format!("{}: {}", one.frontend, one.refusal)).collect();
+    let answer = json!({ "name": done.name, "version": done.version, "refusals": refusals });
+    Ok(answer.to_string().into_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use quorate_wire::Column;
+
+    use super::*;
+    use crate::session::fake::Fake;
+
+    #[test]
+    fn values_reach_the_page_as_text_with_all_their_digits() {
+        let values = [Value::Int(i64::MAX), Value::Null, Value::Bytes(vec![0xff, 0])];
+        let rows = values.into_iter().map(|value| vec![value]).collect();
+        let result = result(Reply::rows(vec![Column::new("id", ColumnType::Int)], rows));
+        assert_eq!(result["columns"], json!([{ "name": "id", "numeric": true }]));
+        assert_eq!(result["rows"], json!([["9223372036854775807"], [null], ["0xff00"]]));
+    }
+
+    #[tokio::test]
+    async fn a_password_gives_a_token_and_a_token_gives_no_new_one() {
+        let (fake, sessions) = Fake::sessions(1);
+        fake.close(&[]);
+        let peer = Peer { address: [127, 0, 0, 1].into(), certificate: None };
+        let ask = async |header: &str| {
+            let header = (axum::http::header::AUTHORIZATION, header.parse().unwrap());
+            token(&sessions, &peer, &HeaderMap::from_iter([header])).await
+        };
+        // The user `root` with the password `secret`, and with `wrong`.
+        let issued = ask("Basic cm9vdDpzZWNyZXQ=").await.unwrap();
+        assert_eq!(ask(&format!("Bearer {issued}")).await.unwrap(), issued);
+        assert_eq!(ask("Basic cm9vdDp3cm9uZw==").await.unwrap_err().code, 1045);
+    }
+}
