@@ -23,3 +23,5 @@ while read -r folder; do
     done < <(find "$folder" -maxdepth 3 -type f \
         \( -iname 'LICEN[CS]E*' -o -iname 'NOTICE*' -o -iname 'COPYRIGHT*' \) | sort)
 done <<<"$folders"
+printf '\nLibraries in the console:\n\n'
+cat host/console/web/vendor/licences.txt

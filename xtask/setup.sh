@@ -12,6 +12,9 @@
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
 #   python     Python 3.10 or later. Prints its name
 #   ruff       the linter for Python. Prints its path
+#   console    the linter, type checker and browser driver of the console, with Node.js. Links them
+#              as host/console/node_modules
+#   chromium   the browser for the tests of the console, and a font for its pictures
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
@@ -233,6 +236,28 @@ setup_ruff() {
     printf '%s\n' "$folder/bin/ruff"
 }
 
+# Installs the packages of host/console/package-lock.json into a folder that all clones share. Other
+# versions get another folder.
+setup_console() {
+    local console="$root/host/console" folder
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/console-$(sha256sum "$console/package-lock.json" | cut -c 1-12)
+    command -v npm >/dev/null || install_packages nodejs npm
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        say "installing the tools for the console"
+        cp "$console"/package{,-lock}.json "$folder"
+        (cd "$folder" && npm ci --silent --no-audit --no-fund --ignore-scripts >&2) ||
+            die "npm could not install the packages of host/console/package.json"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    # A folder of that name is from `npm install` by hand, and has the same packages.
+    [ -d "$console/node_modules" ] && [ ! -L "$console/node_modules" ] ||
+        ln -sfn "$folder/node_modules" "$console/node_modules"
+}
+
 # Takes promtool out of Debian's package, into a folder that all clones share. An installation of
 # the package would start a Prometheus server. Since Debian 13 the tool has a package of its own.
 setup_promtool() {
@@ -383,6 +408,8 @@ for part in "${parts[@]}"; do
     kubernetes) setup_kubernetes ;;
     python) setup_python ;;
     ruff) setup_ruff ;;
+    console) setup_console ;;
+    chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
     etcd) install_packages etcd-server ;;

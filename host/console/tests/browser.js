@@ -1,0 +1,167 @@
+// Chromium, and the steps that the tests have in common.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { chromium } from "playwright-core";
+import { PATIENCE_MS, setting } from "./cluster.js";
+
+/** @import { Browser, Locator, Page } from "playwright-core" */
+
+export const SCREENS = { wide: { width: 1440, height: 900 }, narrow: { width: 390, height: 844 } };
+
+/** Starts a browser that calls nothing but this machine. */
+export function launch() {
+  const found =
+    process.env.CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"]).toString();
+  const args = [
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--disable-quic",
+    "--no-proxy-server",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+    "--font-render-hinting=none",
+  ];
+  return chromium.launch({ executablePath: found.trim(), args, timeout: PATIENCE_MS });
+}
+
+/** A tab with a profile of its own. It collects the errors of the browser's log. */
+export class Tab {
+  errors = /** @type {string[]} */ ([]);
+
+  /**
+   * @param {Page} page
+   * @param {string} url
+   */
+  constructor(page, url) {
+    this.page = page;
+    this.url = url;
+    page.setDefaultTimeout(PATIENCE_MS);
+    page.on("pageerror", (error) => this.errors.push(error.stack ?? error.message));
+    page.on("console", (line) => line.type() === "error" && this.errors.push(line.text()));
+    page.on("dialog", (dialog) => this.errors.push(`a script has run: ${dialog.message()}`));
+  }
+
+  /**
+   * @param {Browser} browser
+   * @param {string} url
+   */
+  static async open(browser, url) {
+    const profile = await browser.newContext({ viewport: SCREENS.wide });
+    return new Tab(await profile.newPage(), url);
+  }
+
+  /** @param {...string} path */
+  async go(...path) {
+    await this.page.goto(`${this.url}#/${path.map(encodeURIComponent).join("/")}`);
+  }
+
+  /**
+   * Waits until a text is shown.
+   * @param {string | RegExp} text
+   * @param {Page | Locator} [within]
+   */
+  async sees(text, within = this.page) {
+    await within.getByText(text).filter({ visible: true }).first().waitFor();
+  }
+
+  /**
+   * Clicks a button: that of the dialog if one is open.
+   * @param {string} name
+   * @param {Locator} [within]
+   */
+  async press(name, within) {
+    const place = within ?? ((await this.dialog.isVisible()) ? this.dialog : this.page);
+    await place.getByRole("button", { name, exact: true }).click();
+  }
+
+  get dialog() {
+    return this.page.getByRole("dialog");
+  }
+
+  /** @param {string} title */
+  card(title) {
+    return this.page.getByRole("region", { name: title, exact: true });
+  }
+
+  /** @param {string} text */
+  row(text) {
+    return this.page.getByRole("row").filter({ hasText: text });
+  }
+
+  /**
+   * Fills the fields of the dialog, confirms it, and waits for the words of its success.
+   * @param {Record<string, string>} values
+   * @param {string} verb
+   * @param {string} success
+   */
+  async answer(values, verb, success) {
+    for (const [label, value] of Object.entries(values)) {
+      const field = this.dialog.getByLabel(label, { exact: true });
+      const isChoice = await field.evaluate((element) => element.tagName === "SELECT");
+      await (isChoice ? field.selectOption(value) : field.fill(value));
+    }
+    const button = this.dialog.getByRole("button", { name: verb, exact: true });
+    await button.click();
+    await this.dialog.locator("form").waitFor({ state: "detached" });
+    await this.sees(success);
+  }
+
+  /**
+   * @param {string} user
+   * @param {string} password
+   */
+  async logIn(user, password) {
+    await this.page.getByLabel("User", { exact: true }).fill(user);
+    await this.page.getByLabel("Password or token").fill(password);
+    await this.page.keyboard.press("Enter");
+  }
+
+  /** @param {string} script */
+  async run(script) {
+    await this.go("sql");
+    await this.page.getByLabel("Statements").fill(script);
+    await this.page.keyboard.press("Control+Enter");
+  }
+
+  /** Waits until the page has loaded and drawn all that it shows. */
+  async settle() {
+    await this.page.locator("h1").waitFor();
+    const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done, 50)));
+    do {
+      await this.page.locator(".loading").first().waitFor({ state: "detached" });
+      await this.page.evaluate(frame);
+    } while ((await this.page.locator(".loading").count()) > 0);
+  }
+
+  /**
+   * Takes pictures in both themes and at both widths, and checks that nothing sticks out.
+   * @param {string} name
+   */
+  async shoot(name) {
+    await this.page.mouse.move(0, 0);
+    for (const screen of /** @type {const} */ (["narrow", "wide"])) {
+      await this.page.setViewportSize(SCREENS[screen]);
+      for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+        await this.page.emulateMedia({ colorScheme });
+        await this.settle();
+        const path = join(setting("PICTURES"), `${name}-${screen}-${colorScheme}.png`);
+        await this.page.screenshot({ path });
+      }
+      const tooWide = await this.page
+        .locator("html, main, .page, dialog")
+        .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).length);
+      assert.equal(tooWide, 0, `${name} is wider than the ${screen} screen`);
+    }
+  }
+
+  /**
+   * Fails if the browser has logged an error since the last call.
+   * @param {RegExp} [expected] the browser's own lines about requests that the test lets fail
+   */
+  assertQuiet(expected) {
+    const others = this.errors.splice(0).filter((line) => !expected?.test(line));
+    assert.deepEqual(others, []);
+  }
+}

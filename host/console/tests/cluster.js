@@ -1,0 +1,160 @@
+// A development cluster of three frontends, and an identity provider, for the tests.
+//
+// QUORATE_PROGRAM names the program, QUORATE_CLIENTS the folder with PyIceberg, QUORATE_PROVIDER the
+// script of the provider, and QUORATE_MODULES the folder with built modules.
+
+import { execFile, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+
+/** Time limit of each wait, in milliseconds. A frontend may compile a module meanwhile. */
+export const PATIENCE_MS = Number(process.env.QUORATE_PATIENCE_MS ?? 120_000);
+/** Five ports for each frontend, and one for the provider. */
+const PORTS = 16;
+
+/** @param {string} name */
+export function setting(name) {
+  const value = process.env[`QUORATE_${name}`];
+  if (!value) throw new Error(`QUORATE_${name} is not set: run the tests with make test-console`);
+  return value;
+}
+
+/**
+ * Repeats a check until it throws no error, and returns its result.
+ * @template T
+ * @param {() => T | Promise<T>} check
+ */
+export async function eventually(check) {
+  const deadline = Date.now() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+      await sleep(100);
+    }
+  }
+}
+
+/** Returns the first one of enough free ports, below those that the system gives to clients. */
+function freePorts() {
+  return eventually(async () => {
+    const first = randomInt(20_000, 32_000);
+    for (let port = first; port < first + PORTS; port++) {
+      const server = createServer().listen(port, "127.0.0.1");
+      await once(server, "listening");
+      await once(server.close(), "close");
+    }
+    return first;
+  });
+}
+
+export class Cluster {
+  /** A short name, because pictures show it. */
+  folder = mkdtempSync(join(tmpdir(), "lake-"));
+  port = 0;
+  /** The address of the console of each frontend. */
+  urls = /** @type {string[]} */ ([]);
+  /** The password of root. */
+  password = "";
+  #children = /** @type {import("node:child_process").ChildProcess[]} */ ([]);
+
+  /**
+   * Starts a program, and returns what it prints up to a line with `last`.
+   * @param {string} program
+   * @param {string[]} words
+   * @param {string} last
+   */
+  async #spawn(program, words, last) {
+    const others = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"));
+    const env = { ...Object.fromEntries(others), QUORATE_ELECTION_PROFILE: "lan" };
+    const child = spawn(program, words, { env, stdio: ["ignore", "pipe", "inherit"] });
+    this.#children.push(child);
+    let printed = "";
+    for await (const line of createInterface(child.stdout)) {
+      printed += `${line}\n`;
+      if (line.includes(last)) return printed;
+    }
+    throw new Error(`${program} did not start: ${printed}`);
+  }
+
+  async start() {
+    this.port = await freePorts();
+    const words = ["dev", "--frontends", "3", "--dir", this.folder, "--base-port", `${this.port}`];
+    const printed = await this.#spawn(setting("PROGRAM"), words, "Ctrl-C");
+    const [, url] = printed.match(/Open the console: (\S+)/) ?? [];
+    const { frontends } = await (await fetch(`${url}api/v1/console`)).json();
+    this.urls = frontends.map((/** @type {string} */ address) => `http://${address}/`);
+  }
+
+  /** Starts the identity provider, and returns its issuer. */
+  async startProvider() {
+    const port = this.port + PORTS - 1;
+    await this.#spawn(process.execPath, [setting("PROVIDER"), `${port}`, ...this.urls], "ready");
+    return `http://127.0.0.1:${port}`;
+  }
+
+  /**
+   * Runs statements as root, and returns the rows of the last one. Each sees all earlier changes.
+   * @param {...string} statements
+   */
+  async sql(...statements) {
+    const headers = {
+      "Content-Type": "application/json",
+      Authorization: `Basic ${btoa(`root:${this.password}`)}`,
+    };
+    /** @type {(string | null)[][]} */
+    let rows = [];
+    for (const statement of statements) {
+      const body = JSON.stringify({
+        statement,
+        settings: ["SET read_consistency = 'linearizable'"],
+      });
+      const url = `${this.urls[0]}api/v1/console/statement`;
+      const answer = await (await fetch(url, { method: "POST", headers, body })).json();
+      if (answer.error) throw new Error(`${statement}: ${answer.error}`);
+      rows = answer.rows;
+    }
+    return rows;
+  }
+
+  /** Lets PyIceberg write the tables of `fill.py`. */
+  async fill() {
+    const script = fileURLToPath(new URL("fill.py", import.meta.url));
+    const words = ["-B", script, `http://127.0.0.1:${this.port + 4}`];
+    const env = { ...process.env, no_proxy: "*" };
+    await promisify(execFile)(join(setting("CLIENTS"), "bin/python"), words, { env });
+  }
+
+  /** Returns the index of the leader in `urls`. */
+  async leader() {
+    const [[port]] = await this.sql(
+      "SELECT EditLogPort FROM quorate.frontends WHERE Role = 'LEADER'",
+    );
+    return (Number(port) - this.port) / 5;
+  }
+
+  /**
+   * Kills a frontend, and takes it out of `urls`.
+   * @param {number} index
+   */
+  kill(index) {
+    const pid = Number(readFileSync(join(this.folder, `fe${index + 1}/fe.pid`), "utf8"));
+    process.kill(pid, "SIGKILL");
+    this.urls.splice(index, 1);
+  }
+
+  async stop() {
+    const running = this.#children.filter((child) => child.exitCode === null && !child.signalCode);
+    await Promise.all(running.map((child) => child.kill("SIGINT") && once(child, "exit")));
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,128 @@
+// Tests of the code that needs no browser.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { bytes, csv, difference } from "../web/core/format.js";
+import * as sql from "../web/core/sql.js";
+import { problems } from "../web/pages/cluster/problems.js";
+
+const HOSTILE = [
+  "it's",
+  'a"b',
+  "a`b",
+  "end\\",
+  "\\'; DROP USER ada; --",
+  "a\nb\0",
+  " TO ",
+  "/*",
+  "🦆",
+];
+
+test("a quoted text or name is one token, and a text reads back unchanged", () => {
+  for (const value of HOSTILE) {
+    assert.deepEqual(sql.strings(sql.text(value)), [value]);
+    assert.equal(sql.tokens(sql.name(value)).length, 1);
+    const statement = `ALTER TABLE ${sql.name(value)} SET ${sql.properties({ [value]: value })}`;
+    assert.deepEqual(sql.statements(`${statement}; -- end;\n;`), [statement]);
+  }
+  assert.throws(() => sql.whole("1; DROP USER ada"));
+});
+
+test("properties are found behind names and comments that look like them", () => {
+  const source = `CREATE TABLE \`PROPERTIES\` (a INT COMMENT 'PROPERTIES ("x" = "y")')
+    PROPERTIES (\n"a" = "b\\"c",\n"d" = ""\n);`;
+  assert.deepEqual(sql.propertiesOf(source), [
+    ["a", 'b"c'],
+    ["d", ""],
+  ]);
+  assert.deepEqual(sql.propertiesOf("CREATE DATABASE a"), []);
+});
+
+test("a grant is revoked from its grantee, whatever the names contain", () => {
+  const { revoke, passes } = sql.granted(
+    "GRANT SELECT ON TABLE `a TO b`.`c` TO ROLE ' TO ' WITH GRANT OPTION",
+  );
+  assert.deepEqual(
+    [revoke, passes],
+    ["REVOKE SELECT ON TABLE `a TO b`.`c` FROM ROLE ' TO '", true],
+  );
+});
+
+test("only statements that change nothing but their session are repeated", () => {
+  for (const one of ["USE a", "set catalog a", "SET ROLE a", "SET @a = 'GLOBAL'"])
+    assert(sql.isSetting(one), one);
+  for (const one of [
+    "SET PASSWORD = 'a'",
+    "SET DEFAULT ROLE a TO b",
+    "SET a = 1, @@global.b = 2",
+    "SETTLE",
+    "SELECT 1",
+  ]) {
+    assert(!sql.isSetting(one), one);
+  }
+});
+
+test("statements that take something away are recognised", () => {
+  for (const one of ["/* a */ drop table a", "ALTER TABLE a DROP COLUMN b", "ERASE TABLE a"])
+    assert(sql.destroys(one), one);
+  for (const one of [
+    "SELECT 'DROP'",
+    "EXPLAIN RESTORE TABLE a TO 'b'",
+    "ALTER TABLE `DROP` RENAME b",
+  ])
+    assert(!sql.destroys(one), one);
+});
+
+test("no field of a CSV file starts a formula", () => {
+  const columns = [
+    { name: "=a", numeric: false },
+    { name: "n", numeric: true },
+  ];
+  const rows = [
+    ["+1", "-5"],
+    [" @a", null],
+    ["a;=b", "-1+1"],
+    ['"\n-c', "1.5"],
+    ["", "0"],
+  ];
+  const lines = [
+    `"'=a","n"`,
+    `"'+1",-5`,
+    `"' @a",`,
+    `"a;'=b","'-1+1"`,
+    `"""\n'-c",1.5`,
+    `"",0`,
+    "",
+  ];
+  assert.equal(csv(columns, rows), lines.join("\r\n"));
+});
+
+test("a difference has the removed and the added lines in their places", () => {
+  const lines = difference("(\na,\nb,\nc\n)", "(\na,\nx,\nc,\nd\n)").map(
+    ({ sign, line }) => sign + line,
+  );
+  assert.deepEqual(lines, [" (", " a,", "-b,", "+x,", " c,", "+d", " )"]);
+});
+
+test("sizes have binary units", () => {
+  assert.deepEqual(["", 0, 1536, 5 * 2 ** 40].map(bytes), ["–", "0 B", "1.5 KiB", "5.0 TiB"]);
+});
+
+test("a waiting upgrade and a full disk are problems with a cure, the worst first", () => {
+  const leader = { IP: "fd00::1", EditLogPort: "9010", Role: "LEADER", Alive: "true", ErrMsg: "" };
+  const frontends = [
+    { ...leader, Upgrade: "level 5 waits; run `quorate upgrade`" },
+    { ...leader, Role: "FOLLOWER", ErrMsg: "disk nearly full: writes are refused" },
+  ];
+  const [disk, upgrade, ...others] = problems({
+    frontends,
+    warnings: [],
+    backups: [],
+    metrics: new Map(),
+  });
+  assert.equal(disk.what, "[fd00::1]:9010: disk nearly full: writes are refused");
+  assert.match(disk.cure, /^Free some space/);
+  assert.equal(upgrade.what, "An upgrade waits: level 5 waits");
+  assert.match(upgrade.cure, /quorate upgrade/);
+  assert.deepEqual(others, []);
+});

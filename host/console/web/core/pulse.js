@@ -1,0 +1,45 @@
+// Reads the metrics of the frontend while the console is open. Frontends keep no history of them.
+
+import { now } from "./format.js";
+import { LIVE_MS, repeat } from "./load.js";
+import { callForText, frontend } from "./server.js";
+import { Shared } from "./view.js";
+
+/** The number of samples that are kept: ten minutes. */
+const SAMPLES_MAX = 300;
+const ELECTIONS_MAX = 50;
+/** Time after which a frontend counts as lost, in milliseconds. */
+const TIMEOUT_MS = 10_000;
+
+/** @typedef {{time: number, address: string, values: Map<string, number>}} Sample */
+/** @typedef {{time: number, term: number, leader: number, isFirst: boolean}} Election */
+
+export const samples = new Shared(/** @type {Sample[]} */ ([]));
+/** The leaders that this page has seen, the newest first. */
+export const elections = new Shared(/** @type {Election[]} */ ([]));
+
+/** @param {string} text in Prometheus' format */
+function parse(text) {
+  const lines = [...text.matchAll(/^((?:quorate|process)_.*) (\S+)$/gm)];
+  const wanted = lines.filter(([, name]) => !name.includes("_bucket{"));
+  return new Map(wanted.map(([, name, value]) => [name, Number(value)]));
+}
+
+async function sample() {
+  const { address } = frontend.value;
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const values = parse(await callForText("console/metrics", { signal, repeatable: false }));
+  const time = now();
+  samples.set([...samples.value.slice(1 - SAMPLES_MAX), { time, address, values }]);
+  const [term = 0, leader] = [values.get("quorate_term"), values.get("quorate_leader_node")];
+  const [last] = elections.value;
+  if (leader && term > (last?.term ?? 0)) {
+    const seen = { time, term, leader, isFirst: !last };
+    elections.set([seen, ...elections.value].slice(0, ELECTIONS_MAX));
+  }
+}
+
+/** Begins to take samples. Returns a function that ends it. The shell shows a lost frontend. */
+export function watch() {
+  return repeat(() => sample().catch(() => {}), LIVE_MS);
+}

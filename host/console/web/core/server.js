@@ -1,0 +1,213 @@
+// Calls the frontend that served the page, or another one of its cluster once that is lost.
+
+import { recall, remember, Shared } from "./view.js";
+
+/** Time in which another frontend must answer, in milliseconds. */
+const PROBE_MS = 2000;
+/** The errors for a missing privilege, and for a position that a restore has removed. */
+const [DENIED, POSITION_GONE] = [5203, 1789];
+
+/**
+ * @typedef {object} About
+ * @property {string} cluster
+ * @property {boolean} open true while root has no password
+ * @property {number | null} rest_port
+ * @property {boolean} rest_tls
+ * @property {string[]} frontends the addresses at which the page may go on
+ *
+ * @typedef {object} Session
+ * @property {string} token empty in an open cluster
+ * @property {{provider: string, token: string, at: number}} [renewal]
+ *
+ * @typedef {object} Result
+ * @property {{name: string, numeric: boolean}[]} columns
+ * @property {(string | null)[][]} rows
+ * @property {string[]} warnings
+ * @property {number} [affected]
+ * @property {string | null} position
+ *
+ * @typedef {Record<string, string>} Row NULL is the empty text
+ */
+
+export const about = new Shared(/** @type {About | null} */ (null));
+export const session = new Shared(
+  /** @type {Session | null} */ (recall("sessionStorage", "login")),
+);
+session.watch(() => remember("sessionStorage", "login", session.value));
+/** The reason why the last session has ended by itself. */
+export const ending = new Shared("");
+/** The frontend in use, and whether it answers. */
+export const frontend = new Shared({ address: location.host, answers: true });
+
+/** The position of the newest answer. Each statement sees at least this, at every frontend. */
+let position = "";
+
+/** An error that the server has sent. */
+export class Refusal extends Error {
+  /**
+   * @param {string} message
+   * @param {number} code the error's number, or the status of HTTP
+   */
+  constructor(message, code) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** @param {unknown} error */
+export const isDenied = (error) => error instanceof Refusal && error.code === DENIED;
+
+/** @param {unknown} error */
+export const reason = (error) => (error instanceof Error ? error.message : String(error));
+
+/**
+ * @param {string} address
+ * @param {string} path
+ */
+function url(address, path) {
+  const base = address === location.host ? "" : `${location.protocol}//${address}/`;
+  return `${base}api/v1/${path}`;
+}
+
+/** @type {Promise<void> | null} */
+let search = null;
+
+/**
+ * Looks for a frontend that answers. It gets no token before it has named the same cluster.
+ * @param {string} lost
+ */
+async function replace(lost) {
+  if (frontend.value.address !== lost) return;
+  const probe = async (/** @type {string} */ address) => {
+    const signal = AbortSignal.timeout(PROBE_MS);
+    const answer = await fetch(url(address, "console"), { credentials: "omit", signal });
+    if ((await answer.json()).cluster !== about.value?.cluster) throw new Error("another cluster");
+    return address;
+  };
+  const others = (about.value?.frontends ?? []).filter((address) => address !== lost);
+  search ??= Promise.any(others.map(probe))
+    .then((address) => frontend.set({ address, answers: true }))
+    .catch(() => frontend.set({ address: lost, answers: false }))
+    .finally(() => {
+      search = null;
+    });
+  await search;
+}
+
+/**
+ * @typedef {object} Call
+ * @property {object | Blob} [body] makes the call a POST
+ * @property {string} [authorization] replaces the token of the session
+ * @property {boolean} [repeatable] false if the call may change something
+ * @property {AbortSignal} [signal]
+ */
+
+/**
+ * Returns the text of an answer.
+ * @param {string} path
+ * @param {Call} [options]
+ * @returns {Promise<string>}
+ */
+export async function callForText(path, options = {}) {
+  const { body, repeatable = !body, signal } = options;
+  const [{ address }, used] = [frontend.value, session.value];
+  const headers = new Headers();
+  const authorization = options.authorization ?? (used?.token && `Bearer ${used.token}`);
+  if (authorization) headers.set("Authorization", authorization);
+  const isFile = body instanceof Blob;
+  if (body) headers.set("Content-Type", isFile ? "application/wasm" : "application/json");
+  const sent = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
+  let status = 0;
+  let text = "";
+  try {
+    const answer = await fetch(url(address, path), {
+      headers,
+      credentials: "omit",
+      signal,
+      ...sent,
+    });
+    [status, text] = [answer.status, await answer.text()];
+  } catch (error) {
+    if (signal?.aborted && signal.reason.name !== "TimeoutError") throw error;
+    await replace(address);
+    if (repeatable && !signal?.aborted && frontend.value.address !== address) {
+      return callForText(path, { ...options, repeatable: false });
+    }
+    const doubt = repeatable
+      ? ""
+      : " The request may have taken effect: look before you repeat it.";
+    throw new Error(`The frontend ${address} does not answer.${doubt}`);
+  }
+  if (!frontend.value.answers) frontend.set({ address, answers: true });
+  if (status === 200) return text;
+  const message = text.startsWith("{") ? JSON.parse(text).error : text.trim() || `HTTP ${status}`;
+  if (status === 401 && options.authorization === undefined && used === session.value) {
+    ending.set(used?.token ? "Your session has ended. Log in again to go on." : "");
+    session.set(null);
+  }
+  if (status === 503) await replace(address);
+  throw new Refusal(message, status);
+}
+
+/**
+ * Returns the JSON of an answer.
+ * @param {string} path
+ * @param {Call} [options]
+ */
+export async function call(path, options) {
+  const answer = JSON.parse(await callForText(path, options));
+  if (!answer.error) return answer;
+  // The errors of Iceberg's protocol are objects.
+  throw new Refusal(answer.error.message ?? answer.error, answer.error.code ?? answer.code);
+}
+
+/**
+ * Runs a statement. It is not sent twice unless it is `repeatable`.
+ * @param {string} statement
+ * @param {{settings?: string[], repeatable?: boolean, signal?: AbortSignal}} [options]
+ * @returns {Promise<Result>}
+ */
+export async function run(statement, { settings = [], ...options } = {}) {
+  const body = { statement, settings, position: position || undefined };
+  try {
+    const result = await call("console/statement", { body, ...options });
+    if (lsnOf(result.position) > lsnOf(position)) position = result.position;
+    return result;
+  } catch (error) {
+    if (error instanceof Refusal && error.code === POSITION_GONE) position = "";
+    throw error;
+  }
+}
+
+/** @param {string | null} text a position such as `1:4711` */
+export const lsnOf = (text) => Number(text?.split(":").at(-1) ?? 0);
+
+/**
+ * Returns the position of an entry in the present generation.
+ * @param {number} lsn
+ */
+export const positionOf = (lsn) => `${position.split(":")[0]}:${lsn}`;
+
+/**
+ * @param {Result} result
+ * @returns {Row[]}
+ */
+export function objects({ columns, rows }) {
+  return rows.map((row) =>
+    Object.fromEntries(columns.map(({ name }, at) => [name, row[at] ?? ""])),
+  );
+}
+
+/**
+ * Runs a statement that changes nothing.
+ * @param {string} statement
+ * @param {AbortSignal} [signal]
+ */
+export const read = (statement, signal) => run(statement, { repeatable: true, signal });
+
+/**
+ * Works as {@link read}, and returns each row as an object.
+ * @param {string} statement
+ * @param {AbortSignal} [signal]
+ */
+export const rows = async (statement, signal) => objects(await read(statement, signal));

@@ -1,0 +1,240 @@
+// The dialogs that change users, roles, grants and tokens.
+
+import { logIn } from "../../core/login.js";
+import { objects, rows, run } from "../../core/server.js";
+import { name, strings, text, whole } from "../../core/sql.js";
+import { ask } from "../../parts/ask.js";
+import { notice } from "../../parts/basics.js";
+import { code } from "../../parts/code.js";
+
+/** @import { Field, Values } from "../../parts/ask.js" */
+
+const ON_TABLES = [
+  "SELECT",
+  "SELECT, INSERT, UPDATE, DELETE",
+  "INSERT",
+  "UPDATE",
+  "DELETE",
+  "ALTER",
+  "DROP",
+  "ALL",
+];
+const ON_VIEWS = ["SELECT", "ALTER", "DROP", "ALL"];
+const ON_SYSTEM = [
+  "OPERATE",
+  "PLUGIN",
+  "FILE",
+  "SECURITY",
+  "REPOSITORY",
+  "CREATE EXTERNAL CATALOG",
+  "USE MODULE",
+];
+
+/**
+ * The kinds of objects: their words in GRANT, the number of parts of their names, their privileges.
+ * @type {Record<string, [string, number, string[]]>}
+ */
+const OBJECTS = {
+  "A table": ["TABLE", 3, ON_TABLES],
+  "All tables of a database": ["ALL TABLES IN DATABASE", 2, ON_TABLES],
+  "A view": ["VIEW", 3, ON_VIEWS],
+  "A database": ["DATABASE", 2, ["CREATE TABLE", "CREATE VIEW", "ALTER", "DROP", "ALL"]],
+  "A catalog": ["CATALOG", 1, ["USAGE", "CREATE DATABASE", "ALTER", "DROP", "ALL"]],
+  "The cluster": ["SYSTEM", 0, ON_SYSTEM],
+};
+
+/**
+ * @param {string} user
+ * @param {string} host
+ */
+export const account = (user, host) => `${text(user)}@${text(host)}`;
+
+/** @param {string} typed `ada`, or `ada@10.1.%` */
+function typedAccount(typed) {
+  const at = typed.lastIndexOf("@");
+  return at < 0 ? account(typed, "%") : account(typed.slice(0, at), typed.slice(at + 1));
+}
+
+/** Returns the names to suggest. Those who may not list them get none. */
+const roleNames = async () => (await rows("SHOW ROLES").catch(() => [])).map((row) => row.Name);
+
+const userNames = async () =>
+  (await rows("SHOW USERS").catch(() => [])).map((row) =>
+    strings(row.User).join("@").replace(/@%$/, ""),
+  );
+
+/**
+ * Asks before a statement that takes something away.
+ * @param {string} title begins with the verb
+ * @param {string} words
+ * @param {string} statement
+ * @param {{settings?: string[], after?: string}} [options] `after` is the address to go to
+ */
+export function remove(title, words, statement, { settings, after } = {}) {
+  const act = async () => {
+    await run(statement, { settings });
+    if (after) location.assign(after);
+    return null;
+  };
+  const [verb] = title.split(" ");
+  ask({
+    title,
+    text: words,
+    verb,
+    destroys: true,
+    statement: () => statement,
+    settings,
+    act,
+    done: "Done",
+  });
+}
+
+export async function createUser() {
+  ask({
+    title: "New user",
+    verb: "Create user",
+    fields: [
+      { key: "user", label: "Name" },
+      { key: "password", label: "Password", type: "password" },
+      { key: "role", label: "Role", optional: true, suggestions: await roleNames() },
+    ],
+    statement: ({ user, password, role }) =>
+      `CREATE USER ${typedAccount(user)} IDENTIFIED BY ${text(password)}${role && ` DEFAULT ROLE ${text(role)}`}`,
+    done: "The user was created",
+  });
+}
+
+/**
+ * @param {string} user
+ * @param {string} host
+ * @param {boolean} isOwn true if the session of this page ends with the old password
+ */
+export function changePassword(user, host, isOwn) {
+  const statement = (/** @type {Values} */ { password }) =>
+    `SET PASSWORD FOR ${account(user, host)} = PASSWORD(${text(password)})`;
+  ask({
+    title: `Set the password of ${user}`,
+    text: "Clients need the new password from their next login on.",
+    verb: "Set password",
+    fields: [
+      { key: "password", label: "New password", type: "password" },
+      { key: "again", label: "The same again", type: "password" },
+    ],
+    statement,
+    act: async (values) => {
+      if (values.password !== values.again) throw new Error("The two passwords differ.");
+      await run(statement(values));
+      if (isOwn) await logIn(user, values.password);
+      return null;
+    },
+    done: "The password was set",
+  });
+}
+
+export function createRole() {
+  ask({
+    title: "New role",
+    verb: "Create role",
+    fields: [
+      { key: "role", label: "Name" },
+      { key: "comment", label: "Comment", optional: true },
+    ],
+    statement: ({ role, comment }) =>
+      `CREATE ROLE ${name(role)}${comment && ` COMMENT ${text(comment)}`}`,
+    done: "The role was created",
+  });
+}
+
+export async function createToken() {
+  ask({
+    title: "New token",
+    verb: "Create token",
+    fields: [
+      {
+        key: "user",
+        label: "User",
+        optional: true,
+        hint: "You, if this is empty.",
+        suggestions: await userNames(),
+      },
+      { key: "days", label: "Days until it expires", type: "number", value: "90", optional: true },
+      { key: "comment", label: "Comment", optional: true },
+    ],
+    statement: ({ user, days, comment }) =>
+      [
+        "CREATE TOKEN",
+        user && `FOR ${typedAccount(user)}`,
+        days && `EXPIRES IN ${whole(days)} DAYS`,
+        comment && `COMMENT ${text(comment)}`,
+      ]
+        .filter(Boolean)
+        .join(" "),
+    done: "The token was created",
+    result: (result) => [
+      code(objects(result)[0].Token),
+      notice("warn", "Copy it now. It is not shown again."),
+    ],
+  });
+}
+
+/** @param {string} [grantee] quoted, with its keyword. Without it, the dialog asks for a group */
+export async function grantRole(grantee) {
+  const group = { key: "group", label: "Group", hint: "As the tokens of the provider name it." };
+  ask({
+    title: grantee ? "Grant a role" : "Map a group to a role",
+    verb: "Grant",
+    fields: [
+      ...(grantee ? [] : [group]),
+      { key: "role", label: "Role", suggestions: await roleNames() },
+    ],
+    statement: (values) =>
+      `GRANT ${text(values.role)} TO ${grantee ?? `EXTERNAL GROUP ${text(values.group)}`}`,
+    done: "The role was granted",
+  });
+}
+
+/** @param {string} grantee quoted, with its keyword */
+export function grantPrivilege(grantee) {
+  /** @type {Field[]} */
+  const parts = ["Catalog", "Database", "Name"].map((label, at) => {
+    return { key: label, label, shown: ({ on }) => at < OBJECTS[on][1] };
+  });
+  /** @type {Field[]} */
+  const privileges = Object.entries(OBJECTS).map(([key, [, , choices]]) => {
+    return { key, label: "Privileges", choices, shown: ({ on }) => on === key };
+  });
+  ask({
+    title: "Grant a privilege",
+    verb: "Grant",
+    fields: [{ key: "on", label: "On", choices: Object.keys(OBJECTS) }, ...parts, ...privileges],
+    statement: (values) => {
+      const [words, length] = OBJECTS[values.on];
+      const names = parts.slice(0, length).map(({ key }) => values[key]);
+      return `GRANT ${values[values.on]} ON ${`${words} ${name(...names)}`.trim()} TO ${grantee}`;
+    },
+    done: "The privilege was granted",
+  });
+}
+
+/**
+ * @param {"TABLE" | "VIEW"} type
+ * @param {string[]} names
+ */
+export async function grantOn(type, names) {
+  const [roles, users] = await Promise.all([roleNames(), userNames()]);
+  ask({
+    title: `Grant a privilege on ${names.join(".")}`,
+    verb: "Grant",
+    fields: [
+      { key: "privileges", label: "Privileges", choices: type === "VIEW" ? ON_VIEWS : ON_TABLES },
+      { key: "to", label: "To", choices: ["A role", "A user"] },
+      { key: "role", label: "Role", suggestions: roles, shown: ({ to }) => to === "A role" },
+      { key: "user", label: "User", suggestions: users, shown: ({ to }) => to === "A user" },
+    ],
+    statement: ({ privileges, to, role, user }) => {
+      const grantee = to === "A role" ? `ROLE ${text(role)}` : `USER ${typedAccount(user)}`;
+      return `GRANT ${privileges} ON ${type} ${name(...names)} TO ${grantee}`;
+    },
+    done: "The privilege was granted",
+  });
+}

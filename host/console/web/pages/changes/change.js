@@ -1,0 +1,133 @@
+// One change: its facts, and the definition of its object before and after it.
+
+import { count, difference } from "../../core/format.js";
+import { useLoad, useRows } from "../../core/load.js";
+import { link } from "../../core/route.js";
+import { positionOf, Refusal, rows } from "../../core/server.js";
+import { name, text } from "../../core/sql.js";
+import { html } from "../../core/view.js";
+import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
+import { definition } from "../lake/definition.js";
+import { databases, INTERNAL, lakeLink } from "../lake/names.js";
+import { actionBadge, details } from "./feed.js";
+import { restore } from "./restore.js";
+
+/** @import { Row } from "../../core/server.js" */
+
+/**
+ * Finds an object as it was after an entry of the log. Its name does not tell which dots separate.
+ * @param {string} object
+ * @param {boolean} isDatabase
+ * @param {number} lsn
+ * @param {AbortSignal} signal
+ */
+async function asOf(object, isDatabase, lsn, signal) {
+  const [catalog] = object.split(".");
+  const [moment, rest] = [`${catalog}@${positionOf(lsn)}`, object.slice(catalog.length + 1)];
+  const all = await databases(moment, signal);
+  if (isDatabase) {
+    if (!all.includes(rest)) return undefined;
+    return {
+      names: [catalog, rest],
+      source: await definition([moment, rest], signal),
+      row: undefined,
+    };
+  }
+  for (const database of all.filter((one) => rest.startsWith(`${one}.`))) {
+    const table = rest.slice(database.length + 1);
+    const where = `TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+    const found = await rows(
+      `SELECT * FROM ${name(moment, "information_schema", "tables")} WHERE ${where}`,
+      signal,
+    );
+    const row = found.find((one) => one.TABLE_NAME === table);
+    if (!row) continue;
+    const source = await definition([moment, database, table], signal, row.TABLE_TYPE === "VIEW");
+    return { names: [catalog, database, table], source, row };
+  }
+}
+
+/** @param {{change: Row}} props */
+function Difference({ change }) {
+  const lsn = Number(change.Lsn);
+  const state = useLoad("difference", async (signal) => {
+    const isDatabase = /namespace|database/.test(change.Action);
+    const earlier = String(details(change)["old-name"] ?? change.Object);
+    return Promise.all([
+      asOf(earlier, isDatabase, lsn - 1, signal),
+      asOf(change.Object, isDatabase, lsn, signal),
+    ]);
+  });
+  const title = "Difference";
+  if (state.error instanceof Refusal && state.error.message.startsWith("Moment ")) {
+    const advice = anchor("Keep the history", link(["changes", "tags"]));
+    return card(
+      { title },
+      empty([`${state.error.message}. `, advice, " to compare later changes."]),
+    );
+  }
+  const [before, after] = state.data ?? [];
+  const names = (before ?? after)?.names;
+  const actions = [
+    after && html`<a class="button small" href=${lakeLink(...after.names)}>Open</a>`,
+    names && button("Restore to before this…", () => restore(names, positionOf(lsn - 1)), "small"),
+  ];
+  const show = () => {
+    const lines = difference(before?.source ?? "", after?.source ?? "");
+    const [old, fresh] = [before, after].map((one) => one?.row?.TABLE_ROWS ?? "");
+    const drawn = lines.map(({ sign, line }) => {
+      const Tag = { "+": "ins", "-": "del", " ": "span" }[sign];
+      return html`<${Tag}>${sign} ${line}<//>`;
+    });
+    return [
+      old !== fresh && facts([["Rows", `${count(old || 0)} → ${count(fresh || 0)}`]]),
+      lines.some(({ sign }) => sign !== " ")
+        ? html`<pre class="difference">${drawn}</pre>`
+        : empty("The definition stayed the same."),
+    ];
+  };
+  return card({ title, actions }, loaded(state, show));
+}
+
+/** @param {Row} change */
+function factsOf(change) {
+  const others = Object.entries(details(change)).filter(
+    ([key]) => key !== "action" && key !== "user",
+  );
+  /** @type {[string, string][]} */
+  const listed = others.map(([key, value]) => [
+    key[0].toUpperCase() + key.slice(1).replaceAll("-", " "),
+    [value]
+      .flat()
+      .map((one) => (typeof one === "object" ? JSON.stringify(one) : one))
+      .join(", "),
+  ]);
+  return facts([
+    ["Action", actionBadge(change.Action)],
+    ["User", change.User || muted("the cluster")],
+    ["Time", change.Time],
+    ["Position", positionOf(Number(change.Lsn))],
+    ...listed,
+  ]);
+}
+
+/** @param {{lsn: number, object?: string}} props */
+export function Change({ lsn, object = "" }) {
+  const state = useRows(
+    `SELECT * FROM quorate.changes WHERE Lsn = ${lsn} AND Object = ${text(object)}`,
+  );
+  // Moments have the databases, tables and views of Iceberg catalogs.
+  const hasMoments = /^\w+\./.test(object) && !object.startsWith(`${INTERNAL}.`);
+  return [
+    head({ title: object, path: [["Changes", link(["changes"])]] }),
+    loaded(state, (all) =>
+      all.length === 0
+        ? empty("There is no such change, or it is no longer kept.")
+        : [
+            hasMoments &&
+              html`<${Difference} change=${all.findLast((one) => details(one)["old-name"]) ?? all[0]} />`,
+            all.map((change) => card({ title: "The change" }, factsOf(change))),
+          ],
+    ),
+  ];
+}

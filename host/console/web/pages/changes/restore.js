@@ -1,0 +1,235 @@
+// Tags and the recycle bin, and the ways back that they offer.
+
+import { count, counted } from "../../core/format.js";
+import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
+import { objects, read, rows } from "../../core/server.js";
+import { name, text } from "../../core/sql.js";
+import { html } from "../../core/view.js";
+import { ask, warnings } from "../../parts/ask.js";
+import {
+  badge,
+  button,
+  card,
+  empty,
+  facts,
+  loaded,
+  mono,
+  muted,
+  notice,
+  when,
+} from "../../parts/basics.js";
+import { sqlCode } from "../../parts/code.js";
+import { grid } from "../../parts/grid.js";
+import { setProperty } from "../lake/definition.js";
+import { databases, icebergCatalogs, kindOf } from "../lake/names.js";
+import { actionBadge } from "./feed.js";
+
+/** @import { Row } from "../../core/server.js" */
+
+/** Time for which the dialog waits for the names that it suggests, in milliseconds. */
+const SUGGESTIONS_MS = 3000;
+
+/**
+ * @param {string} statement
+ * @param {AbortSignal} signal
+ */
+async function plan(statement, signal) {
+  const result = await read(`EXPLAIN ${statement}`, signal);
+  const list = grid(
+    objects(result),
+    [
+      ["Object", (row) => row.Object, "name"],
+      ["Change", (row) => actionBadge(row.Change)],
+      ["Rows now", (row) => count(row.RowsNow), "number"],
+      ["Rows then", (row) => count(row.RowsThen), "number"],
+      ["Details", (row) => muted(row.Details), "wide"],
+    ],
+    "Nothing would change.",
+  );
+  return { view: [list, warnings(result)], allows: result.rows.length > 0 };
+}
+
+/**
+ * Restores a catalog, one of its databases, or a table.
+ * @param {string[]} names
+ * @param {string} [moment]
+ */
+export async function restore(names, moment) {
+  const [catalog] = names;
+  const signal = AbortSignal.timeout(SUGGESTIONS_MS);
+  const tags = await rows(`SHOW TAGS FROM ${name(catalog)}`, signal).catch(() => []);
+  const hint = "A tag, a position such as 1:4711, or a time such as 2026-12-01T00:00:00Z";
+  /** @type {import("../../parts/ask.js").Field[]} */
+  const fields = [
+    {
+      key: "moment",
+      label: "Moment",
+      value: moment,
+      hint,
+      suggestions: tags.map((row) => row.Tag),
+    },
+  ];
+  if (names.length === 1) {
+    const suggestions = await databases(catalog, signal).catch(() => []);
+    fields.push({ key: "database", label: "Only this database", optional: true, suggestions });
+  }
+  ask({
+    title: `Restore ${names.join(".")}`,
+    text: "Stop the job that did the damage first. A restore is a new change, so it can be undone.",
+    verb: "Restore",
+    destroys: true,
+    fields,
+    statement: (values) => {
+      const all = values.database ? [catalog, values.database] : names;
+      return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(values.moment)}`;
+    },
+    plan,
+    done: "Restored",
+    result: (result) => {
+      const [row] = objects(result);
+      const changed = `${counted(row?.Changed, "object")} changed.`;
+      return [
+        notice("good", changed),
+        row?.Undo && [html`<p>To undo it, run:</p>`, sqlCode(row.Undo)],
+      ];
+    },
+  });
+}
+
+/** @param {string} catalog */
+function createTag(catalog) {
+  ask({
+    title: `New tag on ${catalog}`,
+    text: "A tag keeps all tables of the catalog as they are now, until you drop it.",
+    verb: "Create tag",
+    fields: [{ key: "tag", label: "Name" }],
+    statement: ({ tag }) => `CREATE TAG ${name(tag)} ON CATALOG ${name(catalog)}`,
+    done: "The tag was created",
+  });
+}
+
+/**
+ * @param {string} catalog
+ * @param {string} tag
+ */
+function dropTag(catalog, tag) {
+  ask({
+    title: `Drop the tag ${tag}?`,
+    text: "Its readers fail, and files that only this tag keeps can be deleted.",
+    verb: "Drop tag",
+    destroys: true,
+    statement: () => `DROP TAG ${name(tag)} ON CATALOG ${name(catalog)}`,
+    done: "The tag was dropped",
+  });
+}
+
+/** @param {{catalog: string, history?: Row}} props */
+function TagsOf({ catalog, history }) {
+  const acts = (/** @type {Row} */ { Tag }) => [
+    button("Restore…", () => restore([catalog], Tag), "small"),
+    button("Drop", () => dropTag(catalog, Tag), "small danger"),
+  ];
+  const list = loaded(useRows(`SHOW TAGS FROM ${name(catalog)}`, 5 * LIVE_MS), (all) =>
+    grid(
+      all,
+      [
+        ["Tag", (row) => html`<b>${row.Tag}</b>`],
+        ["Time", (row) => row.Time, "minor"],
+        ["Position", (row) => mono(row.Position)],
+        ["Created by", (row) => row.User, "wide minor"],
+        ["", acts, "actions"],
+      ],
+      "There is no tag.",
+    ),
+  );
+  const note = history?.RetainedSince
+    ? `Each moment is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
+    : "Only the moments of tags are kept.";
+  const words =
+    "Keeps each moment for this time, such as 7d. A shorter time gives up older moments.";
+  const retain = () =>
+    setProperty([catalog], "history.retention", history?.Retention || "7d", words);
+  const actions = [
+    button("Set retention", retain, "small"),
+    button("New tag", () => createTag(catalog), "small"),
+  ];
+  return card({ title: catalog, note, actions }, list);
+}
+
+export function Tags() {
+  const state = useLoad("catalogs", (signal) =>
+    Promise.all([icebergCatalogs(signal), rows("SELECT * FROM quorate.history", signal)]),
+  );
+  return loaded(state, ([all, histories]) => {
+    if (all.length === 0) return empty("There is no Iceberg catalog.");
+    return all.map((catalog) => {
+      const history = histories.find((row) => row.Catalog === catalog);
+      return html`<${TagsOf} key=${catalog} catalog=${catalog} history=${history} />`;
+    });
+  });
+}
+
+/** @param {Row} row */
+function recover({ Catalog, Database, Name }) {
+  const isSame = (/** @type {Row} */ row) =>
+    row.Catalog === Catalog && row.Database === Database && row.Name === Name;
+  ask({
+    title: `Recover ${Name}`,
+    verb: "Recover",
+    statement: () => `RECOVER TABLE ${name(Catalog, Database, Name)}`,
+    plan: async (_, signal) => {
+      const dropped = (await rows("SHOW CATALOG RECYCLE BIN", signal)).filter(isSame);
+      const last = dropped.sort((a, b) => a.DropTime.localeCompare(b.DropTime)).at(-1);
+      if (!last) return { view: empty("It can no longer be recovered."), allows: false };
+      const from = name(Catalog, "information_schema", "tables");
+      const where = `TABLE_SCHEMA = ${text(Database)} AND TABLE_NAME = ${text(Name)}`;
+      const present = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${where}`, signal);
+      const isTaken = present.some((row) => row.TABLE_NAME === Name);
+      const view = [
+        facts([
+          ["Comes back as", [Catalog, Database, Name].join(".")],
+          ["With", "its snapshots, properties and privileges"],
+          ["Dropped", `${last.DropTime} by ${last.User}`],
+        ]),
+        dropped.length > 1 &&
+          notice("info", `This is the last of ${dropped.length} that had this name.`),
+        isTaken && notice("bad", "Another table has this name now. Rename that one first."),
+      ];
+      return { view, allows: !isTaken };
+    },
+    done: `${Name} was recovered`,
+  });
+}
+
+export function Bin() {
+  const list = loaded(useRows("SHOW CATALOG RECYCLE BIN", 5 * LIVE_MS), (all) =>
+    grid(
+      all,
+      [
+        [
+          "Name",
+          (row) => [muted(`${row.Catalog}.${row.Database}.`), html`<b>${row.Name}</b>`],
+          "name",
+        ],
+        [
+          "Type",
+          (row) => [
+            badge(row.Type),
+            row.PurgesFiles === "true" && badge("files will be deleted", "warn"),
+          ],
+          "wide minor",
+        ],
+        ["Dropped", (row) => when(row.DropTime)],
+        ["By", (row) => row.User, "minor"],
+        [
+          "Expires",
+          (row) => (row.RecoverableUntil ? when(row.RecoverableUntil) : "a tag keeps it"),
+          "minor",
+        ],
+        ["", (row) => button("Recover…", () => recover(row), "small"), "actions"],
+      ],
+      "The recycle bin is empty.",
+    ),
+  );
+  return card({ title: "Dropped tables and views" }, list);
+}

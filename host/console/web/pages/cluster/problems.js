@@ -1,0 +1,143 @@
+// The problems of a cluster, each with its cure.
+
+/** @import { Row } from "../../core/server.js" */
+/** @typedef {{tone: "info" | "warn" | "bad", what: string, cure: string}} Problem */
+
+/** The lag from which `quorate status` calls a frontend unhealthy, in milliseconds and entries. */
+const [LAG_MS_MAX, LAG_ENTRIES_MAX] = [2000, 5000];
+/** Time before its end from which a certificate is a problem, in seconds. */
+const CERTIFICATE_SECONDS_MIN = 14 * 86400;
+
+/**
+ * The cures for parts of `ErrMsg`. The first one that fits counts.
+ * @type {[RegExp, Problem["tone"], string][]}
+ */
+const CURES = [
+  [
+    /quarantine/,
+    "bad",
+    "Stop it, run “quorate cluster rebuild” on its data directory, and start it again.",
+  ],
+  [/disk/, "bad", "Free some space on the disk of its meta_dir, or enlarge that."],
+  [
+    /^catching up/,
+    "warn",
+    "Wait. If the distance does not shrink, its disk or network is too slow.",
+  ],
+  [/^shutting down/, "warn", "Start it again after it has ended."],
+  [/majority/, "bad", "Check its network to the other frontends."],
+  [/module/, "bad", "It compiles the module again by itself. If that fails, roll the module back."],
+  [
+    /^on the same machine/,
+    "info",
+    "One failure stops both. Give each frontend a machine of its own.",
+  ],
+  [/^http_port is/, "info", "Use the same http_port on all frontends."],
+  [/clock|not joined|moved to/, "warn", ""],
+  [/./, "warn", "Its fe.log has the details, and “quorate doctor” checks its configuration."],
+];
+
+/** @param {Row} row of SHOW FRONTENDS */
+export const addressOf = ({ IP, EditLogPort }) =>
+  `${IP.includes(":") ? `[${IP}]` : IP}:${EditLogPort}`;
+
+/**
+ * @param {Row} row
+ * @returns {Problem[]}
+ */
+function ofFrontend(row) {
+  const address = addressOf(row);
+  if (row.Alive !== "true" && !row.ErrMsg.includes("not joined")) {
+    const cure =
+      "Start it again. If its disk is lost, drop it with ALTER SYSTEM DROP, and add a new one.";
+    return [
+      {
+        tone: "bad",
+        what: `${address} does not answer`,
+        cure: [cure, row.ErrMsg && `(${row.ErrMsg})`].join(" "),
+      },
+    ];
+  }
+  if (row.ErrMsg) {
+    const [, tone, cure] = CURES.find(([pattern]) => pattern.test(row.ErrMsg)) ?? CURES[0];
+    return [{ tone, what: `${address}: ${row.ErrMsg}`, cure }];
+  }
+  const lags = Number(row.LagMs) > LAG_MS_MAX || Number(row.LagLsn) > LAG_ENTRIES_MAX;
+  const cure = "Its processor or its disk may be too slow.";
+  return lags ? [{ tone: "warn", what: `${address} lags behind`, cure }] : [];
+}
+
+/**
+ * Returns the problems, the worst first.
+ * @param {{frontends: Row[], warnings: string[], backups: Row[], metrics: Map<string, number>}} seen
+ */
+export function problems({ frontends, warnings, backups, metrics }) {
+  const metric = (/** @type {string} */ name) => metrics.get(`quorate_${name}`) ?? 0;
+  const seconds = Date.now() / 1000;
+  const [interval, saved] = [
+    metric("backup_interval_seconds"),
+    metric("backup_last_success_timestamp_seconds"),
+  ];
+  const expiry = metric("certificate_expiry_seconds");
+  const upgrade = frontends.find((row) => row.Upgrade)?.Upgrade;
+  const versions = new Set(frontends.map((row) => row.Version).filter(Boolean));
+  /** @type {[unknown, Problem["tone"], string, string][]} */
+  const checks = [
+    [
+      !frontends.some((row) => row.Role === "LEADER"),
+      "bad",
+      "There is no leader, so writes wait",
+      "An election takes a few seconds. If it takes longer, start a majority of the followers.",
+    ],
+    [
+      versions.size > 1,
+      "warn",
+      `The frontends run the versions ${[...versions].join(", ")}`,
+      "Install the new version on the others, and restart one after the other.",
+    ],
+    [
+      upgrade,
+      "info",
+      `An upgrade waits: ${upgrade?.split("; ")[0]}`,
+      "Save a backup, and run “quorate upgrade” when you trust the new program. It shows its plan first.",
+    ],
+    [
+      backups[0]?.Error,
+      "warn",
+      `The last backup has failed: ${backups[0]?.Error}`,
+      "Check the folder and the keys of its store.",
+    ],
+    [
+      interval && saved && seconds - saved > 2 * interval,
+      "warn",
+      "There has been no backup for two intervals",
+      "The fe.log of the leader has the reason.",
+    ],
+    [
+      expiry && expiry - seconds < CERTIFICATE_SECONDS_MIN,
+      "warn",
+      "A certificate of this frontend expires within two weeks",
+      "Write a new one into tls_dir. The frontend reads it without a restart.",
+    ],
+    [
+      metric("tls_reload_failed"),
+      "warn",
+      "This frontend cannot use the changed files in tls_dir",
+      "Its fe.log has the reason.",
+    ],
+    [
+      metric("audit_dropped_total"),
+      "warn",
+      "Events are missing in the audit log",
+      "Its disk is full or too slow.",
+    ],
+  ];
+  /** @type {Problem[]} */
+  const all = [
+    ...checks.filter(([holds]) => holds).map(([, tone, what, cure]) => ({ tone, what, cure })),
+    ...frontends.flatMap(ofFrontend),
+    ...warnings.map((what) => /** @type {const} */ ({ tone: "warn", what, cure: "" })),
+  ];
+  const rank = (/** @type {Problem} */ { tone }) => ["bad", "warn", "info"].indexOf(tone);
+  return all.sort((a, b) => rank(a) - rank(b));
+}

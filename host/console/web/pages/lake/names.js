@@ -1,0 +1,42 @@
+// Lists the objects that the user may see.
+
+import { link } from "../../core/route.js";
+import { read, rows } from "../../core/server.js";
+import { name } from "../../core/sql.js";
+
+/** The catalog of StarRocks' own tables. All others are Iceberg's. */
+export const INTERNAL = "default_catalog";
+/** The condition that leaves out the relations of the catalog itself. */
+export const OF_USERS = "TABLE_SCHEMA <> 'information_schema'";
+
+/** @param {...string} names */
+export const lakeLink = (...names) => link(["lake", ...names]);
+
+/**
+ * Returns the catalogs, those of Iceberg first.
+ * @param {AbortSignal} signal
+ */
+export async function catalogs(signal) {
+  const all = await rows("SHOW CATALOGS", signal);
+  return all.sort((a, b) => Number(a.Catalog === INTERNAL) - Number(b.Catalog === INTERNAL));
+}
+
+/** @param {AbortSignal} signal */
+export async function icebergCatalogs(signal) {
+  return (await catalogs(signal)).map((row) => row.Catalog).filter((one) => one !== INTERNAL);
+}
+
+/**
+ * @param {string} catalog
+ * @param {AbortSignal} signal
+ */
+export async function databases(catalog, signal) {
+  const found = await read(`SHOW DATABASES FROM ${name(catalog)}`, signal);
+  return found.rows.map(([one]) => one ?? "").filter((one) => one !== "information_schema");
+}
+
+/**
+ * Returns the keyword for a catalog, a database or a table.
+ * @param {string[]} names
+ */
+export const kindOf = (names) => ["CATALOG", "DATABASE", "TABLE"][names.length - 1];

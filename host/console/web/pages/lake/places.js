@@ -1,0 +1,197 @@
+// The views of the whole lake, of a catalog and of a database.
+
+import { bytes, count } from "../../core/format.js";
+import { useLoad, useRows } from "../../core/load.js";
+import { link } from "../../core/route.js";
+import { rows } from "../../core/server.js";
+import { name, properties, text } from "../../core/sql.js";
+import { html } from "../../core/view.js";
+import { ask } from "../../parts/ask.js";
+import {
+  anchor,
+  badge,
+  button,
+  card,
+  head,
+  loaded,
+  mono,
+  muted,
+  when,
+} from "../../parts/basics.js";
+import { sqlCode } from "../../parts/code.js";
+import { grid } from "../../parts/grid.js";
+import { Feed } from "../changes/feed.js";
+import { restore } from "../changes/restore.js";
+import { Properties, Rules } from "./definition.js";
+import { Engines } from "./engines.js";
+import { catalogs, databases, INTERNAL, lakeLink, OF_USERS } from "./names.js";
+
+/** The number of tables that the view of a database lists. The tree has all. */
+const TABLES_MAX = 200;
+/** Pause between two looks at a lake without tables, in milliseconds. */
+const EMPTY_PAUSE_MS = 5000;
+
+function createCatalog() {
+  ask({
+    title: "New catalog",
+    text: "A catalog keeps Iceberg tables in a part of a bucket, or in a folder that all frontends see.",
+    verb: "Create catalog",
+    fields: [
+      { key: "name", label: "Name", value: "lake" },
+      { key: "url", label: "Warehouse", hint: "Such as s3://bucket/lake or file:///mnt/lake" },
+    ],
+    statement: (values) => {
+      const all = properties({ type: "iceberg", "iceberg.catalog.warehouse": values.url });
+      return `CREATE EXTERNAL CATALOG ${name(values.name)} PROPERTIES ${all}`;
+    },
+    done: "The catalog was created",
+  });
+}
+
+/** @param {string} catalog */
+function createDatabase(catalog) {
+  ask({
+    title: `New database in ${catalog}`,
+    verb: "Create database",
+    fields: [{ key: "name", label: "Name" }],
+    statement: (values) => `CREATE DATABASE ${name(catalog, values.name)}`,
+    done: "The database was created",
+  });
+}
+
+/** @param {AbortSignal} signal */
+async function overview(signal) {
+  const describe = async (/** @type {Record<string, string>} */ { Catalog, Type, Comment }) => {
+    const from = name(Catalog, "information_schema", "tables");
+    const some = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${OF_USERS} LIMIT 1`, signal);
+    const inner = await databases(Catalog, signal);
+    return {
+      name: Catalog,
+      type: Type,
+      comment: Comment,
+      databases: inner,
+      hasTables: some.length > 0,
+    };
+  };
+  return Promise.all((await catalogs(signal)).map(describe));
+}
+
+/** @param {Awaited<ReturnType<typeof overview>>} all */
+function welcome(all) {
+  const catalog = all.find((one) => one.name !== INTERNAL);
+  const [lake, shop] = [catalog?.name ?? "lake", catalog?.databases[0] ?? "shop"];
+  const table = `CREATE TABLE ${name(lake, shop, "orders")} (id BIGINT NOT NULL, total DOUBLE)`;
+  /** @type {[string, unknown, unknown][]} */
+  const steps = [
+    ["Create a catalog", catalog, button("New catalog", createCatalog, "primary")],
+    [
+      "Create a database",
+      catalog?.databases.length,
+      button("New database", () => createDatabase(lake), "primary"),
+    ],
+    [
+      "Create a table, here or with an engine",
+      false,
+      [
+        sqlCode(table),
+        html`<a class="button primary" href=${link(["sql"], { text: table })}>Open in SQL</a>`,
+      ],
+    ],
+  ];
+  const next = steps.findIndex(([, isDone]) => !isDone);
+  const items = steps.map(
+    ([title, , action], at) =>
+      html`<li class=${at < next ? "done" : ""}><h3>${title}</h3>${at === next && action}</li>`,
+  );
+  const note = "There is no table yet, or none on which you have a privilege.";
+  return [
+    head({ title: "Welcome to Quorate", note }),
+    card({ title: "Three steps to the first table" }, html`<ol class="steps">${items}</ol>`),
+    catalog && html`<${Engines} names=${[lake]} />`,
+  ];
+}
+
+export function Home() {
+  const state = useLoad(
+    "lake",
+    async (signal, /** @type {Awaited<ReturnType<typeof overview>> | undefined} */ last) =>
+      last?.some((one) => one.hasTables) ? last : overview(signal),
+    EMPTY_PAUSE_MS,
+  );
+  return loaded(state, (all) => {
+    if (!all.some((one) => one.hasTables)) return welcome(all);
+    const list = grid(all, [
+      ["Catalog", (one) => anchor(one.name, lakeLink(one.name))],
+      ["Type", (one) => badge(one.type)],
+      ["Databases", (one) => count(one.databases.length), "number"],
+      ["Comment", (one) => muted(one.comment), "wide minor"],
+    ]);
+    return [
+      head({ title: "Lake", actions: button("New catalog", createCatalog) }),
+      card({ title: "Catalogs" }, list),
+      card(
+        { title: "Latest changes", actions: anchor("All changes", link(["changes"])) },
+        html`<${Feed} size=${8} isFixed />`,
+      ),
+    ];
+  });
+}
+
+/** @param {{names: string[]}} props */
+export function Catalog({ names }) {
+  const [catalog] = names;
+  const isIceberg = catalog !== INTERNAL;
+  const state = useLoad(catalog, (signal) => databases(catalog, signal));
+  const actions = [
+    isIceberg && button("Restore…", () => restore(names)),
+    button("New database", () => createDatabase(catalog)),
+  ];
+  const list = (/** @type {string[]} */ all) =>
+    grid(
+      all,
+      [["Database", (one) => anchor(one, lakeLink(catalog, one)), "wide"]],
+      "There is no database.",
+    );
+  return [
+    head({ title: catalog, path: [["Lake", lakeLink()]], actions }),
+    loaded(state, (all) => [
+      card({ title: "Databases" }, list(all)),
+      isIceberg &&
+        html`<${Properties} names=${names} /><${Rules} names=${names} /><${Engines} names=${names} />`,
+    ]),
+  ];
+}
+
+/** @param {{names: string[]}} props */
+export function Database({ names }) {
+  const [catalog, database] = names;
+  const isIceberg = catalog !== INTERNAL;
+  const state = useRows(
+    `SELECT * FROM ${name(catalog, "information_schema", "tables")} ` +
+      `WHERE TABLE_SCHEMA = ${text(database)} LIMIT ${TABLES_MAX}`,
+  );
+  const list = loaded(state, (all) =>
+    grid(
+      all,
+      [
+        ["Table", (row) => anchor(row.TABLE_NAME, lakeLink(...names, row.TABLE_NAME))],
+        ["Comment", (row) => muted(row.TABLE_COMMENT), "wide minor"],
+        ["Rows", (row) => count(row.TABLE_ROWS), "number"],
+        ["Size", (row) => bytes(row.DATA_LENGTH), "number"],
+        ["Changed", (row) => when(row.UPDATE_TIME), "minor"],
+      ],
+      ["There is no table. Create one with an engine, or with ", mono("CREATE TABLE"), "."],
+    ),
+  );
+  const note = state.data?.length === TABLES_MAX && `The first ${TABLES_MAX}. The tree has all.`;
+  /** @type {[string, string][]} */
+  const path = [
+    ["Lake", lakeLink()],
+    [catalog, lakeLink(catalog)],
+  ];
+  return [
+    head({ title: database, path, actions: isIceberg && button("Restore…", () => restore(names)) }),
+    card({ title: "Tables", note }, list),
+    isIceberg && html`<${Properties} names=${names} /><${Rules} names=${names} />`,
+  ];
+}

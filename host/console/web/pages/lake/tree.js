@@ -1,0 +1,265 @@
+// The tree of catalogs, databases and tables. It loads a branch when that is opened, and draws only
+// the lines in view.
+
+import { counted } from "../../core/format.js";
+import { useLoad } from "../../core/load.js";
+import { link, setQuery } from "../../core/route.js";
+import { read } from "../../core/server.js";
+import { name } from "../../core/sql.js";
+import {
+  html,
+  onText,
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useRef,
+  useState,
+} from "../../core/view.js";
+import { empty, loaded } from "../../parts/basics.js";
+import { icon } from "../../parts/icons.js";
+import { catalogs, databases, INTERNAL, OF_USERS } from "./names.js";
+
+/** The height of a line in pixels, as in the style sheet. */
+const LINE = 30;
+/** The number of lines that are drawn beyond each end of the view. */
+const SPARE_LINES = 8;
+/** Time after which the open branches are loaded again, in milliseconds. */
+const REFRESH_MS = 60_000;
+
+/** @typedef {{names: string[], icon: import("../../parts/icons.js").Icon, isOpen?: boolean}} Line */
+/** @typedef {Map<string, Line[]>} Branches the children of each open line, by its key */
+
+/** @param {string[]} names */
+const keyOf = (names) => JSON.stringify(names);
+
+/**
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ * @returns {Promise<Line[]>}
+ */
+async function children(names, signal) {
+  if (names.length === 0) {
+    return (await catalogs(signal)).map((row) => ({ names: [row.Catalog], icon: "catalog" }));
+  }
+  if (names.length === 1) {
+    const found = await databases(names[0], signal);
+    return found.map((one) => ({ names: [...names, one], icon: "database" }));
+  }
+  const { rows } = await read(`SHOW FULL TABLES FROM ${name(...names)}`, signal);
+  return rows.map(([one, type]) => ({
+    names: [...names, one ?? ""],
+    icon: type === "VIEW" ? "view" : "table",
+  }));
+}
+
+/**
+ * Loads the open branches that `known` lacks.
+ * @param {(line: Line) => boolean} isOpen
+ * @param {Branches} known
+ * @param {AbortSignal} signal
+ */
+async function branches(isOpen, known, signal) {
+  /** @type {Branches} */
+  const found = new Map();
+  const load = async (/** @type {string[]} */ names) => {
+    const lines = known.get(keyOf(names)) ?? (await children(names, signal));
+    found.set(keyOf(names), lines);
+    if (names.length < 2) await Promise.all(lines.filter(isOpen).map((line) => load(line.names)));
+  };
+  await load([]);
+  return found;
+}
+
+/**
+ * Loads the names of all tables, so that each key of a search needs no statement.
+ * @param {AbortSignal} signal
+ */
+async function index(signal) {
+  const list = async (/** @type {string} */ catalog) => {
+    const from = name(catalog, "information_schema", "tables");
+    const statement = `SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${OF_USERS}`;
+    return (await read(statement, signal)).rows.map(([database, table]) => {
+      const names = [catalog, database ?? "", table ?? ""];
+      return { names, text: names.join(".").toLowerCase() };
+    });
+  };
+  return (await Promise.all((await catalogs(signal)).map((row) => list(row.Catalog)))).flat();
+}
+
+/**
+ * Returns the tables whose full names contain all words, each below its database and catalog.
+ * @param {Awaited<ReturnType<typeof index>>} tables
+ * @param {string} search
+ */
+function matches(tables, search) {
+  const words = search.toLowerCase().split(/\s+/);
+  /** @type {Line[]} */
+  const lines = [];
+  let [last, total] = [/** @type {string[]} */ ([]), 0];
+  for (const { names, text } of tables) {
+    if (!words.every((word) => text.includes(word))) continue;
+    const isNew = names[0] !== last[0];
+    if (isNew) lines.push({ names: names.slice(0, 1), icon: "catalog" });
+    if (isNew || names[1] !== last[1]) lines.push({ names: names.slice(0, 2), icon: "database" });
+    lines.push({ names, icon: "table" });
+    [last, total] = [names, total + 1];
+  }
+  return { lines, total };
+}
+
+/** @param {{chosen: string[], search: string}} props */
+export function Tree({ chosen, search: wanted }) {
+  const [switched, setSwitched] = useState(/** @type {Map<string, boolean>} */ (new Map()));
+  const [search, setSearch] = useState(wanted);
+  const isOpen = (/** @type {Line} */ { names }) =>
+    switched.get(keyOf(names)) ?? (names.length === 1 && names[0] !== INTERNAL);
+  const open = (/** @type {string[][]} */ some, /** @type {boolean} */ state) =>
+    setSwitched(
+      (old) =>
+        new Map([...old, ...some.map((names) => /** @type {const} */ ([keyOf(names), state]))]),
+    );
+  useEffect(() => open([chosen.slice(0, 1), chosen.slice(0, 2)], true), [keyOf(chosen)]);
+  useEffect(() => setSearch((old) => (old === wanted ? old : wanted)), [wanted]);
+
+  // A click keeps what is loaded. The timer and an edit load everything again.
+  const known = useRef({ switched, branches: /** @type {Branches} */ (new Map()) });
+  const tree = useLoad(
+    keyOf([...switched].map(String)),
+    async (signal) => {
+      const kept = known.current.switched === switched ? new Map() : known.current.branches;
+      known.current = { switched, branches: await branches(isOpen, kept, signal) };
+      return known.current.branches;
+    },
+    REFRESH_MS,
+  );
+  const shown = known.current.branches;
+  const lines = useMemo(() => {
+    /** @type {(names: string[]) => Line[]} */
+    const below = (names) =>
+      (shown.get(keyOf(names)) ?? []).flatMap((line) => {
+        if (line.names.length === 3) return line;
+        return [{ ...line, isOpen: isOpen(line) }, ...(isOpen(line) ? below(line.names) : [])];
+      });
+    return below([]);
+  }, [shown, switched]);
+
+  const words = search.trim();
+  const tables = useLoad(String(!words), async (signal) => (words ? index(signal) : undefined));
+  const found = useMemo(() => tables.data && matches(tables.data, words), [tables.data, words]);
+
+  const list = (/** @type {Line[]} */ some) =>
+    html`<${Lines} key=${words} lines=${some} chosen=${chosen} open=${open} search=${search} />`;
+  const results = () => [
+    html`<p class="muted" role="status">${counted(found?.total, "table")}</p>`,
+    found?.total ? list(found.lines) : empty("No table has such a name."),
+  ];
+  return html`<nav class="tree" aria-label="Tables">
+    <${Search} text=${search} set=${setSearch} />
+    ${words ? loaded(tables, results) : loaded({ ...tree, data: shown.size ? lines : undefined }, list)}
+  </nav>`;
+}
+
+/** @param {{text: string, set: (text: string) => void}} props */
+function Search({ text, set }) {
+  const input = useRef(/** @type {HTMLInputElement | null} */ (null));
+  useEffect(() => {
+    const jump = (/** @type {KeyboardEvent} */ event) => {
+      const target = /** @type {HTMLElement} */ (event.target);
+      if (event.key !== "/" || target.closest("input, textarea, select, dialog")) return;
+      event.preventDefault();
+      input.current?.select();
+    };
+    addEventListener("keydown", jump);
+    return () => removeEventListener("keydown", jump);
+  }, []);
+  const leave = (/** @type {KeyboardEvent} */ event) => {
+    if (event.key !== "ArrowDown" && event.key !== "Enter") return;
+    event.preventDefault();
+    /** @type {HTMLElement | null} */ (document.querySelector("[role=tree]"))?.focus();
+  };
+  const type = onText((typed) => {
+    set(typed);
+    setQuery("search", typed);
+  });
+  return html`<label class="search">
+    ${icon("search")}
+    <input type="search" ref=${input} value=${text} onInput=${type} onKeyDown=${leave}
+      placeholder="Search tables" aria-label="Search tables" spellcheck=${false} />
+    ${!text && html`<kbd>/</kbd>`}
+  </label>`;
+}
+
+/**
+ * @param {object} props
+ * @param {Line[]} props.lines
+ * @param {string[]} props.chosen
+ * @param {string} props.search
+ * @param {(some: string[][], state: boolean) => void} props.open
+ */
+function Lines({ lines, chosen, search, open }) {
+  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  const [top, setTop] = useState(0);
+  const [cursor, setCursor] = useState(0);
+  const chosenAt = useMemo(() => {
+    const isSame = (/** @type {Line} */ { names }) =>
+      names.length === chosen.length && names.every((part, at) => part === chosen[at]);
+    return lines.findIndex(isSame);
+  }, [lines, keyOf(chosen)]);
+  const move = (/** @type {number} */ to) => {
+    const [at, view] = [Math.max(0, Math.min(to, lines.length - 1)), box.current];
+    setCursor(at);
+    if (!view) return;
+    view.scrollTop = Math.min(
+      at * LINE,
+      Math.max(view.scrollTop, (at + 2) * LINE - view.clientHeight),
+    );
+    setTop(view.scrollTop);
+  };
+  useLayoutEffect(() => {
+    move(chosenAt >= 0 ? chosenAt : search ? 2 : cursor);
+  }, [keyOf(chosen), chosenAt >= 0]);
+  const address = (/** @type {Line} */ { names }) => link(["lake", ...names], { search });
+
+  const press = (/** @type {KeyboardEvent} */ event) => {
+    const [line, page] = [lines[cursor], Math.floor((box.current?.clientHeight ?? 0) / LINE)];
+    if (!line) return;
+    const parent = () =>
+      lines.findLastIndex((one, at) => at < cursor && one.names.length < line.names.length);
+    /** @type {Record<string, () => void>} */
+    const keys = {
+      ArrowDown: () => move(cursor + 1),
+      ArrowUp: () => move(cursor - 1),
+      PageDown: () => move(cursor + page),
+      PageUp: () => move(cursor - page),
+      Home: () => move(0),
+      End: () => move(lines.length),
+      ArrowRight: () => (line.isOpen === false ? open([line.names], true) : move(cursor + 1)),
+      ArrowLeft: () => (line.isOpen ? open([line.names], false) : parent() >= 0 && move(parent())),
+      Enter: () => location.assign(address(line)),
+    };
+    if (!keys[event.key] || event.altKey) return;
+    event.preventDefault();
+    keys[event.key]();
+  };
+
+  const first = Math.max(0, Math.floor(top / LINE) - SPARE_LINES);
+  const visible = lines.slice(first, first + Math.ceil(innerHeight / LINE) + 2 * SPARE_LINES);
+  const drawn = visible.map((line, offset) => {
+    const [at, depth] = [first + offset, line.names.length];
+    const label = line.names[depth - 1];
+    const toggle = () => {
+      setCursor(at);
+      if (line.isOpen !== undefined) open([line.names], !line.isOpen);
+    };
+    return html`<div role="treeitem" id="line-${at}" key=${at} aria-level=${depth}
+      aria-expanded=${line.isOpen} aria-selected=${at === chosenAt}
+      class=${at === cursor ? "cursor" : ""} style=${{ top: `${at * LINE}px` }}>
+      <span class="twist" onClick=${toggle}>${line.isOpen !== undefined && icon("next")}</span>
+      <a href=${address(line)} tabindex="-1" title=${label}>${icon(line.icon)}<span>${label}</span></a>
+    </div>`;
+  });
+  return html`<div role="tree" ref=${box} tabindex="0" aria-label="Tables" onKeyDown=${press}
+    aria-activedescendant="line-${cursor}" onScroll=${() => setTop(box.current?.scrollTop ?? 0)}>
+    <div role="none" style=${{ height: `${lines.length * LINE}px` }}>${drawn}</div>
+  </div>`;
+}

@@ -1,0 +1,201 @@
+// The page Maintenance: open tasks, their results, and the space that they have freed.
+
+import { bytes, count, counted } from "../core/format.js";
+import { LIVE_MS, useRows } from "../core/load.js";
+import { objects } from "../core/server.js";
+import { name, text, whole } from "../core/sql.js";
+import { html } from "../core/view.js";
+import { ask } from "../parts/ask.js";
+import {
+  anchor,
+  badge,
+  button,
+  card,
+  figures,
+  head,
+  loaded,
+  muted,
+  notice,
+  when,
+} from "../parts/basics.js";
+import { grid } from "../parts/grid.js";
+import { lakeLink } from "./lake/names.js";
+
+/** The number of open tasks, of results and of tables with advice that are listed. */
+const ROWS_MAX = 100;
+
+/** @import { Row } from "../core/server.js" */
+
+/** @type {Record<string, import("../parts/basics.js").Tone>} */
+const TONES = { DONE: "good", RUNNING: "info", PAUSED: "warn", FAILED: "bad" };
+/** @type {Record<string, string>} */
+const KINDS = {
+  expire: "Expire snapshots",
+  clean: "Delete unused files",
+  merge: "Merge small files",
+};
+
+/** @param {Row} row a task, or the answer to EXECUTE */
+function outcome(row) {
+  const parts = [
+    Number(row.Snapshots) > 0 && counted(row.Snapshots, "snapshot"),
+    Number(row.Files) > 0 && counted(row.Files, "file"),
+    Number(row.Bytes) > 0 && bytes(row.Bytes),
+    row.Message,
+  ];
+  return parts.filter(Boolean).join(" · ");
+}
+
+/**
+ * Runs a task for a table now.
+ * @param {string[]} names
+ */
+export function runTask(names) {
+  const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
+  ask({
+    title: `Run a task for ${names.join(".")}`,
+    text: "Expired snapshots and deleted files do not come back. What a tag keeps stays.",
+    verb: "Run task",
+    destroys: true,
+    fields: [
+      { key: "task", label: "Task", choices: Object.values(KINDS) },
+      {
+        key: "older",
+        label: "Older than",
+        optional: true,
+        shown: expires,
+        hint: "A time in UTC, such as 2026-12-01 00:00:00",
+      },
+      { key: "keep", label: "Snapshots to keep", type: "number", optional: true, shown: expires },
+    ],
+    statement: ({ task, older, keep }) => {
+      const limits = [
+        older && `older_than => ${text(older)}`,
+        keep && `retain_last => ${whole(keep)}`,
+      ];
+      const call = {
+        [KINDS.expire]: `expire_snapshots(${limits.filter(Boolean).join(", ")})`,
+        [KINDS.clean]: "remove_orphan_files()",
+        [KINDS.merge]: "rewrite_data_files()",
+      }[task];
+      return `ALTER TABLE ${name(...names)} EXECUTE ${call}`;
+    },
+    done: "The task is done",
+    result: (result) => notice("good", outcome(objects(result)[0]) || "There was nothing to do."),
+  });
+}
+
+/** @param {"Pause" | "Resume"} verb */
+function switchAll(verb) {
+  ask({
+    title: `${verb} all maintenance?`,
+    text:
+      verb === "Pause"
+        ? "No task of any catalog runs until you resume."
+        : "Tasks that are due run again.",
+    verb,
+    statement: () => `${verb.toUpperCase()} MAINTENANCE`,
+    done: verb === "Pause" ? "Maintenance is paused" : "Maintenance goes on",
+  });
+}
+
+/** @param {Row} row */
+function target(row) {
+  const names = [row.Catalog, row.Database, row.Table].filter(Boolean);
+  return anchor(names.join("."), lakeLink(...names));
+}
+
+/**
+ * @param {Row[]} all
+ * @param {[title: string, column: string]} time
+ * @param {string} none
+ */
+function tasks(all, [title, column], none) {
+  const result = (/** @type {Row} */ row) =>
+    outcome(row) || (row.State === "DONE" ? "nothing to do" : "");
+  return grid(
+    all,
+    [
+      ["Task", (row) => KINDS[row.Kind] ?? row.Kind],
+      ["For", target, "name"],
+      ["State", (row) => badge(row.State.toLowerCase(), TONES[row.State])],
+      [title, (row) => when(row[column])],
+      ["Result", (row) => muted(result(row)), "wide"],
+      ["Worker", (row) => muted(row.Worker), "minor"],
+    ],
+    none,
+  );
+}
+
+export function Maintenance() {
+  const from = "SELECT * FROM quorate.maintenance";
+  const counts = useRows("SELECT * FROM quorate.maintenance_counts", LIVE_MS);
+  const open = useRows(
+    `${from} WHERE State NOT IN ('DONE', 'FAILED') ORDER BY DueTime LIMIT ${ROWS_MAX}`,
+    3 * LIVE_MS,
+  );
+  const ended = useRows(
+    `${from} WHERE State IN ('DONE', 'FAILED') ORDER BY EndTime DESC, Task DESC LIMIT ${ROWS_MAX}`,
+    3 * LIVE_MS,
+  );
+  const advised = useRows(
+    `SELECT * FROM quorate.table_health WHERE Advice IS NOT NULL LIMIT ${ROWS_MAX}`,
+  );
+  const first = useRows(
+    "SELECT Maintenance FROM quorate.table_health WHERE Maintenance <> 'OFF' LIMIT 1",
+  );
+  const isPaused =
+    first.data?.[0]?.Maintenance === "PAUSED" || open.data?.some((row) => row.State === "PAUSED");
+  const totals = (/** @type {Row[]} */ all) => {
+    const sum = (/** @type {string} */ column, kind = "") =>
+      all
+        .filter((row) => !kind || row.Kind === kind)
+        .reduce((total, row) => total + Number(row[column]), 0);
+    return (
+      all.length > 0 &&
+      figures([
+        ["Space freed", bytes(sum("Bytes", "clean"))],
+        ["Files deleted", count(sum("Files", "clean"))],
+        ["Tasks done", count(sum("Done"))],
+        ["Due or running", count(sum("Due") + sum("Running"))],
+        ["Failing", count(sum("Failing"))],
+      ])
+    );
+  };
+  const advice = (/** @type {Row[]} */ all) =>
+    all.length > 0 &&
+    card(
+      { title: "Tables that need attention" },
+      grid(all, [
+        ["Table", target, "name"],
+        ["Advice", (row) => row.Advice, "wide"],
+        [
+          "",
+          (row) =>
+            button("Run a task", () => runTask([row.Catalog, row.Database, row.Table]), "small"),
+          "actions",
+        ],
+      ]),
+    );
+  const off =
+    "Maintenance is on for no table. To switch it on, give a catalog the property maintenance = on.";
+  const actions = [
+    !isPaused && button("Pause", () => switchAll("Pause")),
+    button("Resume", () => switchAll("Resume")),
+  ];
+  return html`<div class="page">
+    ${head({ title: "Maintenance", note: "Commits make tasks due, and workers take them.", actions })}
+    ${isPaused && notice("warn", "Maintenance is paused.")}
+    ${first.data?.length === 0 && open.data?.length === 0 && notice("info", off)}
+    ${loaded(counts, totals)}
+    ${advised.data && advice(advised.data)}
+    ${card(
+      { title: "Open tasks" },
+      loaded(open, (all) => tasks(all, ["Due", "DueTime"], "No task is open.")),
+    )}
+    ${card(
+      { title: "Results" },
+      loaded(ended, (all) => tasks(all, ["Ended", "EndTime"], "No task has ended yet.")),
+    )}
+  </div>`;
+}

@@ -1,0 +1,270 @@
+// The page Modules: what is installed and active, the activations so far, and commit rules.
+
+import { bytes, count } from "../core/format.js";
+import { LIVE_MS, useRows } from "../core/load.js";
+import { link } from "../core/route.js";
+import { call, isDenied, objects, read } from "../core/server.js";
+import { text } from "../core/sql.js";
+import { html } from "../core/view.js";
+import { ask, report, warnings } from "../parts/ask.js";
+import {
+  badge,
+  button,
+  card,
+  facts,
+  head,
+  loaded,
+  mono,
+  muted,
+  notice,
+  tabs,
+  timeline,
+} from "../parts/basics.js";
+import { grid } from "../parts/grid.js";
+import { Bindings } from "./modules/rules.js";
+
+/** The size of the largest module that a cluster takes. */
+const MODULE_BYTES_MAX = 16 << 20;
+
+/** @import { Result, Row } from "../core/server.js" */
+
+/** @type {Record<string, import("../parts/basics.js").Tone>} */
+const TONES = {
+  ACTIVE: "good",
+  MIGRATING: "warn",
+  SCHEDULED: "info",
+  ERROR: "bad",
+  NOTICE: "warn",
+};
+
+/** @param {Row} row */
+const idOf = (row) => `${row.Name}@${row.Version}`;
+
+/** @param {Result} result rows with a property and its value */
+function listed(result) {
+  const words = (/** @type {string} */ key) =>
+    key.replace(/(?<=.)[A-Z]/g, (first) => ` ${first.toLowerCase()}`);
+  return facts(
+    objects(result)
+      .filter((row) => row.Value)
+      .map((row) => [words(row.Property), row.Value]),
+  );
+}
+
+function upload() {
+  ask({
+    title: "Upload a module or a rule",
+    text: "The file goes to all frontends, and each checks that it can run it. Nothing is activated.",
+    verb: "Upload",
+    fields: [
+      { key: "component", label: "Component (.wasm)", type: "file" },
+      { key: "signature", label: "Signature (.minisig)", type: "file", optional: true },
+    ],
+    act: async (_, form) => {
+      const [body, signed] = /** @type {File[]} */ ([form.get("component"), form.get("signature")]);
+      if (body.size > MODULE_BYTES_MAX)
+        throw new Error(`A module has at most ${bytes(MODULE_BYTES_MAX)}.`);
+      if (signed.size > 4096)
+        throw new Error("This is no signature of minisign: the file is too long.");
+      const query =
+        signed.size > 0 ? `?${new URLSearchParams({ signature: await signed.text() })}` : "";
+      const { name, version, refusals } = await call(`console/module${query}`, { body });
+      const refused = /** @type {string[]} */ (refusals).map((line) => notice("bad", line));
+      return [notice("good", `${name}@${version} is installed.`), refused];
+    },
+    done: "Uploaded",
+  });
+}
+
+/** @param {Row} row */
+function check(row) {
+  report(`Check of ${idOf(row)}`, `CHECK MODULE ${text(idOf(row))}`, (result) =>
+    grid(objects(result), [
+      ["Severity", (one) => badge(one.Severity.toLowerCase(), TONES[one.Severity.toUpperCase()])],
+      ["Subject", (one) => one.Subject],
+      ["Finding", (one) => one.Finding, "wide"],
+    ]),
+  );
+}
+
+/**
+ * Returns the plan of an activation or a rollback, and the statement that holds only for this plan.
+ * @param {string} statement
+ * @param {AbortSignal} signal
+ */
+async function plan(statement, signal) {
+  const result = await read(`EXPLAIN ${statement}`, signal);
+  const value = (/** @type {string} */ key) =>
+    objects(result).find((row) => row.Property === key)?.Value;
+  const [from, token, verdict] = [value("From"), value("Token"), value("Verdict") ?? ""];
+  const isActivation = statement.startsWith("ACTIVATE");
+  const explained = isActivation && token ? `${statement} BREAKING ${text(token)}` : statement;
+  // Without its token, each breaking change would be refused.
+  const final =
+    explained === statement
+      ? verdict
+      : objects(await read(`EXPLAIN ${explained}`, signal)).at(-1)?.Value;
+  const allows = final === "it would be activated";
+  const rows = result.rows.filter(
+    ([key]) => !["Verdict", "Token", "Digest", "Gate"].includes(key ?? ""),
+  );
+  const source = from?.includes("@") ? ` FROM ${text(from)}` : isActivation ? " FROM NONE" : "";
+  const view = [
+    listed({ ...result, rows }),
+    !allows && notice("bad", final),
+    allows &&
+      token &&
+      notice("warn", "This breaks clients that use what the plan lists as breaking."),
+    warnings(result),
+  ];
+  return { view, allows, statement: statement + source + explained.slice(statement.length) };
+}
+
+/**
+ * @param {Row} row
+ * @param {Row[]} all
+ */
+function activate(row, all) {
+  const isKnown = all.some((one) => one.Name === row.Name && one.Kind);
+  const places = ["Beside the default module", "In the place of the default module"];
+  ask({
+    title: `Activate ${idOf(row)}`,
+    text: "All frontends change at one position of the log. Clients stay connected.",
+    verb: "Activate",
+    fields: isKnown ? [] : [{ key: "place", label: "Place", choices: places }],
+    statement: ({ place }) =>
+      `ACTIVATE MODULE ${text(idOf(row))}${place === places[0] ? " BESIDE" : ""}`,
+    plan,
+    done: `${idOf(row)} is active`,
+  });
+}
+
+/**
+ * Returns the buttons of a module.
+ * @param {Row} row
+ * @param {Row[]} all
+ */
+function actionsOf(row, all) {
+  const [id, isBeside] = [idOf(row), row.Kind === "beside"];
+  const place = isBeside ? ` ${text(row.Name)}` : "";
+  /** @type {(verb: string, words: string, statement: string) => unknown} */
+  const ending = (verb, words, statement) => {
+    const action = { title: `${verb} ${id}?`, text: words, verb, destroys: true, done: "Done" };
+    return button(verb, () => ask({ ...action, statement: () => statement }), "small danger");
+  };
+  const rollBack = () =>
+    ask({
+      title: `Roll back ${id}`,
+      verb: "Roll back",
+      statement: () => `ROLLBACK MODULE${place}`,
+      plan,
+      done: "The previous module is active",
+    });
+  const retire = ending(
+    "Retire",
+    "Its file is removed from all frontends.",
+    `RETIRE MODULE ${text(id)}`,
+  );
+  if (row.State === "RETIRED") return [];
+  if (row.Kind === "rule") return [retire];
+  if (row.State === "SCHEDULED")
+    return [ending("Call off", "It stays installed.", `CANCEL MODULE ACTIVATION${place}`)];
+  if (row.State === "INSTALLED") {
+    return [
+      button("Check", () => check(row), "small"),
+      button("Activate…", () => activate(row, all), "small"),
+      retire,
+    ];
+  }
+  const stop = ending(
+    "Deactivate",
+    "Its clients fail from then on. Its rows stay.",
+    `DEACTIVATE MODULE${place}`,
+  );
+  return [button("Roll back…", rollBack, "small"), isBeside && stop];
+}
+
+/** @param {Row[]} all */
+function installed(all) {
+  const describe = (/** @type {Row} */ row) =>
+    report(idOf(row), `SHOW MODULE ${text(idOf(row))}`, listed);
+  const remarks = (/** @type {Row} */ row) =>
+    [
+      row.Migration,
+      row.Scheduled,
+      row.Upgrade,
+      row.RefusedBy && `refused by frontend ${row.RefusedBy}`,
+    ]
+      .filter(Boolean)
+      .join(" · ");
+  return grid(all, [
+    [
+      "Module",
+      (row) =>
+        html`<button type="button" class="link" onClick=${() => describe(row)}>${idOf(row)}</button>`,
+    ],
+    [
+      "State",
+      (row) => [badge(row.State.toLowerCase(), TONES[row.State]), row.Kind && badge(row.Kind)],
+    ],
+    ["Size", (row) => bytes(row.SizeBytes), "number minor"],
+    ["Digest", (row) => mono(row.Digest.slice(0, 12)), "minor"],
+    ["Remarks", (row) => muted(remarks(row)), "wide"],
+    ["", (row) => /** @type {import("../core/view.js").View} */ (actionsOf(row, all)), "actions"],
+  ]);
+}
+
+/**
+ * @param {Row[]} history
+ * @param {Row[]} modules
+ */
+function activations(history, modules) {
+  const events = history.map((row) => {
+    const isActive = modules.some(
+      (one) => idOf(one) === row.To && one.ActiveSinceLsn === row.Lsn && one.Kind,
+    );
+    const isRefused = row.Outcome.startsWith("refused");
+    const parts = [
+      row.Time,
+      row.User && `by ${row.User}`,
+      `at LSN ${count(row.Lsn)}`,
+      row.From && `after ${row.From}`,
+    ];
+    return {
+      title: html`<b>${row.To || row.From}</b> ${row.Outcome} ${isActive && badge("active", "good")}`,
+      note: parts.filter(Boolean).join(" · "),
+      tone: /** @type {"bad" | "good" | ""} */ (isRefused ? "bad" : isActive ? "good" : ""),
+    };
+  });
+  return timeline(events.reverse());
+}
+
+function Versions() {
+  const [modules, history] = [
+    useRows("SHOW MODULES", LIVE_MS),
+    useRows("SHOW MODULE HISTORY", LIVE_MS),
+  ];
+  return [
+    card({ title: "Installed" }, loaded(modules, installed)),
+    !isDenied(history.error) &&
+      card(
+        { title: "Time line" },
+        loaded(history, (all) => activations(all, modules.data ?? [])),
+      ),
+  ];
+}
+
+/** @param {import("../main.js").Place} place */
+export function Modules({ path }) {
+  const isRules = path[0] === "rules";
+  const note =
+    "The code that executes statements and judges commits. It can be replaced while clients work.";
+  return html`<div class="page">
+    ${head({ title: "Modules", note, actions: button("Upload", upload, "primary") })}
+    ${tabs([
+      { label: "Versions", href: link(["modules"]), isCurrent: !isRules },
+      { label: "Commit rules", href: link(["modules", "rules"]), isCurrent: isRules },
+    ])}
+    <${isRules ? Bindings : Versions} />
+  </div>`;
+}
