@@ -76,7 +76,7 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@xtask/setup.sh c package
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the tests (some six minutes the first time))
-	@xtask/setup.sh lake azurite >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests (some nine minutes on two cores))
 	@cargo test --locked --quiet --doc --workspace
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
@@ -99,7 +99,7 @@ ifeq ($(shell command -v micromamba),)
 	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
 else
 	@$(MAKE) --no-print-directory test-build
-	@xtask/setup.sh lake engines >/dev/null
+	@xtask/setup.sh lake engines provider >/dev/null
 	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
 endif
 

@@ -23,6 +23,7 @@
 #              MB installed, under a minute). Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
+#   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
 #   engines    Trino with Java, and MinIO, from conda-forge (1.5 GB installed). Needs micromamba.
 #              Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
@@ -332,6 +333,26 @@ setup_azurite() {
     printf '%s\n' "$folder"
 }
 
+# Installs the provider of tests/provider with its libraries, into a folder that all clones share.
+setup_provider() {
+    local source="$root/tests/provider" folder
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/provider-$(cat "$source"/* | sha256sum | cut -c 1-12)
+    mkdir -p "${folder%/*}"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        command -v npm >/dev/null || install_packages nodejs npm
+        say "installing oidc-provider"
+        rm -rf "$folder"
+        cp -r "$source" "$folder"
+        npm ci --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" >&2 ||
+            die "npm could not install the packages of tests/provider"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder/provider.mjs"
+}
+
 # Installs packages of conda-forge into a folder that all clones share, and prints its path.
 # Arguments: the name of the folder, the words for the progress, and the packages.
 setup_conda() {
@@ -417,6 +438,7 @@ for part in "${parts[@]}"; do
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
     azurite) setup_azurite ;;
+    provider) setup_provider ;;
     seaweedfs) setup_seaweedfs ;;
     rustberg) setup_rustberg ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;
