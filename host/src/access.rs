@@ -19,8 +19,10 @@
 mod age;
 mod attempt;
 mod exchange_key;
+mod external;
 mod password;
 mod pauses;
+mod providers;
 mod sha256_crypt;
 #[cfg(test)]
 mod tests;
@@ -37,14 +39,16 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 use crate::state_machine::{ACCOUNT_NAME_BYTES_MAX, Accounts, ROOT_USER};
-use crate::types::{AccountName, Caller, Verifier, wall_clock_us};
+use crate::types::{AccountName, Caller, ExternalCommand, ExternalUser, Verifier, wall_clock_us};
 
 use exchange_key::ExchangeKey;
 use pauses::Pauses;
 use token::{Claims, Credential, Sealed};
 
 pub use attempt::Attempt;
+pub use external::is_external_name;
 pub use password::{Scramble, verifier};
+pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 pub use token::new_api_token;
 
 /// Maximum length of the name of a user, in bytes.
@@ -73,10 +77,12 @@ pub struct Login {
     /// since 1970. `None` if it logged in in another way. The client gets no further token for it,
     /// so that a stolen one is of no use after that time.
     pub until_us: Option<u64>,
+    /// The user in the token of an identity provider. That token ends at `until_us`.
+    pub external: Option<Arc<ExternalUser>>,
 }
 
 impl Login {
-    /// Returns whether the client logged in with an API token or a login token.
+    /// Returns whether the client logged in with a token of any kind.
     pub fn is_by_token(&self) -> bool {
         self.token.is_some() || self.until_us.is_some()
     }
@@ -90,7 +96,10 @@ impl Login {
         accounts.check_open(&self.caller)?;
         let end_us = self.token.map_or(u64::MAX, |id| Credential::Token(id).expires_us(accounts));
         let now_us = u64::try_from(wall_clock_us()).unwrap_or(0);
-        if now_us < end_us.min(self.until_us.unwrap_or(u64::MAX)) {
+        let is_trusted = |user| accounts.integrations().contains_key(user);
+        if now_us < end_us.min(self.until_us.unwrap_or(u64::MAX))
+            && self.external.as_ref().is_none_or(|user| is_trusted(&user.integration))
+        {
             return Ok(());
         }
         let message = format!(
@@ -120,6 +129,9 @@ pub trait AccountSource: Send + Sync + 'static {
     /// Returns the time in microseconds since 1970, for the expiry of tokens: that of this
     /// frontend's clock, but not before the time of the last applied entry.
     fn now_us(&self) -> u64;
+
+    /// Runs a command as the host itself.
+    fn run(&self, command: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>>;
 }
 
 /// A password or token that this frontend has seen.
@@ -137,6 +149,7 @@ pub struct Logins {
     /// The time for which a login token is valid, in microseconds.
     token_us: u64,
     pauses: Pauses,
+    providers: Arc<Providers>,
     known: Cache<Credential, Arc<Known>>,
     workers: Arc<Semaphore>,
     exchange_key: Arc<OnceLock<Option<ExchangeKey>>>,
@@ -155,6 +168,7 @@ impl Logins {
     /// Works as [`new`](Self::new), with another lifetime of login tokens.
     pub fn with_token_seconds(source: Arc<dyn AccountSource>, seconds: u32) -> Arc<Self> {
         Arc::new(Self {
+            providers: Providers::new(Arc::clone(&source)),
             source,
             // Java's clients read the lifetime as a signed number with 32 bits.
             token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
@@ -205,11 +219,14 @@ impl Logins {
         self.begin(name, address).await?.with_password(password.as_bytes()).await
     }
 
-    /// Checks an API token or a login token.
+    /// Checks an API token, a login token, or the token of an identity provider.
     ///
     /// # Errors
     /// 1045 if the token is unknown or has expired, or if its user cannot log in from this address.
     pub async fn with_token(&self, token: &str, address: IpAddr) -> Result<Login, Failure> {
+        if external::is_of_provider(token) {
+            return Box::pin(self.with_provider_token(token, address)).await;
+        }
         let find = |accounts: &Accounts| self.find_token(accounts, token, address);
         self.look_up_recent(find).await?.ok_or_else(|| {
             let address = address.to_canonical();
@@ -394,7 +411,7 @@ impl Logins {
         let is_valid = now_us < credential.expires_us(accounts)
             && accounts.match_user(&login.account.name, address) == Some(user);
         let caller = accounts.current(&Caller { roles, ..login.caller })?;
-        is_valid.then_some(Login { caller, account: login.account, token, until_us })
+        is_valid.then_some(Login { caller, token, until_us, ..login })
     }
 
     /// Keeps an API token that was checked, for [`issue`](Self::issue).
@@ -445,7 +462,7 @@ async fn work_with<T: Send + 'static>(
 fn login(accounts: &Accounts, user: u64) -> Option<Login> {
     let account = accounts.users().get(&user)?.name.clone();
     let caller = accounts.caller(user, None)?;
-    Some(Login { caller, account, token: None, until_us: None })
+    Some(Login { caller, account, token: None, until_us: None, external: None })
 }
 
 /// Returns the login of a client that has shown the password of a user. As long as `root` has none,

@@ -69,6 +69,10 @@ const CALLS_MAX: u32 = 1024;
 /// the others.
 const CALL_WINDOW: u32 = 256 << 10;
 
+/// The maximum size of the metadata of a call, in bytes. It leaves room for the token of a provider
+/// that is too large, so that the client learns the reason.
+const METADATA_BYTES_MAX: u32 = 96 << 10;
+
 /// The gRPC codes of errors. An error that is not listed gets its code from its SQLSTATE.
 const CODES: [(ErrorCode, Code); 17] = [
     (errors::ACCESS_DENIED, Code::Unauthenticated),
@@ -119,6 +123,7 @@ pub async fn serve(
     let served = tonic::transport::Server::builder()
         .layer(counting)
         .max_concurrent_streams(CALLS_MAX)
+        .http2_max_header_list_size(METADATA_BYTES_MAX)
         .initial_stream_window_size(CALL_WINDOW)
         .initial_connection_window_size(4 * CALL_WINDOW)
         .http2_keepalive_interval(Some(ALIVE_INTERVAL))

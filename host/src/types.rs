@@ -11,6 +11,7 @@ mod cancel;
 mod command;
 mod consensus;
 mod entry;
+mod external;
 mod frontend;
 mod ids;
 mod job;
@@ -38,6 +39,9 @@ pub use consensus::{
     TypeConfig, Vote,
 };
 pub use entry::{Batch, BatchHeader, BatchReply, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX};
+pub use external::{
+    ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,
+};
 pub use frontend::{Frontend, FrontendKind, Ports};
 pub use ids::{
     ClusterId, ConnectionId, Generation, Lsn, ModuleDigest, NodeId, RequestId, StateDigest,

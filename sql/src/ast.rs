@@ -40,6 +40,7 @@ mod database;
 mod external;
 mod filter;
 mod iceberg;
+mod integration;
 mod module;
 mod moment;
 mod name;
@@ -64,6 +65,7 @@ pub use filter::{Comparison, Filter, Operand};
 pub use iceberg::{
     IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
 };
+pub use integration::{IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES};
 pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,
     RollbackModule,

@@ -8,6 +8,7 @@ mod account;
 mod alter;
 mod external;
 mod iceberg;
+mod integration;
 mod moment;
 mod partition;
 mod rule;

@@ -17,6 +17,7 @@ mod external;
 mod grant;
 mod host;
 mod iceberg;
+mod integration;
 mod missing;
 mod module;
 mod moment;

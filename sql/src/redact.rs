@@ -19,6 +19,8 @@ const SECRETIVE: &[&[&str]] = &[
     &["CREATE", "EXTERNAL", "CATALOG"],
     &["CREATE", "CATALOG"],
     &["ALTER", "CATALOG"],
+    &["CREATE", "SECURITY", "INTEGRATION"],
+    &["ALTER", "SECURITY", "INTEGRATION"],
     // Contains a whole statement in quotes.
     &["PREPARE"],
 ];
@@ -184,6 +186,7 @@ fn has_password(statement: &AccountStatement) -> bool {
         AccountStatement::CreateUser { password: Some(_), .. }
             | AccountStatement::AlterUser { .. }
             | AccountStatement::SetPassword { .. }
+            | AccountStatement::Integration(_)
     )
 }
 

@@ -266,7 +266,7 @@ table! {
         "A parameter of a prepared statement is NaN or infinite, long data is for a parameter that \
          does not exist, a date function has an unknown unit, a LIKE pattern is too long, a \
          subscription has an unknown kind of change or too long a prefix, or a location of \
-         documents is invalid.",
+         documents or a property of a security integration is invalid.",
         "Correct the argument.";
     1213 "HY000" CHANGED_MEANWHILE:
         "The membership changed while ALTER SYSTEM ran. Nothing was changed.",

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::access::token::{Claims, Credential, seal};
 use crate::access::{self, AccountSource, Login, Logins, Scramble, new_api_token};
 use crate::state_machine::{Accounts, DB_ADMIN, PUBLIC, USER_ADMIN};
-use crate::types::{Token, Verifier};
+use crate::types::{ExternalCommand, Token, Verifier};
 
 const NATIVE: AuthMethod = AuthMethod::MysqlNativePassword;
 const SHA2: AuthMethod = AuthMethod::CachingSha2Password;
@@ -54,6 +54,10 @@ impl AccountSource for Source {
 
     fn now_us(&self) -> u64 {
         self.now_us.load(Ordering::Relaxed)
+    }
+
+    fn run(&self, _: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>> {
+        std::future::ready(Ok(())).boxed()
     }
 }
 

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::access::AccountSource;
 use crate::cluster::Cluster;
 use crate::state_machine::Accounts;
+use crate::types::{AccountCommand, Caller, ExternalCommand, HostCommand};
 
 /// Maximum time of a refresh. Without a leader, the state as it is decides.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -57,6 +58,12 @@ impl AccountSource for AppliedAccounts {
 
     fn now_us(&self) -> u64 {
         self.cluster.environment().now_us().max(self.cluster.machine().view().time_us())
+    }
+
+    fn run(&self, command: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>> {
+        let command = HostCommand::Account(AccountCommand::External(command));
+        let deadline = Instant::now() + REFRESH_TIMEOUT;
+        async move { self.cluster.run(&Caller::HOST, command, deadline).await.map(drop) }.boxed()
     }
 }
 

@@ -205,8 +205,14 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     runtime.meter_reads(memory.meters());
     let accounts = Arc::new(AppliedAccounts::new(cluster.clone()));
     let logins = Logins::with_token_seconds(accounts, config.login_token_seconds.get());
-    let services =
-        Services::new(health.clone(), operations.clone(), shadows, Arc::clone(&memory), documents)?;
+    let services = Services::new(
+        health.clone(),
+        operations.clone(),
+        shadows,
+        Arc::clone(&memory),
+        documents,
+        Arc::clone(logins.providers()),
+    )?;
     let backend = decorator.backend(services);
     let settings = Settings {
         sessions_max: config.qe_max_connection,

@@ -33,6 +33,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
 use tokio::task::JoinError;
 
+use crate::access::Providers;
 use crate::cluster::{Cluster, Health, Operations};
 use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
@@ -61,6 +62,7 @@ pub struct Services {
     engine_keys: EngineKeys,
     /// The requests that wait for turns.
     queues: module::Queues,
+    providers: Arc<Providers>,
 }
 
 impl Services {
@@ -75,6 +77,7 @@ impl Services {
         shadows: Option<Shadows>,
         memory: Arc<Memory>,
         documents: Documents,
+        providers: Arc<Providers>,
     ) -> std::io::Result<Self> {
         let cluster = health.cluster().clone();
         let evaluator =
@@ -94,6 +97,7 @@ impl Services {
             documents,
             engine_keys,
             queues: module::Queues::default(),
+            providers,
         })
     }
 }

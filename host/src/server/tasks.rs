@@ -118,6 +118,7 @@ impl Tasks {
         tasks.add_loop("hung-log", watch_log(health.clone(), log));
         tasks.add("disk-space", |stop| watch_space(health, parts.disk, stop));
         let (sessions, set_log_level) = (parts.sessions, parts.set_log_level);
+        tasks.add_loop("providers", Arc::clone(sessions.logins().providers()).keep());
         tasks.add_loop("tuning", Tuning { cluster, sessions, set_log_level }.run());
         tasks
     }

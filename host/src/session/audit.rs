@@ -84,8 +84,8 @@ impl Audit {
         Self(None)
     }
 
-    /// Records a login, or its refusal. `user` is the name that the client gave. Servers whose
-    /// clients log in with each request only record refusals.
+    /// Records a login, or its refusal with the reason. `user` is the name that the client gave.
+    /// Servers whose clients log in with each request only record refusals.
     pub fn login(&self, address: IpAddr, user: &str, login: Result<&Login, &Failure>) {
         if !self.is_on() {
             return;
@@ -95,6 +95,7 @@ impl Audit {
             user: user[..user.floor_char_boundary(USER_BYTES_MAX)].to_owned(),
             account: login.map_or_else(|_| String::new(), |login| login.account.to_string()),
             error: login.map_or_else(|failure| failure.code, |_| 0),
+            statement: login.err().map(|failure| failure.message.clone()).unwrap_or_default(),
             ..AuditEvent::new(AuditKind::Login)
         });
     }

@@ -31,8 +31,8 @@ const CHALLENGES: [HeaderValue; 2] = [
 ];
 /// The header that PyIceberg sends if it has neither a token nor a password.
 const WITHOUT_TOKEN: &str = "Bearer None";
-/// Maximum length of the header `Authorization`, in bytes.
-const HEADER_BYTES_MAX: usize = 4 << 10;
+/// Maximum length of user and password in Base64, in bytes. [`Logins`] limits that of tokens.
+const BASIC_BYTES_MAX: usize = 4 << 10;
 
 /// The other side of a connection.
 #[derive(Debug, Clone)]
@@ -82,13 +82,12 @@ impl Credentials {
     }
 
     fn parse(header: &[u8]) -> Option<Self> {
-        let header = str::from_utf8(header).ok().filter(|text| text.len() <= HEADER_BYTES_MAX)?;
-        let (scheme, value) = header.split_once(' ')?;
+        let (scheme, value) = str::from_utf8(header).ok()?.split_once(' ')?;
         let value = value.trim();
         if scheme.eq_ignore_ascii_case("bearer") {
             return Some(Self::Token(value.to_owned()));
         }
-        if !scheme.eq_ignore_ascii_case("basic") {
+        if !scheme.eq_ignore_ascii_case("basic") || value.len() > BASIC_BYTES_MAX {
             return None;
         }
         let decoded = String::from_utf8(STANDARD.decode(value).ok()?).ok()?;
@@ -146,11 +145,14 @@ pub fn challenged(mut response: Response) -> Response {
 }
 
 /// Returns whether there is nothing that credentials could name, because `root` has no password and
-/// nobody has created other users or tokens. Until then every client is `root`, also one that sends
-/// credentials, for example because its library demands some.
+/// nobody has created other users, tokens or integrations. Until then every client is `root`, also
+/// one that sends credentials, for example because its library demands some.
 fn is_without_accounts(logins: &Logins) -> bool {
     let accounts = logins.accounts();
-    accounts.is_open() && accounts.users().len() == 1 && accounts.tokens().is_empty()
+    accounts.is_open()
+        && accounts.users().len() == 1
+        && accounts.tokens().is_empty()
+        && accounts.integrations().is_empty()
 }
 
 #[cfg(test)]
@@ -180,7 +182,7 @@ mod tests {
             "Basic cm9vdA==",
             "Negotiate abc",
             "qrt_abc",
-            &format!("Bearer {}", "x".repeat(HEADER_BYTES_MAX)),
+            &format!("Basic {}", STANDARD.encode(":".repeat(BASIC_BYTES_MAX))),
         ] {
             assert!(Credentials::of(&headers(wrong)).is_err(), "{wrong}");
         }

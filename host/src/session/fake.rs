@@ -30,7 +30,7 @@ use crate::session::{
     Settings, Statement, StatementContext,
 };
 use crate::state_machine::Accounts;
-use crate::types::{Caller, ConnectionId, Generation, wall_clock_us};
+use crate::types::{Caller, ConnectionId, ExternalCommand, Generation, wall_clock_us};
 
 /// The id of the only connection on other frontends.
 pub(crate) const ELSEWHERE: u64 = 77;
@@ -63,7 +63,8 @@ pub(crate) fn root() -> Login {
 /// Returns a login as the user with this number, with all roles.
 pub(crate) fn login(accounts: &Accounts, user: u64) -> Login {
     let caller = accounts.caller(user, None).expect("there is such a user");
-    Login { caller, account: accounts.users()[&user].name.clone(), token: None, until_us: None }
+    let account = accounts.users()[&user].name.clone();
+    Login { caller, account, token: None, until_us: None, external: None }
 }
 
 impl Fake {
@@ -286,6 +287,10 @@ impl AccountSource for Fake {
 
     fn now_us(&self) -> u64 {
         wall_clock_us().cast_unsigned()
+    }
+
+    fn run(&self, _: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>> {
+        std::future::ready(Err(Failure::of(errors::NO_LEADER, "no leader"))).boxed()
     }
 }
 

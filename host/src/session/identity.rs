@@ -11,7 +11,7 @@ use quorate_wire::{Failure, errors};
 
 use crate::access::Login;
 use crate::state_machine::{Accounts, ROOT_USER};
-use crate::types::{AccountName, Caller};
+use crate::types::{AccountName, Caller, ExternalUser};
 
 /// The user for whom the statements of a session run.
 pub(super) struct Identity {
@@ -50,7 +50,8 @@ impl Identity {
         // A user's own roles may change while the session exists, those of a token may not.
         let token = login.token.and_then(|token| accounts.tokens().get(&token));
         let is_limited = token.is_some_and(|token| token.roles.is_some())
-            || accounts.caller(user, None).is_none_or(|own| own.roles != caller.roles);
+            || login.external.is_none()
+                && accounts.caller(user, None).is_none_or(|own| own.roles != caller.roles);
         let allowed = is_limited.then(|| caller.roles.clone());
         let account = login.account.to_string();
         Self { login: Some(login), user, allowed, caller, account, ..Self::none() }
@@ -68,16 +69,20 @@ impl Identity {
         if self.accounts.as_ref().is_some_and(|known| Arc::ptr_eq(known, accounts)) {
             return Ok(());
         }
-        let active = self.chosen.as_ref().or(self.allowed.as_ref());
-        let caller = accounts.caller(self.user, active.map(Vec::as_slice));
-        let Some((caller, user)) = caller.zip(accounts.users().get(&self.user)) else {
+        let active = self.chosen.as_deref().or(self.allowed.as_deref());
+        let found = match self.external() {
+            Some(user) => accounts.external_caller(user, active).zip(Some(&login.account)),
+            None => {
+                let account = accounts.users().get(&self.user).map(|user| &user.name);
+                accounts.caller(self.user, active).zip(account)
+            }
+        };
+        let Some((caller, account)) = found else {
             let message = format!("Access denied: user {} was dropped", self.account);
             return Err(denied(&message));
         };
-        self.account = user.name.to_string();
-        let active = user.granted.roles.iter().filter(|role| caller.roles.contains(role));
-        let names = active.filter_map(|role| Some(accounts.roles().get(role)?.name.as_str()));
-        let names: Vec<_> = names.collect();
+        self.account = account.to_string();
+        let names = accounts.role_names(&caller, true);
         self.roles = if names.is_empty() { "NONE".to_owned() } else { names.join(", ") };
         // `EXECUTE AS` does not replace the missing password.
         self.caller = Caller { is_anonymous, ..caller };
@@ -101,10 +106,11 @@ impl Identity {
         choice: &RoleChoice,
         accounts: &Arc<Accounts>,
     ) -> Result<(), Failure> {
-        let granted = accounts.users().get(&self.user).map(|user| user.granted.roles.as_slice());
+        self.refresh(accounts)?;
+        let granted = accounts.granted_roles(&self.caller);
         let is_allowed =
             |role: &&u64| self.allowed.as_ref().is_none_or(|allowed| allowed.contains(role));
-        let own: Vec<u64> = granted.iter().copied().flatten().filter(is_allowed).copied().collect();
+        let own: Vec<u64> = granted.iter().filter(is_allowed).copied().collect();
         let find = |name: &String| match accounts.find_role(name) {
             None => Err(unknown(format!("Cannot find role {name}"))),
             Some(role) if own.contains(&role) => Ok(role),
@@ -176,6 +182,11 @@ impl Identity {
         if !changes_own {
             return Ok(());
         }
+        if self.external().is_some() {
+            let message = "Access denied: a user of an identity provider has no password, default \
+                           roles or tokens here; get a token from the provider";
+            return Err(Failure::of(errors::DENIED, message));
+        }
         let message = "Access denied: a client that logged in with a token cannot change passwords, \
                        default roles and tokens of its own account; log in with the password";
         Err(Failure::of(errors::DENIED, message))
@@ -203,6 +214,11 @@ impl Identity {
             login.caller.is_anonymous = false;
         }
         self.accounts = None;
+    }
+
+    /// Returns the user of an identity provider, unless `EXECUTE AS` has replaced it.
+    fn external(&self) -> Option<&ExternalUser> {
+        self.login.as_ref().filter(|login| login.caller.id == self.user)?.external.as_deref()
     }
 
     fn is_own(&self, user: &Account) -> bool {

@@ -9,6 +9,7 @@
 //! earlier in the log no longer counts.
 
 mod builtin;
+mod external;
 mod hosts;
 mod lookup;
 mod modules;
@@ -22,7 +23,9 @@ use quorate_sql::SystemPrivilege;
 use quorate_wire::{Failure, errors};
 
 use super::{keys, rows};
-use crate::types::{AccountName, Caller, Granted, Role, Token, User, View, ViewError};
+use crate::types::{
+    AccountName, Caller, Granted, Group, Integration, Role, Token, User, View, ViewError,
+};
 
 pub use builtin::{
     CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
@@ -51,6 +54,9 @@ pub struct Accounts {
     token_hashes: BTreeMap<[u8; 32], u64>,
     /// The modules that users and roles may use, each with whether they may grant that to others.
     modules: BTreeMap<u64, BTreeMap<String, bool>>,
+    integrations: BTreeMap<u64, Integration>,
+    groups: BTreeMap<u64, Group>,
+    group_names: BTreeMap<String, u64>,
     /// The number that was given last. Numbers are never reused.
     newest: u64,
 }
@@ -66,6 +72,9 @@ impl Default for Accounts {
             role_names: BTreeMap::new(),
             token_hashes: BTreeMap::new(),
             modules: BTreeMap::new(),
+            integrations: BTreeMap::new(),
+            groups: BTreeMap::new(),
+            group_names: BTreeMap::new(),
             newest: FIRST_NUMBER - 1,
         };
         accounts.put_user(ROOT_USER, builtin::root());
@@ -102,6 +111,10 @@ impl Accounts {
             accounts.put_token(id, token);
         }
         accounts.modules = rows::map(view, keys::MODULE_GRANTS, rows::number)?;
+        accounts.integrations = rows::map(view, keys::INTEGRATIONS, rows::number)?;
+        for (id, group) in rows::map(view, keys::GROUPS, rows::number)? {
+            accounts.set_group(id, group);
+        }
         Ok(accounts)
     }
 
@@ -172,6 +185,9 @@ impl Accounts {
         }
         if caller.is_anonymous && !self.is_open() {
             return None;
+        }
+        if external::is_external(caller) {
+            return self.external_roles(caller).map(Cow::Owned);
         }
         let granted = &self.users.get(&caller.id)?.granted.roles;
         let is_granted = |role: &u64| {
@@ -273,13 +289,22 @@ impl Accounts {
         Failure::of(errors::DENIED, message)
     }
 
+    /// Returns the refusal of a change of security integrations by a caller without the role `root`.
+    pub fn not_root(&self, caller: &Caller) -> Failure {
+        let message = format!(
+            "Access denied for user '{}': only the role root can change security integrations, \
+             because a provider can put its users into any group",
+            caller.name
+        );
+        Failure::of(errors::DENIED, message)
+    }
+
     /// Returns the names of the roles that were granted to the caller's user and are active, or of
     /// those that are not.
-    fn role_names(&self, caller: &Caller, are_active: bool) -> Vec<String> {
-        let granted = self.users.get(&caller.id).map(|user| user.granted.roles.as_slice());
-        let granted = granted.unwrap_or_default().iter();
+    pub fn role_names(&self, caller: &Caller, are_active: bool) -> Vec<String> {
+        let granted = self.granted_roles(caller).into_iter();
         let wanted = granted.filter(|role| caller.roles.contains(role) == are_active);
-        wanted.filter_map(|role| Some(self.roles.get(role)?.name.clone())).collect()
+        wanted.filter_map(|role| Some(self.roles.get(&role)?.name.clone())).collect()
     }
 
     /// Returns the token with this SHA-256, and its number. The token may have expired.

@@ -1,7 +1,7 @@
 //! Accounts for the tests of other layers.
 
 use super::accounts::Accounts;
-use crate::types::{AccountName, Granted, Token, User, Verifier};
+use crate::types::{AccountName, Granted, Group, Integration, Token, User, Verifier};
 
 impl Accounts {
     /// Adds a user with these roles, or replaces it.
@@ -21,6 +21,18 @@ impl Accounts {
     /// Adds a token, or replaces it.
     pub(crate) fn with_token(mut self, id: u64, token: Token) -> Self {
         self.put_token(id, token);
+        self
+    }
+
+    /// Adds a security integration, or replaces it.
+    pub(crate) fn with_integration(mut self, id: u64, integration: Integration) -> Self {
+        self.set_integration(id, Some(integration));
+        self
+    }
+
+    /// Gives an external group these roles and no others.
+    pub(crate) fn with_group(mut self, id: u64, name: &str, roles: &[u64]) -> Self {
+        self.set_group(id, Group { name: name.to_owned(), roles: roles.to_vec() });
         self
     }
 

@@ -40,6 +40,8 @@
 //! | `0b 02 id:8`                            | a role                                         |
 //! | `0b 03 id:8`                            | a token                                        |
 //! | `0b 04 id:8`                            | the modules that a user or role may use        |
+//! | `0b 05 id:8`                            | a security integration                         |
+//! | `0b 06 id:8`                            | an external group                              |
 //! | `0c 00`                                 | LSN from which the change feed has no gaps     |
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
@@ -92,6 +94,8 @@ pub const USERS: &[u8] = &[0x0b, 1];
 pub const ROLES: &[u8] = &[0x0b, 2];
 pub const TOKENS: &[u8] = &[0x0b, 3];
 pub const MODULE_GRANTS: &[u8] = &[0x0b, 4];
+pub const INTEGRATIONS: &[u8] = &[0x0b, 5];
+pub const GROUPS: &[u8] = &[0x0b, 6];
 pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
@@ -228,6 +232,14 @@ pub fn module_grants(id: u64) -> Bytes {
     join(MODULE_GRANTS, &[&id.to_be_bytes()])
 }
 
+pub fn integration(id: u64) -> Bytes {
+    join(INTEGRATIONS, &[&id.to_be_bytes()])
+}
+
+pub fn group(id: u64) -> Bytes {
+    join(GROUPS, &[&id.to_be_bytes()])
+}
+
 pub fn changes(lsn: Lsn, part: u32) -> Bytes {
     join(CHANGES, &[&lsn.0.to_be_bytes(), &part.to_be_bytes()])
 }
@@ -238,10 +250,10 @@ pub fn in_space(key: &[u8]) -> Option<(&[u8], &[u8])> {
     rest.split_at_checked(usize::from(*length))
 }
 
-/// Returns whether the value of a key contains data by which passwords or tokens are checked. Tools
+/// Returns whether the value of a key contains a secret, or data by which one is checked. Tools
 /// must not show it.
 pub fn is_secret(key: &[u8]) -> bool {
-    [USERS, TOKENS, JOIN_TOKENS].iter().any(|secret| key.starts_with(secret))
+    [USERS, TOKENS, INTEGRATIONS, JOIN_TOKENS].iter().any(|secret| key.starts_with(secret))
 }
 
 /// Describes a key for people.
@@ -282,6 +294,8 @@ pub fn name(key: &[u8]) -> String {
         [0x0b, 2, ..] => "role",
         [0x0b, 3, ..] => "token",
         [0x0b, 4, ..] => "grants on modules",
+        [0x0b, 5, ..] => "security integration",
+        [0x0b, 6, ..] => "external group",
         [0x0e, ..] => "join token of a frontend",
         _ => "",
     };

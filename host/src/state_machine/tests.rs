@@ -9,6 +9,7 @@ mod cluster;
 mod determinism;
 mod digest_barriers;
 mod explain;
+mod external;
 mod faults;
 mod frontends;
 mod guests;

@@ -9,6 +9,8 @@ use bytes::Bytes;
 use quorate_sql::Account;
 use quorate_wire::codec;
 
+use super::external::ExternalCommand;
+
 /// The name of a user: `'name'@'host'`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AccountName {
@@ -268,6 +270,8 @@ pub enum AccountCommand {
         /// The user or role that gets or loses it.
         grantee: GranteeName,
     },
+    /// Changes security integrations or external groups.
+    External(ExternalCommand),
 }
 codec!(enum AccountCommand {
     0 = CreateUser { if_not_exists, name, verifier, roles },
@@ -283,6 +287,7 @@ codec!(enum AccountCommand {
     10 = CreateToken { user, sha256, roles, valid_seconds, comment },
     11 = DropToken { id },
     12 = GrantModule { revoke, module, grantable, grantee },
+    13 = External(command),
 });
 
 /// Hides passwords and leaves out the hashes of tokens.
@@ -320,6 +325,7 @@ impl fmt::Debug for AccountCommand {
             Self::CreateToken { user, sha256: _, roles, valid_seconds, comment } => {
                 write!(f, "CreateToken{:?}", (user, roles, valid_seconds, comment))
             }
+            Self::External(command) => fmt::Debug::fmt(command, f),
             Self::DropToken { id } => write!(f, "DropToken({id})"),
             Self::GrantModule { revoke, module, grantable, grantee } => {
                 write!(f, "GrantModule{:?}", (revoke, module, grantable, grantee))

@@ -10,7 +10,8 @@ pub struct Caller {
     pub id: u64,
     /// The name of the user. Empty for the host itself.
     pub name: String,
-    /// The ids of the roles, in ascending order.
+    /// The ids of the roles, in ascending order. For an external user, the ids of its security
+    /// integration and of its groups are among them.
     pub roles: Vec<u64>,
     /// True if the client has logged in without a password because `root` had none. Such a caller
     /// may do nothing as soon as `root` has one.

@@ -205,6 +205,7 @@ impl HostCommand {
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
             | Self::Account(AccountCommand::GrantModule { .. }) => Level::FOURTH,
+            Self::Account(AccountCommand::External(_)) => Level::FIFTH,
             _ => Level::FIRST,
         };
         if needed <= in_force {

@@ -23,8 +23,10 @@ impl Level {
     pub const THIRD: Self = Self(3);
     /// The level of release 0.2.2.
     pub const FOURTH: Self = Self(4);
+    /// The level of release 0.2.3.
+    pub const FIFTH: Self = Self(5);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::FOURTH;
+    pub const NEWEST: Self = Self::FIFTH;
 }
 
 impl Default for Level {

@@ -149,6 +149,8 @@ pub enum AccountStatement {
         /// means the session's own user, or all accounts in the lists of users and roles.
         of: Option<Grantee>,
     },
+    /// A statement about security integrations or external groups.
+    Integration(super::IntegrationStatement),
 }
 
 /// A user or a role that has privileges.

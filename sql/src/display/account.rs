@@ -69,6 +69,7 @@ impl Display for AccountStatement {
                 }
                 f.write_str(&comment_clause(comment))
             }
+            Self::Integration(statement) => statement.fmt(f),
             Self::DropToken(id) => write!(f, "DROP TOKEN {id}"),
             Self::Show { list, of } => {
                 write!(f, "SHOW {}{}", list.keyword(), clause(" FOR ", of.as_ref()))

@@ -3,6 +3,7 @@
 use crate::ast::{
     Account, AccountList, AccountStatement, AuthMethod, Grantee, NewPassword, RoleChoice,
 };
+use crate::error::{ErrorKind, ParseError};
 use crate::parser::{Parser, Result};
 use crate::token::TokenKind;
 
@@ -15,6 +16,9 @@ const TOKEN_SECONDS_MAX: u64 = 3_650 * 24 * 3600;
 impl Parser<'_> {
     /// Parses a statement that begins with `CREATE`, `ALTER` or `DROP` and is about accounts.
     pub(super) fn manage_accounts(&mut self) -> Result<AccountStatement> {
+        if self.is_word(1, "SECURITY") {
+            return self.manage_integration().map(AccountStatement::Integration);
+        }
         match self.expect_any(&["CREATE", "ALTER", "DROP"])? {
             "CREATE" => match self.expect_any(&["USER", "ROLE", "TOKEN"])? {
                 "USER" => self.create_user(),
@@ -197,6 +201,9 @@ impl Parser<'_> {
 
     /// Parses the rest of `SHOW` if it is a list about accounts.
     pub(super) fn show_accounts(&mut self) -> Result<Option<AccountStatement>> {
+        if let Some(statement) = self.show_integrations()? {
+            return Ok(Some(AccountStatement::Integration(statement)));
+        }
         let lists: [(&[&str], AccountList); 9] = [
             (&["GRANTS"], AccountList::Grants),
             (&["USER"], AccountList::Users),
@@ -237,10 +244,13 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses `[USER] name[@host]`, `ROLE name` or `EXTERNAL GROUP name`. Groups are refused.
+    /// Parses `[USER] name[@host]` or `ROLE name`.
     pub(super) fn grantee(&mut self) -> Result<Grantee> {
         if self.are_words(&["EXTERNAL", "GROUP"]) {
-            return Err(self.unsupported("a group of an external directory"));
+            let reason = "an external group can only have roles: grant the privilege to a role, \
+                          and the role to the group";
+            let error = self.invalid(self.at, reason.to_owned());
+            return Err(ParseError { kind: ErrorKind::Unsupported, ..error });
         }
         if self.accept_before_name("ROLE") {
             return self.role().map(Grantee::Role);

@@ -192,7 +192,6 @@ const LISTS: &[(&str, &str)] = &[
         "QueryId, WarehouseId, ResourceGroupId, StartTime, PendingTimeout, QueryTimeout, State, \
          Slots, Fragments, DOP, Frontend, FeStartTime",
     ),
-    ("SHOW SECURITY INTEGRATIONS", "Name, Type, Comment"),
     ("SHOW GROUP PROVIDERS", "Name, Type, Comment"),
     ("SHOW AUTHORS", "Name, Location, Comment"),
 ];

@@ -6,7 +6,7 @@
 
 use crate::ast::{
     AccountStatement, CatalogStatement, DatabaseName, GrantObject, GrantTarget, Grantee,
-    ObjectName, ObjectPrivilege, SystemPrivilege,
+    IntegrationStatement, ObjectName, ObjectPrivilege, SystemPrivilege,
 };
 use crate::error::{ErrorKind, ParseError};
 use crate::limits::OBJECT_CHARS_MAX;
@@ -105,6 +105,11 @@ impl Parser<'_> {
         let has_privileges = divider.is_some_and(|token| token.is_word("ON"));
         if !has_privileges {
             let roles = self.roles()?;
+            if self.accept_words(&[if revoke { "FROM" } else { "TO" }, "EXTERNAL", "GROUP"]) {
+                let grant =
+                    IntegrationStatement::GrantRoles { revoke, roles, group: self.group()? };
+                return Ok(AccountStatement::Integration(grant));
+            }
             let (grantee, _) = self.receiver(revoke, false)?;
             return Ok(AccountStatement::GrantRoles { revoke, roles, grantee });
         }

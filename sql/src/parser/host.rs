@@ -55,6 +55,7 @@ fn is_host_owned(leading: &[&str]) -> bool {
         ["SHOW", rest @ ..] => is_host_show(rest),
         ["LOCK" | "UNLOCK", "TABLE" | "TABLES", ..] => true,
         ["CREATE" | "ALTER" | "DROP", "USER" | "ROLE", ..] => true,
+        ["CREATE" | "ALTER" | "DROP", "SECURITY", "INTEGRATION"] => true,
         ["CREATE" | "DROP", "TOKEN", ..] => true,
         ["EXECUTE", "AS", ..] => true,
         ["ALTER", "SYSTEM", ..] => true,
@@ -75,6 +76,9 @@ fn is_host_show(after_show: &[&str]) -> bool {
             | ["GRANTS" | "USER" | "USERS" | "ROLES" | "AUTHENTICATION", ..]
             | ["PROPERTY" | "PROPERTIES" | "TOKENS", ..]
             | ["ALL", "AUTHENTICATION"]
+            | ["SECURITY", "INTEGRATIONS"]
+            | ["CREATE", "SECURITY"]
+            | ["EXTERNAL", "GROUPS"]
             | ["COUNT", "(", ..]
             | ["FULL", "PROCESSLIST", ..]
             | ["STORAGE", "ENGINES", ..]
@@ -107,6 +111,7 @@ impl Parser<'_> {
         if self.peek(0).is_any(&["CREATE", "DROP"])
             || self.are_words(&["ALTER", "USER"])
             || self.are_words(&["ALTER", "ROLE"])
+            || self.are_words(&["ALTER", "SECURITY"])
         {
             return self.manage_accounts().map(HostStatement::Account);
         }

@@ -12,7 +12,7 @@ const BACKUPS: &str = "there is no data to back up; `quorate snapshot save` save
 const BRANCHES: &str = "engines such as Spark create and drop branches and tags";
 const CATALOGS: &str = "CREATE EXTERNAL CATALOG makes Iceberg catalogs, there are no others";
 const DATA: &str = "Quorate stores definitions of tables, but no rows";
-const DIRECTORIES: &str = "users and roles are in the cluster: see CREATE USER and GRANT";
+const DIRECTORIES: &str = "groups come from tokens: see CREATE SECURITY INTEGRATION";
 const DONE_AT_ONCE: &str = "changes are done at once, so there is nothing to cancel";
 const FUNCTIONS: &str = "there are no backends that could run functions of users";
 const MATERIALIZED: &str = "materialized views need backends, and there are none";
@@ -68,8 +68,6 @@ const MISSING: &[(&str, &str)] = &[
     ("SHOW CREATE MATERIALIZED VIEW", MATERIALIZED),
     // Accounts.
     ("SET PROPERTY", "users have no properties"),
-    ("CREATE|ALTER|DROP SECURITY INTEGRATION", DIRECTORIES),
-    ("SHOW CREATE SECURITY INTEGRATION", DIRECTORIES),
     ("CREATE|DROP GROUP PROVIDER", DIRECTORIES),
     ("SHOW CREATE GROUP PROVIDER", DIRECTORIES),
     // External catalogs, resources and backups.

@@ -9,6 +9,7 @@ mod generator;
 mod host;
 mod hostile;
 mod iceberg;
+mod integration;
 mod lake;
 mod roundtrip;
 mod starrocks;

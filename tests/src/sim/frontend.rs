@@ -109,7 +109,7 @@ fn root(sessions: &Sessions) -> Login {
     let accounts = sessions.logins().accounts();
     let caller = accounts.caller(ROOT_USER, None).expect("root cannot be dropped");
     let account = accounts.users()[&ROOT_USER].name.clone();
-    Login { caller, account, token: None, until_us: None }
+    Login { caller, account, token: None, until_us: None, external: None }
 }
 
 async fn serve(

@@ -6,7 +6,8 @@
 //!
 //! With `caching_sha2_password`, a frontend that has seen the password accepts the answer to a
 //! scramble. Otherwise the client sends the password: in clear text over TLS, or else encrypted
-//! with the frontend's RSA key, which the client can request.
+//! with the frontend's RSA key, which the client can request. The user of an identity provider
+//! sends its token in the same way, over TLS only.
 
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ use quorate_sql::AuthMethod;
 use quorate_wire::{Failure, errors};
 
 use super::{Connection, End, HANDSHAKE_TIMEOUT};
-use crate::access::{Attempt, Login, Logins, Scramble};
+use crate::access::{Attempt, Login, Logins, Scramble, is_external_name};
 use crate::mysql::handshake;
 
 /// The first byte of a packet with further data of `caching_sha2_password`.
@@ -37,6 +38,9 @@ impl Connection {
         mut answer: Option<Vec<u8>>,
     ) -> Result<Login, End> {
         let logins = Arc::clone(self.session.sessions().logins());
+        if is_external_name(user) {
+            return self.log_in_external(&logins, user).await;
+        }
         let begun = self.channel.while_open(logins.begin(user, self.peer)).await?;
         let attempt = begun.map_err(End::Farewell)?;
         let mut can_switch = self.capabilities.contains(CapabilityFlags::CLIENT_PLUGIN_AUTH);
@@ -65,6 +69,28 @@ impl Connection {
                 return login.map_err(End::Farewell);
             }
         }
+    }
+
+    /// Lets the user of an identity provider log in, with its token as the password.
+    async fn log_in_external(&mut self, logins: &Logins, user: &str) -> Result<Login, End> {
+        let method = AuthMethod::CachingSha2Password;
+        if !self.channel.is_encrypted() {
+            let message = "The token of an identity provider is accepted over TLS only. Switch it \
+                           on in the client, for example with --ssl";
+            return Err(End::Farewell(Failure::of(errors::TLS_REQUIRED, message)));
+        }
+        if !self.capabilities.contains(CapabilityFlags::CLIENT_PLUGIN_AUTH) {
+            return Err(End::Farewell(too_old(method)));
+        }
+        let mut data = self.switch(method, Scramble::random()).await?;
+        // A client without a password expects no further request.
+        if !matches!(data[..], [] | [0]) {
+            self.channel.put(|out| out.extend([MORE_DATA, PASSWORD_REQUEST]));
+            data = self.ask().await?;
+        }
+        let token = data[..].split(|byte| *byte == 0).next().unwrap_or_default();
+        let token = String::from_utf8_lossy(token);
+        logins.with_named_token(user, &token, self.peer).await.map_err(End::Farewell)
     }
 
     async fn check_answer(

@@ -5,6 +5,7 @@
 //! checks here keep callers without privileges from filling the log with refused commands.
 
 mod grants;
+mod integrations;
 pub mod relations;
 mod show;
 
@@ -16,7 +17,7 @@ use crate::access::{new_api_token, verifier};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Accounts, NEVER_GRANTED, system_bits};
 use crate::types::{
-    AccountCommand, AccountName, GranteeName, HostCommand, RoleNames, Verifier, format_time,
+    AccountCommand, AccountName, Caller, GranteeName, HostCommand, RoleNames, Verifier, format_time,
 };
 
 /// The time for which a token is valid if the statement does not say, in seconds: 90 days.
@@ -34,6 +35,9 @@ impl Services {
             self.check_privilege(&context, &[SystemPrivilege::Grant]).await?;
         }
         let command = match statement {
+            AccountStatement::Integration(statement) => {
+                return self.run_integration(&context, statement).await;
+            }
             AccountStatement::Show { list, of } => {
                 return self.show_accounts(&context, list, of).await;
             }
@@ -79,7 +83,9 @@ impl Services {
         let view = self.cluster.machine().view();
         let caller = view.accounts().admit(&context.caller)?;
         let user = view.accounts().users().get(&caller.id);
-        user.map(|user| user.name.clone()).ok_or_else(|| {
+        let external = (caller.id != Caller::HOST.id)
+            .then(|| AccountName { name: caller.name.clone(), host: "%".to_owned() });
+        user.map(|user| user.name.clone()).or(external).ok_or_else(|| {
             let message = "the statement needs a user, and the frontend itself runs it";
             Failure::of(errors::OTHER, message)
         })
@@ -162,6 +168,7 @@ fn needs_grant(statement: &AccountStatement, own: &AccountName) -> bool {
         AccountStatement::GrantSystem { .. }
         | AccountStatement::GrantModule { .. }
         | AccountStatement::DropToken(_)
+        | AccountStatement::Integration(_)
         | AccountStatement::Show { .. }
         | AccountStatement::SetRoles(_)
         | AccountStatement::ExecuteAs(_) => false,
@@ -222,6 +229,7 @@ fn command(statement: AccountStatement) -> Result<AccountCommand, Failure> {
         | AccountStatement::AlterUser { .. }
         | AccountStatement::SetPassword { .. }
         | AccountStatement::CreateToken { .. }
+        | AccountStatement::Integration(_)
         | AccountStatement::Show { .. }
         | AccountStatement::SetRoles(_)
         | AccountStatement::ExecuteAs(_) => {

@@ -49,7 +49,7 @@ pub struct AuditEvent {
     pub is_query: bool,
     /// The applied LSN that the answer is based on. 0 if there is none.
     pub lsn: u64,
-    /// The statement, or method and path of a request.
+    /// The statement, method and path of a request, or the reason why a login was refused.
     pub statement: String,
 }
 

@@ -5,7 +5,7 @@ use std::io;
 use super::super::fake::login;
 use super::*;
 use crate::state_machine::{Accounts, DB_ADMIN, USER_ADMIN};
-use crate::types::{Token, Verifier};
+use crate::types::{AccountName, ExternalUser, Integration, Token, Verifier};
 
 const JACK: u64 = 100;
 
@@ -239,4 +239,35 @@ async fn the_audit_log_has_logins_refusals_and_statements_without_passwords() {
     assert!(lines[3].contains("|Stmt=CREATE USER"), "{text}");
     assert!(lines[4].contains("|State=ERR|ErrorCode=1064|"), "{text}");
     assert!(!text.contains("hunter2"), "{text}");
+}
+
+#[tokio::test]
+async fn the_session_of_an_external_user_follows_its_groups_and_ends_with_its_integration() {
+    let (properties, published) = Default::default();
+    let integration = Integration { name: "company".into(), properties, published, version: 0 };
+    let with = |roles: &[u64]| {
+        let accounts = Accounts::default().with_integration(100, integration.clone());
+        Arc::new(accounts.with_group(101, "team", roles))
+    };
+    let (subject, name, groups) = ("root".into(), "company:root".into(), vec!["team".into()]);
+    let user = ExternalUser { integration: 100, subject, name, groups };
+    let (fake, _, mut session) = jack(&[]);
+    *fake.accounts.lock() = with(&[]);
+    session.authenticate(Login {
+        caller: with(&[]).external_caller(&user, None).unwrap(),
+        account: AccountName { name: user.name.clone(), host: "%".into() },
+        token: None,
+        until_us: Some(u64::MAX),
+        external: Some(Arc::new(user)),
+    });
+    assert_eq!(who(&fake, &mut session).await, ["'company:root'@'%'", "NONE"]);
+    *fake.accounts.lock() = with(&[DB_ADMIN, USER_ADMIN]);
+    assert_eq!(who(&fake, &mut session).await[1], "db_admin, user_admin");
+    session.execute("SET ROLE user_admin").await.unwrap();
+    assert_eq!(who(&fake, &mut session).await[1], "user_admin");
+    for (sql, expected) in [("SET ROLE root", 3530), ("CREATE TOKEN", 5203)] {
+        assert_eq!(code(&mut session, sql).await, expected, "{sql}");
+    }
+    *fake.accounts.lock() = Arc::default();
+    assert_eq!(code(&mut session, "SELECT 1").await, 1045);
 }

@@ -7,6 +7,7 @@
 //! `root` can grant the roles `root` and `cluster_admin`, and change passwords and tokens of users
 //! who have these roles.
 
+mod external;
 mod grants;
 mod roles;
 mod tokens;
@@ -80,6 +81,7 @@ impl Host<'_> {
             AccountCommand::CreateToken { user, sha256, roles, valid_seconds, comment } => {
                 self.create_token(&user, sha256, roles, valid_seconds, comment)
             }
+            AccountCommand::External(command) => self.change_external(command),
             AccountCommand::DropToken { id } => self.drop_token(id),
             AccountCommand::GrantModule { revoke, module, grantable, grantee } => {
                 self.grant_module(revoke, module, grantable, &grantee)

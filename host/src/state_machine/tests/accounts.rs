@@ -25,7 +25,7 @@ impl Cluster {
         self.host(HostCommand::Account(command))
     }
 
-    fn accounts(&self) -> Arc<Accounts> {
+    pub(super) fn accounts(&self) -> Arc<Accounts> {
         Arc::clone(self.node.machine.view().accounts())
     }
 
@@ -46,7 +46,7 @@ impl Cluster {
         outcomes.collect::<Vec<_>>().try_into().unwrap()
     }
 
-    fn account_as(&mut self, caller: &Caller, command: AccountCommand) -> Outcome {
+    pub(super) fn account_as(&mut self, caller: &Caller, command: AccountCommand) -> Outcome {
         let [outcome] = self.run_as([(caller, host(HostCommand::Account(command)))]);
         outcome
     }

@@ -157,7 +157,8 @@ impl<'a> Reader<'a> {
     /// The roles that the caller can activate, and those that they inherit.
     fn applicable_roles(&self) -> Rows {
         let user = self.accounts.users().get(&self.caller.id);
-        let default = self.accounts.caller(self.caller.id, None).unwrap_or_default().roles;
+        // All roles of an external user are active after its login.
+        let default = self.accounts.caller(self.caller.id, None).map(|caller| caller.roles);
         // The roles that are left to visit, each with the name and host of the role or user that
         // has it.
         let mut left = Vec::new();
@@ -166,21 +167,23 @@ impl<'a> Reader<'a> {
             let own = user.granted.roles.iter();
             left.extend(own.map(|role| (*role, user.name.name.as_str(), user.name.host.as_str())));
         }
+        for group in self.accounts.groups_of(&self.caller) {
+            left.extend(group.roles.iter().map(|role| (*role, group.name.as_str(), "%")));
+        }
         while let Some((role, grantee, host)) = left.pop() {
             let Some(found) = self.accounts.roles().get(&role) else { continue };
             if rows.contains_key(&(role, grantee)) {
                 continue;
             }
-            let name = user.map(|user| &user.name);
             let row = vec![
-                name.map(|name| name.name.as_str()).into(),
-                name.map(|name| name.host.as_str()).into(),
+                self.caller.name.as_str().into(),
+                user.map_or("%", |user| user.name.host.as_str()).into(),
                 grantee.into(),
                 host.into(),
                 found.name.as_str().into(),
                 "%".into(),
                 yes(self.sees_all),
-                yes(default.contains(&role)),
+                yes(default.as_ref().is_none_or(|roles| roles.contains(&role))),
                 yes(role == PUBLIC),
             ];
             rows.insert((role, grantee), row);

@@ -8,7 +8,7 @@
 use quorate_sql::{Account, AccountList, Grantee, SystemPrivilege};
 use quorate_wire::{Column, ColumnType, Failure, Reply, Value, errors};
 
-use super::grants;
+use super::{grants, integrations};
 use crate::server::backend::{Services, blocking};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Accounts, PUBLIC};
@@ -113,9 +113,7 @@ impl<'a> Viewer<'a> {
 
     /// Returns whether the caller has a role, active or not.
     fn has(&self, role: u64) -> bool {
-        let all = self.accounts.users().get(&self.caller.id).map(|user| &user.granted.roles);
-        let all = self.accounts.caller(self.caller.id, all.map(Vec::as_slice));
-        all.is_some_and(|all| all.roles.contains(&role))
+        self.accounts.has_role(&self.caller, role)
     }
 
     fn users(&self) -> impl Iterator<Item = (&u64, &User)> {
@@ -143,7 +141,13 @@ impl<'a> Viewer<'a> {
             statements.into_iter().map(row).collect()
         });
         let columns = [title, "Catalog", "Grants"].map(Column::text).to_vec();
-        (columns, rows.unwrap_or_default())
+        // Only a user of an identity provider has no row. Its roles come from its groups.
+        let of_groups = || {
+            let own = AccountName { name: self.caller.name.clone(), host: "%".to_owned() };
+            let row = |group| integrations::grant_row(self.accounts, &own.to_string(), group);
+            self.accounts.groups_of(&self.caller).into_iter().map(row).collect()
+        };
+        (columns, rows.unwrap_or_else(of_groups))
     }
 
     fn roles(&self) -> (Vec<Column>, Vec<Row>) {

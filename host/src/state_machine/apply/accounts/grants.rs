@@ -254,7 +254,7 @@ fn chain_length(first: &[u64], next: impl Fn(&BTreeSet<u64>) -> BTreeSet<u64>) -
 }
 
 /// Adds numbers to an ascending list, or removes them.
-fn change_list(list: &mut Vec<u64>, numbers: &[u64], remove: bool) {
+pub(super) fn change_list(list: &mut Vec<u64>, numbers: &[u64], remove: bool) {
     list.retain(|number| !numbers.contains(number));
     if !remove {
         list.extend(numbers);

@@ -59,7 +59,7 @@ impl Host<'_> {
         Ok(roles.into_iter().map(change).sum())
     }
 
-    /// Removes roles. Users, roles and tokens that have them lose them.
+    /// Removes roles. Users, roles, groups and tokens that have them lose them.
     pub(super) fn drop_roles(&mut self, if_exists: bool, names: &[String]) -> Result<u64, Halt> {
         self.check_grant()?;
         let dropped = self.present_roles("DROP ROLE", if_exists, names)?;
@@ -83,6 +83,7 @@ impl Host<'_> {
                 self.put_token(*id, Token { roles, ..token.clone() });
             }
         }
+        self.strip_groups(&dropped);
         for role in &dropped {
             self.set_module_grants(*role, BTreeMap::new());
             self.overlay.delete(keys::role(*role));

@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::state_machine::accounts::system_privileges;
-use crate::types::{AccountCommand, AccountName, GranteeName, RoleNames};
+use crate::types::{
+    AccountCommand, AccountName, ExternalCommand, GranteeName, Properties, RoleNames,
+};
 
 /// Returns the name and the details of a command.
 pub fn describe(command: &AccountCommand) -> (&'static str, Value) {
@@ -53,11 +55,34 @@ pub fn describe(command: &AccountCommand) -> (&'static str, Value) {
                 "comment": comment,
             }),
         ),
+        AccountCommand::External(command) => external(command),
         AccountCommand::DropToken { id } => ("drop_token", json!({ "token": id })),
         AccountCommand::GrantModule { revoke, module, grantable, grantee } => (
             verb(*revoke),
             json!({ "module": module, "grantable": grantable, "to": told(grantee) }),
         ),
+    }
+}
+
+/// Leaves out the values of properties, because one is a secret.
+fn external(command: &ExternalCommand) -> (&'static str, Value) {
+    let changed = |name: &str, properties: &Properties| {
+        let properties: Vec<_> = properties.0.keys().collect();
+        json!({ "integration": name, "properties": properties })
+    };
+    match command {
+        ExternalCommand::Create { name, properties, .. } => {
+            ("create_integration", changed(name, properties))
+        }
+        ExternalCommand::Alter { name, changes } => ("alter_integration", changed(name, changes)),
+        ExternalCommand::Drop { name, .. } => ("drop_integration", json!({ "integration": name })),
+        ExternalCommand::Publish { id, published, .. } => {
+            let keys: Vec<_> = published.keys.iter().map(|key| &key.id).collect();
+            ("set_provider_keys", json!({ "id": id, "keys": keys }))
+        }
+        ExternalCommand::GrantRoles { revoke, roles, group } => {
+            (verb(*revoke), json!({ "roles": roles, "to": { "group": group } }))
+        }
     }
 }
 
