@@ -57,6 +57,7 @@ mod outsiders;
 mod own_rules;
 mod package;
 mod prove;
+mod providers;
 mod readiness;
 mod recover;
 mod refusals;

@@ -1,7 +1,7 @@
 //! Trino, PyIceberg and DuckDB on the same tables. `make test-engines` runs these tests.
 
 use quorate_tests::lake::{self, Minio, Python, Trino};
-use quorate_tests::{Cluster, Frontend};
+use quorate_tests::{Cluster, Frontend, Provider};
 
 use crate::lake::run;
 
@@ -41,4 +41,14 @@ fn three_engines_share_tables_on_minio_with_keys_from_the_catalog() {
     let tests = ["test_trino.Statements", "test_trino.Keys", "test_trino_moments.Keys"];
     run(&python.with(minio.for_trino()), &tests);
     cluster.assert_agreement(0);
+}
+
+#[test]
+fn trino_has_the_rights_of_its_group_at_an_identity_provider() {
+    let dir = crate::folder();
+    let (trino, provider) = (Trino::start(&dir.path().join("trino")), Provider::start(&[]));
+    let mut cluster = Cluster::start(1);
+    lake::create(&cluster, &dir.path().join("lake"));
+    let python = crate::providers::trust(&mut cluster, &provider).with(trino.environment());
+    run(&python, &["test_provider.WithTrino"]);
 }

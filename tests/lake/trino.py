@@ -38,7 +38,7 @@ class Trino:
     the properties that the catalog has sent with a table.
     """
 
-    def __init__(self, keys=None, warehouse="lake", name=None, frontend=0):
+    def __init__(self, keys=None, warehouse="lake", name=None, frontend=0, token=None):
         self.name = name or "lake_" + uuid.uuid4().hex
         properties = {
             "iceberg.catalog.type": "rest",
@@ -47,6 +47,11 @@ class Trino:
             "iceberg.expire_snapshots.min-retention": "0s",
             "iceberg.remove_orphan_files.min-retention": "0s",
         }
+        if token:
+            properties |= {
+                "iceberg.rest-catalog.security": "OAUTH2",
+                "iceberg.rest-catalog.oauth2.token": token,
+            }
         if "MINIO_URL" in os.environ:
             properties |= {
                 "hive.s3.endpoint": os.environ["MINIO_URL"],
