@@ -36,7 +36,7 @@ pub(super) const PAUSE: Duration = Duration::from_secs(5);
 const PERIOD: Duration = Duration::from_secs(300);
 /// The same after a failure, and the time after which a frontend notices a new integration.
 const RETRY: Duration = Duration::from_secs(15);
-/// Maximum number of browsers for which a frontend asks providers at once. Further ones are refused.
+/// Maximum number of browsers for which a frontend asks providers at once. More are refused.
 const EXCHANGES_MAX: usize = 16;
 
 /// The contact of one frontend with all providers.

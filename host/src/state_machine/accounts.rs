@@ -289,7 +289,7 @@ impl Accounts {
         Failure::of(errors::DENIED, message)
     }
 
-    /// Returns the refusal of a change of security integrations by a caller without the role `root`.
+    /// Returns the refusal of a change of security integrations by a caller who is not root.
     pub fn not_root(&self, caller: &Caller) -> Failure {
         let message = format!(
             "Access denied for user '{}': only the role root can change security integrations, \

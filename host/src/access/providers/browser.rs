@@ -1,7 +1,7 @@
 //! The login of people with a browser: authorization code with PKCE (RFC 6749, RFC 7636).
 //!
-//! A frontend keeps nothing between the steps. The page keeps state and verifier, and in the end the
-//! provider's ID token, which every frontend accepts.
+//! A frontend keeps nothing between the steps. The page keeps state and verifier, and in the end
+//! the provider's ID token, which every frontend accepts.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -38,7 +38,7 @@ impl<'a> Settings<'a> {
         self.get("required_issuer").unwrap_or_default()
     }
 
-    /// Returns the audiences of which a token must name one. Tokens for the console name its client.
+    /// Returns the audiences of which a token must name one. ID tokens name the client.
     pub fn audiences(self) -> impl Iterator<Item = &'a str> {
         self.list("required_audience").chain(self.get("client_id"))
     }
