@@ -128,7 +128,7 @@ step("a table shows all about itself, and gives the picture of the README", asyn
   for (const [section, text] of [
     ["History", "renamed customer to buyer"],
     ["Snapshots", "overwrite"],
-    ["Partitions", "day(placed)"],
+    ["Partitions", "country"],
     ["Properties", "data-team"],
     ["Rules", "snake_case"],
     ["Privileges", "analysts"],

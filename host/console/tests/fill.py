@@ -23,6 +23,7 @@ for day in range(-29, 1):
         {
             "id": written + number,
             "placed": datetime.fromtimestamp(now, timezone.utc),
+            "country": chance.choice(["de", "fr"]),
             "customer": f"customer {chance.randrange(500)}",
             "total": round(chance.uniform(5, 300), 2),
         }

@@ -28,10 +28,11 @@ export async function fill(cluster) {
     `CREATE TABLE lake.shop.orders (
        id BIGINT NOT NULL COMMENT 'Number of the order',
        placed TIMESTAMPTZ COMMENT 'End of the checkout',
+       country STRING,
        customer STRING,
        total DOUBLE COMMENT 'In euros, with tax'
      ) COMMENT 'One row for each order of the web shop'
-     PARTITION BY day(placed) PROPERTIES ('owner' = 'data-team')`,
+     PARTITION BY (country) PROPERTIES ('owner' = 'data-team')`,
   );
   await cluster.fill();
   await cluster.sql(

@@ -43,9 +43,12 @@ function Missing() {
   return html`<div class="page">${head({ title: "There is no such page" })}${empty(words)}</div>`;
 }
 
+/** Returns false once the frontend has had no contact with a leader for some seconds. */
+const useHasLeader = () => useShared(samples).at(-1)?.values.get("quorate_leader_node") !== 0;
+
 function Connection() {
   const { address, answers } = useShared(frontend);
-  const hasLeader = useShared(samples).at(-1)?.values.get("quorate_leader_node") !== 0;
+  const hasLeader = useHasLeader();
   const [tone, state] = !answers
     ? ["bad", "No answer from"]
     : hasLeader
@@ -60,7 +63,9 @@ function Connection() {
 function Banners({ user }) {
   const { address, answers } = useShared(frontend);
   const setPassword = button("Set a password", () => changePassword("root", "%", true), "small");
+  const isStale = !useHasLeader() && answers;
   return html`<div class="banners">
+    ${isStale && notice("warn", "This frontend knows no leader. What you see may be out of date.")}
     ${!answers && notice("bad", `The frontend ${address} does not answer. The console keeps trying.`)}
     ${
       useShared(about)?.open &&

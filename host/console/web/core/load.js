@@ -1,6 +1,6 @@
 // Loads the data of a view, and keeps it fresh.
 
-import { rows } from "./server.js";
+import { isDenied, rows } from "./server.js";
 import { Shared, useEffect, useShared, useState } from "./view.js";
 
 /** Counts the changes that this page has made. Each of them makes all views load again. */
@@ -44,11 +44,15 @@ export function useLoad(key, load, every = 0) {
   useEffect(() => {
     /** @type {T | undefined} */
     let data;
+    // Each further refusal would be a line in the audit log.
+    let isRefused = false;
     return repeat(async (signal) => {
+      if (isRefused) return;
       try {
         data = await load(signal, data);
         if (!signal.aborted) setState({ key, data });
       } catch (error) {
+        isRefused = isDenied(error);
         if (!signal.aborted) setState({ key, data, error });
       }
     }, every);

@@ -45,10 +45,15 @@ export async function logIn(user, password) {
   const pair = String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`));
   const authorization = user ? `Basic ${btoa(pair)}` : `Bearer ${password}`;
   const { token } = await call("console/login", { body: {}, authorization, repeatable: true });
-  const { open } = await call("console", { authorization: "" });
-  if (about.value) about.set({ ...about.value, open });
+  await learnIfOpen();
   ending.set("");
   session.set({ token });
+}
+
+/** Asks whether root still has no password. */
+export async function learnIfOpen() {
+  const { open } = await call("console", { authorization: "" });
+  if (about.value) about.set({ ...about.value, open });
 }
 
 export function logOut() {

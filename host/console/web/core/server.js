@@ -145,7 +145,7 @@ export async function callForText(path, options = {}) {
     ending.set(used?.token ? "Your session has ended. Log in again to go on." : "");
     session.set(null);
   }
-  if (status === 503) await replace(address);
+  if (status === 503 && path.startsWith("console")) await replace(address);
   throw new Refusal(message, status);
 }
 

@@ -148,7 +148,7 @@ function Tokens() {
         ["User", (row) => html`<b>${userText(row.User)}</b>`],
         ["Comment", (row) => [muted(row.Comment), row.Roles && badge(`only ${row.Roles}`)], "wide"],
         ["Created", (row) => when(row.CreatedAt), "minor"],
-        ["Expires", (row) => (row.ExpiresAt ? when(row.ExpiresAt) : "never")],
+        ["Expires", (row) => (row.ExpiresAt ? when(row.ExpiresAt) : "never"), "titled"],
         ["", (row) => button("Revoke", () => revoke(row), "small danger"), "actions"],
       ],
       "There is no token.",

@@ -57,8 +57,8 @@ function frontends(all) {
     ["State", state],
     ["Applied", (row) => count(row.AppliedLsn), "number"],
     ["Lag", lag, "number"],
-    ["Digest", (row) => row.StateDigest && mono(row.StateDigest)],
-    ["Version", (row) => row.Version, "wide"],
+    ["Digest", (row) => row.StateDigest && mono(row.StateDigest), "titled"],
+    ["Version", (row) => row.Version, "wide minor"],
     ["", (row) => mayLead(row) && button("Make leader", () => transfer(row), "small"), "actions"],
   ]);
 }

@@ -1,7 +1,7 @@
 // The login, by password or by an identity provider.
 
 import { useLoad } from "../core/load.js";
-import { begin, logIn, providers } from "../core/login.js";
+import { begin, learnIfOpen, logIn, providers } from "../core/login.js";
 import { about, ending, reason, session } from "../core/server.js";
 import { html, useEffect, useShared, useState } from "../core/view.js";
 import { button, notice } from "../parts/basics.js";
@@ -13,6 +13,7 @@ export function Login() {
   const [state, setState] = useState(/** @type {{runs?: true, error?: string}} */ ({}));
   const [ended, isOpen] = [useShared(ending), useShared(about)?.open];
   const offered = useLoad("providers", providers).data ?? [];
+  useLoad("open", learnIfOpen);
   useEffect(() => {
     document.title = "Log in · Quorate";
   }, []);

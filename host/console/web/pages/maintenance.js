@@ -119,7 +119,7 @@ function tasks(all, [title, column], none) {
       ["Task", (row) => KINDS[row.Kind] ?? row.Kind],
       ["For", target, "name"],
       ["State", (row) => badge(row.State.toLowerCase(), TONES[row.State])],
-      [title, (row) => when(row[column])],
+      [title, (row) => when(row[column]), "titled"],
       ["Result", (row) => muted(result(row)), "wide"],
       ["Worker", (row) => muted(row.Worker), "minor"],
     ],
@@ -181,7 +181,8 @@ export function Maintenance() {
     "Maintenance is on for no table. To switch it on, give a catalog the property maintenance = on.";
   const actions = [
     !isPaused && button("Pause", () => switchAll("Pause")),
-    button("Resume", () => switchAll("Resume")),
+    // Only tables with maintenance tell whether it is paused.
+    (isPaused || first.data?.length === 0) && button("Resume", () => switchAll("Resume")),
   ];
   return html`<div class="page">
     ${head({ title: "Maintenance", note: "Commits make tasks due, and workers take them.", actions })}

@@ -198,11 +198,7 @@ function installed(all) {
       .filter(Boolean)
       .join(" · ");
   return grid(all, [
-    [
-      "Module",
-      (row) =>
-        html`<button type="button" class="link" onClick=${() => describe(row)}>${idOf(row)}</button>`,
-    ],
+    ["Module", (row) => button(idOf(row), () => describe(row), "link")],
     [
       "State",
       (row) => [badge(row.State.toLowerCase(), TONES[row.State]), row.Kind && badge(row.Kind)],

@@ -49,7 +49,7 @@ export function card({ title, note, actions }, ...content) {
 /**
  * @param {string} label
  * @param {() => unknown} act
- * @param {"" | "primary" | "danger" | "small" | "small danger"} [kind]
+ * @param {"" | "primary" | "danger" | "link" | "small" | "small danger"} [kind]
  */
 export function button(label, act, kind = "") {
   return html`<button type="button" class=${kind} onClick=${() => act()}>${label}</button>`;
@@ -93,8 +93,9 @@ export const empty = (text) => html`<p class="empty">${text}</p>`;
 /** @param {unknown} error */
 export function failure(error) {
   if (!isDenied(error)) return notice("bad", reason(error));
+  const [needed] = reason(error).split(" Please ask the admin");
   return html`<div class="empty denied">
-    ${icon("lock")}<strong>Your privileges do not include this</strong>${reason(error)}
+    ${icon("lock")}<strong>Your privileges do not include this</strong>${needed}
   </div>`;
 }
 
@@ -111,12 +112,16 @@ export function loaded({ data, error }, show) {
   return [error ? failure(error) : null, data === undefined || isDenied(error) ? null : show(data)];
 }
 
+/** @param {HTMLElement | null} tab */
+const reveal = (tab) => void tab?.scrollIntoView({ block: "nearest", inline: "nearest" });
+
 /**
  * @param {{label: string, href: string, isCurrent: boolean}[]} items
  */
 export function tabs(items) {
   const tab = (/** @type {typeof items[0]} */ { label, href, isCurrent }) =>
-    html`<a href=${href} aria-current=${isCurrent ? "page" : undefined}>${label}</a>`;
+    html`<a href=${href} aria-current=${isCurrent ? "page" : undefined}
+      ref=${isCurrent ? reveal : undefined}>${label}</a>`;
   return html`<nav class="tabs" aria-label="Sections">${items.map(tab)}</nav>`;
 }
 

@@ -6,6 +6,7 @@ import uPlot from "../vendor/uplot.js";
 import { theme } from "./theme.js";
 
 const HEIGHT = 176;
+const DAY = new Intl.DateTimeFormat("en-US", { month: "short", day: "numeric", timeZone: "UTC" });
 
 /**
  * @typedef {object} Chart
@@ -23,8 +24,8 @@ const HEIGHT = 176;
  */
 function tick(time, span) {
   const text = timeText(time);
-  if (span > 5 * 86_400_000) return text.slice(5, 10);
-  if (span > 86_400_000) return text.slice(5, 16);
+  if (span > 5 * 86_400_000) return DAY.format(time);
+  if (span > 86_400_000) return `${DAY.format(time)}, ${text.slice(11, 16)}`;
   return text.slice(11, span > 600_000 ? 16 : 19);
 }
 
@@ -104,7 +105,10 @@ function Plot(chart) {
       made.destroy();
     };
   }, [useShared(theme)]);
-  useLayoutEffect(() => plot.current?.setData(data), [times.length, times.at(-1)]);
+  useLayoutEffect(
+    () => plot.current?.setData(data),
+    [times.length, ...data.map((row) => row.at(-1))],
+  );
   const keys = series.map(({ name, values }, at) => {
     const value = pointed === null ? values.findLast((one) => one !== null) : values[pointed];
     const text = typeof value === "number" ? format(value) : "–";

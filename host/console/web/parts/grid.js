@@ -4,38 +4,41 @@ import { count } from "../core/format.js";
 import { html, useState } from "../core/view.js";
 import { button, empty } from "./basics.js";
 
-/** The number of rows that are shown at first, and that each click adds. */
-const ROWS_STEP = 200;
+/** The number of rows that are shown at first. Each click doubles it. */
+const FIRST_ROWS = 200;
 
 /** @import { View } from "../core/view.js" */
 
 /**
  * A column's title, the content of its cells, and its kind. `wide` takes the free space and wraps,
- * and `minor` is left out on a narrow screen.
+ * `name` and `cut` are shortened, and `minor` is left out on a narrow screen. There a row flows like
+ * text, and only a `number` or a `titled` cell has its title.
  * @template T
  * @typedef {[title: string, cell: (row: T) => View, kind?: string]} Column
  */
 
 /**
  * @template T
- * @param {{rows: T[], columns: Column<T>[]}} props
+ * @param {{rows: T[], columns: Column<T>[], isRaw?: boolean}} props
  */
-function Grid({ rows, columns }) {
-  const [shown, setShown] = useState(ROWS_STEP);
+function Grid({ rows, columns, isRaw }) {
+  const [shown, setShown] = useState(FIRST_ROWS);
   const titles = columns.map(
     ([title, , kind]) =>
       html`<th scope="col" class=${kind}>${title || html`<span class="unseen">Actions</span>`}</th>`,
   );
   const line = (/** @type {T} */ row) =>
-    html`<tr>${columns.map(([, cell, kind]) => html`<td class=${kind}>${cell(row)}</td>`)}</tr>`;
+    columns.map(
+      ([title, cell, kind]) => html`<td class=${kind} data-title=${title}>${cell(row)}</td>`,
+    );
   const more = html`<div class="more">
     <span class="muted">${count(shown)} of ${count(rows.length)} rows</span>
     ${button("Show more", () => setShown(shown * 2), "small")}
   </div>`;
-  return html`<div class="grid">
+  return html`<div class="grid ${isRaw ? "" : "flowing"}">
       <table>
         <thead><tr>${titles}</tr></thead>
-        <tbody>${rows.slice(0, shown).map(line)}</tbody>
+        <tbody>${rows.slice(0, shown).map((row) => html`<tr>${line(row)}</tr>`)}</tbody>
       </table>
     </div>
     ${rows.length > shown && more}`;
@@ -56,14 +59,13 @@ export function grid(rows, columns, none) {
 /**
  * Shows a result as the server has sent it.
  * @param {import("../core/server.js").Result} result
- * @param {View} [none]
  */
-export function resultGrid({ columns, rows }, none) {
+export function resultGrid({ columns, rows }) {
   /** @type {Column<(string | null)[]>[]} */
   const all = columns.map(({ name, numeric }, at) => [
     name || " ",
     (row) => row[at] ?? html`<span class="null">NULL</span>`,
     numeric ? "number" : "raw",
   ]);
-  return grid(rows, all, none);
+  return html`<${Grid} rows=${rows} columns=${all} isRaw />`;
 }

@@ -78,7 +78,7 @@ export function Feed({ size, isFixed, exactly, object, user }) {
         signal,
       );
       const changes = [...objects(result), ...(last?.changes ?? [])].slice(0, limit);
-      return { changes, lsn: Math.max(lsnOf(result.position), last?.lsn ?? 0) };
+      return { changes, lsn: Math.max(lsnOf(result.position), Number(changes[0]?.Lsn ?? 0)) };
     },
     LIVE_MS,
   );
@@ -87,10 +87,10 @@ export function Feed({ size, isFixed, exactly, object, user }) {
       changes,
       [
         ["Time", (row) => when(row.Time), "time"],
+        ["User", (row) => row.User || muted("the cluster")],
         ["Action", (row) => actionBadge(row.Action)],
         ["Object", (row) => anchor(row.Object, link(["changes", row.Lsn, row.Object])), "name"],
-        ["Details", (row) => muted(summary(row)), "wide minor"],
-        ["User", (row) => row.User || muted("the cluster")],
+        ["Details", (row) => muted(summary(row)), "wide"],
       ],
       conditions.length > 0 ? "No change fits." : "Nothing that you may see has changed.",
     ),

@@ -219,7 +219,7 @@ export function Bin() {
           ],
           "wide minor",
         ],
-        ["Dropped", (row) => when(row.DropTime)],
+        ["Dropped", (row) => when(row.DropTime), "titled"],
         ["By", (row) => row.User, "minor"],
         [
           "Expires",

@@ -153,7 +153,7 @@ export function Catalog({ names }) {
       "There is no database.",
     );
   return [
-    head({ title: catalog, path: [["Lake", lakeLink()]], actions }),
+    head({ title: catalog, path: [["Catalogs", lakeLink()]], actions }),
     loaded(state, (all) => [
       card({ title: "Databases" }, list(all)),
       isIceberg &&
@@ -186,7 +186,7 @@ export function Database({ names }) {
   const note = state.data?.length === TABLES_MAX && `The first ${TABLES_MAX}. The tree has all.`;
   /** @type {[string, string][]} */
   const path = [
-    ["Lake", lakeLink()],
+    ["Catalogs", lakeLink()],
     [catalog, lakeLink(catalog)],
   ];
   return [

@@ -127,15 +127,16 @@ function health(names, row) {
   const words =
     "With maintenance on, old snapshots expire, and files that no table needs are deleted.";
   const toggle = () => setProperty(names, "maintenance", isOn ? "off" : "on", words);
-  const actions = [
-    button(isOn ? "Switch off" : "Switch on", toggle, "small"),
-    button("Run a task", () => runTask(names), "small"),
+  const actions = button("Run a task", () => runTask(names), "small");
+  const state = [
+    badge(row.Maintenance.toLowerCase(), row.Maintenance === "ON" ? "good" : ""),
+    button(isOn ? "Switch off" : "Switch on", toggle, "link"),
   ];
   return card(
     { title: "Health", actions },
     row.Advice ? notice("warn", row.Advice) : notice("good", "Nothing needs attention."),
     facts([
-      ["Maintenance", badge(row.Maintenance.toLowerCase(), row.Maintenance === "ON" ? "good" : "")],
+      ["Maintenance", state],
       ["Mean size of a file", bytes(row.MeanFileBytes)],
       ["Delete files", count(row.DeleteFiles)],
       ["Size of the metadata", bytes(row.MetadataBytes)],
@@ -217,7 +218,7 @@ export function Table({ names, tab }) {
   const { row, isView, isIceberg } = state.data ?? {};
   /** @type {[string, string][]} */
   const path = [
-    ["Lake", lakeLink()],
+    ["Catalogs", lakeLink()],
     [catalog, lakeLink(catalog)],
     [database, lakeLink(catalog, database)],
   ];

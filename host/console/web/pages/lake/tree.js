@@ -2,7 +2,7 @@
 // the lines in view.
 
 import { counted } from "../../core/format.js";
-import { useLoad } from "../../core/load.js";
+import { edits, useLoad } from "../../core/load.js";
 import { link, setQuery } from "../../core/route.js";
 import { read } from "../../core/server.js";
 import { name } from "../../core/sql.js";
@@ -23,10 +23,11 @@ import { catalogs, databases, INTERNAL, OF_USERS } from "./names.js";
 const LINE = 30;
 /** The number of lines that are drawn beyond each end of the view. */
 const SPARE_LINES = 8;
-/** Time after which the open branches are loaded again, in milliseconds. */
+/** Time after which the open branches and the index are loaded again, in milliseconds. */
 const REFRESH_MS = 60_000;
 
 /** @typedef {{names: string[], icon: import("../../parts/icons.js").Icon, isOpen?: boolean}} Line */
+/** @typedef {{names: string[], text: string}} Entry a table with its full name in lower case */
 /** @typedef {Map<string, Line[]>} Branches the children of each open line, by its key */
 
 /** @param {string[]} names */
@@ -87,8 +88,24 @@ async function index(signal) {
 }
 
 /**
+ * Returns the index while it is wanted. The next search uses it again, unless it is old.
+ * @param {boolean} isWanted
+ */
+function useIndex(isWanted) {
+  const last = useRef({ edit: -1, until: 0, tables: /** @type {Entry[]} */ ([]) });
+  return useLoad(String(isWanted), async (signal) => {
+    if (!isWanted) return undefined;
+    const edit = edits.value;
+    if (last.current.edit !== edit || Date.now() > last.current.until) {
+      last.current = { edit, tables: await index(signal), until: Date.now() + REFRESH_MS };
+    }
+    return last.current.tables;
+  });
+}
+
+/**
  * Returns the tables whose full names contain all words, each below its database and catalog.
- * @param {Awaited<ReturnType<typeof index>>} tables
+ * @param {Entry[]} tables
  * @param {string} search
  */
 function matches(tables, search) {
@@ -122,12 +139,13 @@ export function Tree({ chosen, search: wanted }) {
   useEffect(() => setSearch((old) => (old === wanted ? old : wanted)), [wanted]);
 
   // A click keeps what is loaded. The timer and an edit load everything again.
-  const known = useRef({ switched, branches: /** @type {Branches} */ (new Map()) });
+  const known = useRef({ key: "", branches: /** @type {Branches} */ (new Map()) });
+  const key = JSON.stringify([...switched]);
   const tree = useLoad(
-    keyOf([...switched].map(String)),
+    key,
     async (signal) => {
-      const kept = known.current.switched === switched ? new Map() : known.current.branches;
-      known.current = { switched, branches: await branches(isOpen, kept, signal) };
+      const kept = known.current.key === key ? new Map() : known.current.branches;
+      known.current = { key, branches: await branches(isOpen, kept, signal) };
       return known.current.branches;
     },
     REFRESH_MS,
@@ -144,7 +162,7 @@ export function Tree({ chosen, search: wanted }) {
   }, [shown, switched]);
 
   const words = search.trim();
-  const tables = useLoad(String(!words), async (signal) => (words ? index(signal) : undefined));
+  const tables = useIndex(words !== "");
   const found = useMemo(() => tables.data && matches(tables.data, words), [tables.data, words]);
 
   const list = (/** @type {Line[]} */ some) =>
