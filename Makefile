@@ -103,6 +103,15 @@ else
 	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
 endif
 
+.PHONY: test-console
+test-console: test-build  ## the console in Chromium, on three frontends; pictures go to target/console
+	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+	@xtask/setup.sh console chromium
+	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && \
+		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
+		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
+		node --test --test-reporter=spec host/console/tests/*.test.js
+
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
@@ -158,9 +167,10 @@ prove-security: test-build  ## the tests that attack every port; those from anot
 bindings: setup   ## the SDK's bindings, after a change of wit/
 	cargo run --locked -p xtask --features bindings -- bindings
 
-lint: setup       ## formatting and lints of Rust and Python
+lint: setup       ## formatting and lints of Rust, Python and the console
 	cargo fmt --check
 	ruff=$$(xtask/setup.sh ruff) && "$$ruff" check --no-cache && "$$ruff" format --no-cache --check
+	xtask/setup.sh console && cd host/console && npm run --silent lint
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
 deny:             ## dependency policy; needs cargo-deny
