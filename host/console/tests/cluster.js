@@ -44,6 +44,16 @@ export async function eventually(check) {
   }
 }
 
+/**
+ * Runs Python with PyIceberg and DuckDB, and returns what it prints.
+ * @param {...string} words
+ */
+export async function python(...words) {
+  const env = { ...process.env, no_proxy: "*", HOME: join(setting("CLIENTS"), "home") };
+  const program = join(setting("CLIENTS"), "bin/python");
+  return (await promisify(execFile)(program, ["-B", ...words], { env })).stdout.trim();
+}
+
 /** Returns the first one of enough free ports, below those that the system gives to clients. */
 function freePorts() {
   return eventually(async () => {
@@ -129,9 +139,7 @@ export class Cluster {
   /** Lets PyIceberg write the tables of `fill.py`. */
   async fill() {
     const script = fileURLToPath(new URL("fill.py", import.meta.url));
-    const words = ["-B", script, `http://127.0.0.1:${this.port + 4}`];
-    const env = { ...process.env, no_proxy: "*" };
-    await promisify(execFile)(join(setting("CLIENTS"), "bin/python"), words, { env });
+    await python(script, `http://127.0.0.1:${this.port + 4}`);
   }
 
   /** Returns the index of the leader in `urls`. */

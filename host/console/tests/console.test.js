@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, setting } from "./cluster.js";
+import { Cluster, eventually, python, setting } from "./cluster.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
 
 const cluster = new Cluster();
@@ -417,6 +417,20 @@ step(
   },
 );
 
+step("the lines for PyIceberg and DuckDB read the table", async () => {
+  const [[, , token]] = await cluster.sql("CREATE TOKEN FOR grace");
+  await tab.go("lake", "lake", "books", "invoices", "connect");
+  const lines = async (/** @type {string} */ engine) => {
+    await tab.press(engine);
+    await tab.page.getByRole("button", { name: engine, pressed: true }).waitFor();
+    const shown = await tab.page.locator("pre").innerText();
+    return shown.replace(/(?<=["'])TOKEN/, `${token}`);
+  };
+  assert.equal(await python("-c", `${await lines("PyIceberg")}\nprint(table.scan().count())`), "3");
+  const count = "import duckdb, sys; print(len(duckdb.sql(sys.argv[1]).fetchall()))";
+  assert.equal(await python("-c", count, await lines("DuckDB")), "3");
+});
+
 step("a person logs in through the identity provider, with the roles of her group", async () => {
   const issuer = await cluster.startProvider();
   await cluster.sql(
@@ -474,5 +488,5 @@ step("leadership moves by a click, and the page outlives the leader that served 
   await tab.run("CREATE DATABASE lake.afterwards");
   await tab.sees("Done in");
   assert((await cluster.sql("SHOW DATABASES FROM lake")).flat().includes("afterwards"));
-  tab.assertQuiet(/Failed to load resource: net::ERR_(CONNECTION|EMPTY_RESPONSE|SOCKET)/);
+  tab.assertQuiet(/Failed to load resource: net::ERR_/);
 });

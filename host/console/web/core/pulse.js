@@ -7,7 +7,8 @@ import { Shared } from "./view.js";
 
 /** The number of samples that are kept: ten minutes. */
 const SAMPLES_MAX = 300;
-const ELECTIONS_MAX = 50;
+/** The number of elections that are kept. */
+const ELECTIONS_MAX = 10;
 /** Time after which a frontend counts as lost, in milliseconds. */
 const TIMEOUT_MS = 10_000;
 

@@ -118,8 +118,8 @@ function Groups() {
       [
         ["Name", (row) => html`<b>${row.Name}</b>`],
         ["Type", (row) => badge(row.Type)],
-        ["Issuer", (row) => row.Issuer, "name"],
-        ["Keys", (row) => muted(row.Keys), "wide minor"],
+        ["Issuer", (row) => row.Issuer, "wide"],
+        ["Keys", (row) => muted(row.Keys), "name minor"],
         ["", (row) => button("Drop", () => drop(row), "small danger"), "actions"],
       ],
       "There is no identity provider.",

@@ -48,8 +48,10 @@ function frontends(all) {
     if (row.Alive !== "true") return badge("no answer", "bad");
     return row.ErrMsg ? badge("see above", "warn") : badge("healthy", "good");
   };
-  const lag = (/** @type {Row} */ row) =>
-    row.LagLsn ? `${count(row.LagLsn)} · ${count(row.LagMs)} ms` : "–";
+  const lag = (/** @type {Row} */ { LagLsn, LagMs }) => {
+    if (Number(LagLsn) === 0) return LagLsn ? "none" : "–";
+    return `${count(LagLsn)} behind, ${count(LagMs)} ms`;
+  };
   const mayLead = (/** @type {Row} */ row) => row.Role === "FOLLOWER" && row.Alive === "true";
   return grid(all, [
     ["Frontend", (row) => html`<b>${addressOf(row)}</b>`],

@@ -96,7 +96,9 @@ async function plan(statement, signal) {
   const result = await read(`EXPLAIN ${statement}`, signal);
   const value = (/** @type {string} */ key) =>
     objects(result).find((row) => row.Property === key)?.Value;
-  const [from, token, verdict] = [value("From"), value("Token"), value("Verdict") ?? ""];
+  const [token, verdict] = [value("Token"), value("Verdict") ?? ""];
+  // The plan names a module with its schema.
+  const from = value("From")?.split(",")[0];
   const isActivation = statement.startsWith("ACTIVATE");
   const explained = isActivation && token ? `${statement} BREAKING ${text(token)}` : statement;
   // Without its token, each breaking change would be refused.

@@ -50,13 +50,8 @@ function ofFrontend(row) {
   if (row.Alive !== "true" && !row.ErrMsg.includes("not joined")) {
     const cure =
       "Start it again. If its disk is lost, drop it with ALTER SYSTEM DROP, and add a new one.";
-    return [
-      {
-        tone: "bad",
-        what: `${address} does not answer`,
-        cure: [cure, row.ErrMsg && `(${row.ErrMsg})`].join(" "),
-      },
-    ];
+    const what = `${address} does not answer${row.ErrMsg && `: ${row.ErrMsg}`}`;
+    return [{ tone: "bad", what, cure }];
   }
   if (row.ErrMsg) {
     const [, tone, cure] = CURES.find(([pattern]) => pattern.test(row.ErrMsg)) ?? CURES[0];
@@ -79,12 +74,13 @@ export function problems({ frontends, warnings, backups, metrics }) {
     metric("backup_last_success_timestamp_seconds"),
   ];
   const expiry = metric("certificate_expiry_seconds");
+  const hasLeader = frontends.some((row) => row.Role === "LEADER");
   const upgrade = frontends.find((row) => row.Upgrade)?.Upgrade;
   const versions = new Set(frontends.map((row) => row.Version).filter(Boolean));
   /** @type {[unknown, Problem["tone"], string, string][]} */
   const checks = [
     [
-      !frontends.some((row) => row.Role === "LEADER"),
+      !hasLeader,
       "bad",
       "There is no leader, so writes wait",
       "An election takes a few seconds. If it takes longer, start a majority of the followers.",
@@ -136,7 +132,9 @@ export function problems({ frontends, warnings, backups, metrics }) {
   const all = [
     ...checks.filter(([holds]) => holds).map(([, tone, what, cure]) => ({ tone, what, cure })),
     ...frontends.flatMap(ofFrontend),
-    ...warnings.map((what) => /** @type {const} */ ({ tone: "warn", what, cure: "" })),
+    ...(hasLeader ? warnings : []).map(
+      (what) => /** @type {const} */ ({ tone: "warn", what, cure: "" }),
+    ),
   ];
   const rank = (/** @type {Problem} */ { tone }) => ["bad", "warn", "info"].indexOf(tone);
   return all.sort((a, b) => rank(a) - rank(b));
