@@ -6,11 +6,8 @@
 // People log in through the clients `console` (public) and `portal` (with a secret), with any
 // password. Programs use the grant `client_credentials`. The secret of a client is `secret-of-ID`.
 //
-//   POST /test/rotate    signs with a new key from now on, and still publishes the old ones
-//   POST /test/retire    publishes only the newest key
+//   POST /test/rotate    replaces the key, and ends the sessions of people
 //   GET  /test/fetches   the number of requests for the keys
-//
-// The first two also end the sessions of people.
 
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { createServer } from "node:http";
@@ -54,12 +51,12 @@ function clients() {
   return redirects.length > 0 ? [...pages, ...programs] : programs;
 }
 
-// The first key signs.
-function create(keys) {
+// Returns a provider with a new key.
+function create() {
   const program = (client) => PROGRAMS[client.clientId];
   return new Provider(ISSUER, {
     clients: clients(),
-    jwks: { keys },
+    jwks: { keys: [newKey()] },
     cookies: { keys: ["only for tests"] },
     claims: { openid: ["sub"], profile: ["groups"], email: ["email"] },
     conformIdTokenClaims: false,
@@ -86,8 +83,7 @@ function create(keys) {
   });
 }
 
-let keys = [newKey()];
-let provider = create(keys);
+let provider = create();
 let fetches = 0;
 
 async function logIn(request, response) {
@@ -102,16 +98,12 @@ async function logIn(request, response) {
   return provider.interactionFinished(request, response, result);
 }
 
-function publish(published, response) {
-  keys = published;
-  provider = create(keys);
-  response.end();
-}
-
 createServer((request, response) => {
   const { url } = request;
-  if (url === "/test/rotate") return publish([newKey(), ...keys], response);
-  if (url === "/test/retire") return publish(keys.slice(0, 1), response);
+  if (url === "/test/rotate") {
+    provider = create();
+    return response.end();
+  }
   if (url === "/test/fetches") return response.end(`${fetches}`);
   if (url.startsWith("/interaction/")) {
     return logIn(request, response).catch((error) => response.writeHead(400).end(`${error}`));

@@ -43,14 +43,12 @@ impl Provider {
         token.expect("the provider knows the client").to_owned()
     }
 
-    /// Makes the provider sign with a new key, and withdraw all others.
+    /// Makes the provider sign with a new key, and withdraw the old one.
     ///
     /// # Panics
     /// If the provider does not answer.
     pub fn replace_key(&self) {
-        for path in ["/test/rotate", "/test/retire"] {
-            self.call(path, &["-X", "POST"]).expect("the provider answers");
-        }
+        self.call("/test/rotate", &["-X", "POST"]).expect("the provider answers");
     }
 
     /// Returns how often the provider was asked for its keys.
