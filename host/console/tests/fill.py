@@ -3,7 +3,6 @@
 import random
 import sys
 import time
-from datetime import datetime, timezone
 from unittest import mock
 
 import pyarrow as pa
@@ -22,7 +21,7 @@ for day in range(-29, 1):
     rows = [
         {
             "id": written + number,
-            "placed": datetime.fromtimestamp(now, timezone.utc),
+            "placed": int(now * 1_000_000),
             "country": chance.choice(["de", "fr"]),
             "customer": f"customer {chance.randrange(500)}",
             "total": round(chance.uniform(5, 300), 2),
