@@ -8,7 +8,6 @@ mod console;
 mod entrance;
 mod metrics;
 mod proc;
-mod provider;
 
 use std::sync::Arc;
 
@@ -47,9 +46,9 @@ fn routes(services: Arc<dyn FrontendServices>) -> Router {
         .route("/api/bootstrap", get(bootstrap))
         .route("/api/health", get(health))
         .merge(listings)
-        .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check))
-        .merge(provider::routes())
-        .with_state(services)
+        .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check));
+    // The last router decides who gets to know that a path does not exist.
+    console::routes(&services).merge(others).with_state(services)
 }
 
 /// Returns the part of a reason that a client may read. Strangers get no details, which can name

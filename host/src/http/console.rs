@@ -12,9 +12,11 @@
 //! | `GET /api/v1/console/table` | the module's answer to Iceberg's request for a table |
 //! | `POST /api/v1/console/module` | the installation of the body as a module |
 //! | `GET /api/v1/console/metrics` | the same as `/metrics` |
+//! | `/api/v1/providers/..` | the steps of a login at an identity provider |
 
 mod calls;
 mod guard;
+mod provider;
 
 use std::sync::Arc;
 
@@ -47,6 +49,7 @@ pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn Fro
         .route("/console/{*name}", get(part))
         .route("/api/v1/console", get(about))
         .route("/api/v1/console/login", post(calls::login))
+        .merge(provider::routes())
         .merge(of_users)
         .layer(middleware::from_fn_with_state(Arc::clone(services), guard::check))
 }

@@ -42,7 +42,7 @@ pub(super) fn failed(status: StatusCode, reason: &str) -> Response {
     (status, Json(json!({ "error": reason }))).into_response()
 }
 
-fn not_logged_in(failure: Failure) -> Response {
+pub(super) fn not_logged_in(failure: Failure) -> Response {
     let status = match errors::ACCESS_DENIED.is(&failure) {
         true => StatusCode::UNAUTHORIZED,
         false => StatusCode::SERVICE_UNAVAILABLE,
@@ -104,7 +104,7 @@ fn invalid(reason: String) -> Failure {
     Failure::of(errors::INVALID_ARGUMENT, reason)
 }
 
-async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failure> {
+pub(super) async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failure> {
     let received = timeout(UPLOAD_TIMEOUT, to_bytes(body, bytes_max)).await;
     let received =
         received.map_err(|_| invalid("the request did not arrive in time".to_owned()))?;

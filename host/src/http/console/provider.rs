@@ -8,29 +8,25 @@
 //! | `POST ../renew` | `provider`, `refresh_token` | the same, and a new `refresh_token` |
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use axum::body::to_bytes;
 use axum::extract::{ConnectInfo, Path, Request, State};
-use axum::http::header::{CACHE_CONTROL, ORIGIN};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
+use axum::http::header::ORIGIN;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use quorate_wire::{Failure, errors};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::time::timeout;
 
-use super::Services;
+use super::calls::{failed, not_logged_in, receive};
 use crate::access::{Begun, Grant};
+use crate::http::Services;
+use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
-use crate::session::{FrontendServices, web};
 
 /// Maximum size of a request's body, in bytes.
 const BODY_BYTES_MAX: usize = 64 << 10;
-/// Time in which the body must arrive.
-const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -55,16 +51,10 @@ pub(super) fn routes() -> Router<Arc<dyn FrontendServices>> {
         .route("/api/v1/providers/{step}", post(step))
 }
 
-async fn list(
-    State(services): Services,
-    ConnectInfo(peer): ConnectInfo<Peer>,
-    headers: HeaderMap,
-) -> Response {
-    answer(admit(&*services, &peer, &headers).map(|()| {
-        let offered = services.sessions().logins().providers().offered().into_iter();
-        let offered = offered.map(|(name, label)| json!({ "name": name, "label": label }));
-        json!({ "providers": offered.collect::<Vec<_>>() })
-    }))
+async fn list(State(services): Services) -> Json<Value> {
+    let offered = services.logins().providers().offered().into_iter();
+    let offered = offered.map(|(name, label)| json!({ "name": name, "label": label }));
+    Json(json!({ "providers": offered.collect::<Vec<_>>() }))
 }
 
 async fn step(
@@ -73,7 +63,13 @@ async fn step(
     Path(step): Path<Step>,
     request: Request,
 ) -> Response {
-    answer(take(&*services, &peer, step, request).await)
+    match take(&*services, &peer, step, request).await {
+        Ok(answer) => Json(answer).into_response(),
+        Err(failure) if errors::INVALID_ARGUMENT.is(&failure) => {
+            failed(StatusCode::BAD_REQUEST, &failure.message)
+        }
+        Err(failure) => not_logged_in(failure),
+    }
 }
 
 async fn take(
@@ -83,15 +79,12 @@ async fn take(
     request: Request,
 ) -> Result<Value, Failure> {
     let (head, body) = request.into_parts();
-    admit(services, peer, &head.headers)?;
     let lacks = |what| Failure::of(errors::INVALID_ARGUMENT, format!("the request needs {what}"));
-    // `admit` has checked that the page is one of this cluster.
+    // The guard has checked that the page is one of this cluster.
     let origin = head.headers.get(ORIGIN).and_then(|origin| origin.to_str().ok());
     let origin = origin.ok_or_else(|| lacks("the header Origin"))?;
-    let body =
-        timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await.ok().and_then(Result::ok);
-    let asked = body.and_then(|body| serde_json::from_slice::<Asked>(&body).ok());
-    let asked = asked.ok_or_else(|| lacks("a JSON object with the provider"))?;
+    let asked = serde_json::from_slice::<Asked>(&receive(body, BODY_BYTES_MAX).await?);
+    let asked = asked.map_err(|_| lacks("a JSON object with the provider"))?;
     let (sessions, name) = (services.sessions(), &asked.provider);
     let logins = sessions.logins();
     let grant = match (step, &asked.code, &asked.verifier, &asked.refresh_token) {
@@ -114,21 +107,4 @@ async fn take(
         "user": login.caller.name,
         "refresh_token": refresh,
     }))
-}
-
-fn admit(services: &dyn FrontendServices, peer: &Peer, headers: &HeaderMap) -> Result<(), Failure> {
-    let refusal = web::refusal(services, peer.address, headers);
-    refusal.map_or(Ok(()), |reason| Err(Failure::of(errors::DENIED, reason)))
-}
-
-fn answer(result: Result<Value, Failure>) -> Response {
-    let status = match &result {
-        Ok(_) => StatusCode::OK,
-        Err(failure) if errors::INVALID_ARGUMENT.is(failure) => StatusCode::BAD_REQUEST,
-        Err(failure) if errors::ACCESS_DENIED.is(failure) => StatusCode::UNAUTHORIZED,
-        Err(failure) if errors::DENIED.is(failure) => StatusCode::FORBIDDEN,
-        Err(_) => StatusCode::SERVICE_UNAVAILABLE,
-    };
-    let body = result.unwrap_or_else(|failure| json!({ "error": failure.message }));
-    (status, [(CACHE_CONTROL, "no-store")], Json(body)).into_response()
 }
