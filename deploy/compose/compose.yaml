@@ -8,7 +8,7 @@
 name: quorate
 
 x-quorate: &quorate
-  image: quorate:0.2.2
+  image: quorate:0.2.3
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -3,7 +3,7 @@ name: quorate
 description: A replicated Iceberg catalog that needs no database
 type: application
 # Both are the version of the program.
-version: 0.2.2
-appVersion: "0.2.2"
+version: 0.2.3
+appVersion: "0.2.3"
 kubeVersion: ">=1.27.0-0"
 keywords: [iceberg, catalog, lakehouse]
