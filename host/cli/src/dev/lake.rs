@@ -64,7 +64,7 @@ pub async fn greet(client: &mut Client, rest: u16) -> anyhow::Result<()> {
     ))?;
     table::print(&format!(
         "  INSTALL iceberg; LOAD iceberg; ATTACH '{NAME}' (TYPE iceberg, ENDPOINT '{url}', \
-         AUTHORIZATION_TYPE 'none');"
+         AUTHORIZATION_TYPE 'none', REMOVE_FILES_ON_DELETE false);"
     ))?;
     Ok(())
 }

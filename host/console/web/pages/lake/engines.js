@@ -37,7 +37,7 @@ const ENGINES = {
     [
       "INSTALL iceberg; LOAD iceberg;",
       needsLogin && "CREATE SECRET quorate (TYPE iceberg, TOKEN 'TOKEN');",
-      `ATTACH '${catalog}' (TYPE iceberg, ENDPOINT '${uri}', ${needsLogin ? "SECRET quorate" : "AUTHORIZATION_TYPE 'none'"});`,
+      `ATTACH '${catalog}' (TYPE iceberg, ENDPOINT '${uri}', ${needsLogin ? "SECRET quorate" : "AUTHORIZATION_TYPE 'none'"}, REMOVE_FILES_ON_DELETE false);`,
       table.length > 0 && `SELECT * FROM ${standard(catalog, ...table)} LIMIT 10;`,
     ],
   ],
