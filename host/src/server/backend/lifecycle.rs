@@ -167,7 +167,7 @@ impl Services {
             return Err(Failure::of(errors::DISK_FULL, message));
         }
         let entries = limit.unwrap_or(ENTRIES_DEFAULT).min(ENTRIES_MAX);
-        let deadline = context.deadline.into_std();
+        let deadline = self.evaluator.system_deadline(context.deadline);
         let run = shadows.begin(ShadowOptions { module: digest, beside, entries, deadline });
         let done = match run {
             // If this future is dropped, `run` is dropped too, and the check ends.

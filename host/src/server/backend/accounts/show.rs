@@ -41,7 +41,7 @@ impl Services {
             (AccountList::Grants, of) => {
                 let of = of.unwrap_or(Found::User(viewer.caller.id));
                 let (state, cancel) = (view.clone(), context.cancel.clone());
-                let deadline = context.deadline.into_std();
+                let deadline = self.evaluator.system_deadline(context.deadline);
                 let read = move || grants::object_grants(&state, deadline, &cancel);
                 let objects = blocking(&self.cluster, read).await?;
                 viewer.grants(of, &objects)
