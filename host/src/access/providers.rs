@@ -13,14 +13,14 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::AccountSource;
@@ -36,15 +36,19 @@ pub(super) const PAUSE: Duration = Duration::from_secs(5);
 const PERIOD: Duration = Duration::from_secs(300);
 /// The same after a failure, and the time after which a frontend notices a new integration.
 const RETRY: Duration = Duration::from_secs(15);
-/// Maximum number of browsers for which a frontend asks providers at once. More are refused.
-const EXCHANGES_MAX: usize = 16;
+/// Maximum number of tokens for which a frontend asks providers within [`PAUSE`]. Browsers need no
+/// login for that. More are refused.
+const EXCHANGES_MAX: usize = 100;
+/// The same for one address, so that it cannot keep the others out.
+const OWN_EXCHANGES_MAX: usize = 25;
 
 /// The contact of one frontend with all providers.
 pub struct Providers {
     source: Arc<dyn AccountSource>,
     /// The contacts, by the number of their integration.
     contacts: Mutex<BTreeMap<u64, Arc<Contact>>>,
-    exchanges: Semaphore,
+    /// The recent requests for tokens, each with the address of its browser. The oldest is first.
+    exchanges: Mutex<VecDeque<(Instant, IpAddr)>>,
 }
 
 #[derive(Default)]
@@ -64,8 +68,7 @@ struct Reading {
 
 impl Providers {
     pub(super) fn new(source: Arc<dyn AccountSource>) -> Arc<Self> {
-        let exchanges = Semaphore::new(EXCHANGES_MAX);
-        Arc::new(Self { source, contacts: Mutex::default(), exchanges })
+        Arc::new(Self { source, contacts: Mutex::default(), exchanges: Mutex::default() })
     }
 
     /// Checks the properties of an integration. Calls nobody.

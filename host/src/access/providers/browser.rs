@@ -3,14 +3,17 @@
 //! A frontend keeps nothing between the steps. The page keeps state and verifier, and in the end
 //! the provider's ID token, which every frontend accepts.
 
+use std::net::IpAddr;
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_wire::{Failure, errors, percent_encode};
 use sha2::{Digest, Sha256};
+use tokio::time::Instant;
 
 use super::jwt::shown;
 use super::settings::Settings;
-use super::{PAUSE, Providers, calls};
+use super::{EXCHANGES_MAX, OWN_EXCHANGES_MAX, PAUSE, Providers, calls};
 use crate::types::Integration;
 
 /// The scope that is asked for, unless the integration has another one.
@@ -79,17 +82,16 @@ impl Providers {
     /// Asks a provider for an ID token. Returns it unchecked, with a refresh token if there is one.
     ///
     /// # Errors
-    /// 1045 if the provider refuses, 1105 if it does not answer, or if too many logins wait for it.
+    /// 1045 if the provider refuses, 1105 if it does not answer, or after too many recent requests.
     pub async fn exchange(
         &self,
         name: &str,
         grant: Grant<'_>,
+        address: IpAddr,
     ) -> Result<(String, Option<String>), Failure> {
         let integration = self.for_browsers(name).await?;
         let settings = Settings(&integration.properties);
-        let _permit = self.exchanges.try_acquire().map_err(|_| {
-            Failure::of(errors::OTHER, "too many logins wait for a provider; try again")
-        })?;
+        self.count_exchange(address)?;
         let client = encoded(settings.get("client_id").unwrap_or_default());
         let mut form = match grant {
             Grant::Code { code, verifier, origin } => format!(
@@ -121,6 +123,19 @@ impl Providers {
         };
         let message = format!("Access denied by the provider '{name}': {reason}");
         Err(Failure::of(errors::ACCESS_DENIED, message))
+    }
+
+    /// Counts a request for a token, unless there were too many. It also counts if it ends early.
+    fn count_exchange(&self, address: IpAddr) -> Result<(), Failure> {
+        let mut recent = self.exchanges.lock();
+        recent.retain(|(began, _)| began.elapsed() < PAUSE);
+        let own = recent.iter().filter(|(_, other)| *other == address).count();
+        if recent.len() >= EXCHANGES_MAX || own >= OWN_EXCHANGES_MAX {
+            let message = "there were too many logins at providers; try again in some seconds";
+            return Err(Failure::of(errors::OTHER, message));
+        }
+        recent.push_back((Instant::now(), address));
+        Ok(())
     }
 
     /// Returns an integration with which people can log in. Asks its provider if nobody has yet.

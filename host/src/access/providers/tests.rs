@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::json;
 
-use super::{JWT_BYTES_MAX, PAUSE, PERIOD, Providers};
+use super::{Grant, JWT_BYTES_MAX, OWN_EXCHANGES_MAX, PAUSE, PERIOD, Providers};
 use crate::state_machine::{DB_ADMIN, PUBLIC};
 use site::{ADDRESS, GROUP, ID, Key, NOW, Site, properties};
 
@@ -119,6 +119,25 @@ async fn keys_rotate_and_unknown_ones_do_not_flood_the_provider() {
     pass(PERIOD).await;
     site.logins.providers().renew(ID, PERIOD).await;
     assert!(site.log_in(json!({})).await.unwrap_err().message.contains("is unknown"));
+}
+
+#[tokio::test]
+async fn strangers_do_not_flood_the_provider_with_requests_for_tokens() {
+    let site = Site::start(&[("type", "oauth2"), ("client_id", "console")]).await;
+    // The provider has no such page, so it refuses each request.
+    let url = format!("{}/token", site.issuer);
+    *site.provider.document.lock() =
+        json!({ "authorization_endpoint": url, "token_endpoint": url });
+    site.log_in(json!({})).await.unwrap();
+    let providers = site.logins.providers();
+    let ask = |address| providers.exchange("company", Grant::Refresh("guess"), address);
+    let addresses = [ADDRESS; 2 * OWN_EXCHANGES_MAX].into_iter().chain([[10, 0, 0, 1].into()]);
+    let answers = join_all(addresses.map(ask)).await;
+    let codes: Vec<_> = answers.into_iter().map(|answer| answer.unwrap_err().code).collect();
+    let (asked, spared) = ([1045; OWN_EXCHANGES_MAX], [1105; OWN_EXCHANGES_MAX]);
+    assert_eq!(codes, [&asked[..], &spared[..], &[1045][..]].concat());
+    pass(PAUSE).await;
+    assert_eq!(ask(ADDRESS).await.unwrap_err().code, 1045);
 }
 
 #[tokio::test]

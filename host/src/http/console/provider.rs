@@ -98,7 +98,8 @@ async fn take(
         (Step::Renew, ..) => return Err(lacks("a refresh_token")),
     };
     let refused = |failure: &Failure| sessions.audit().login(peer.address, "", Err(failure));
-    let (token, refresh) = logins.providers().exchange(name, grant).await.inspect_err(refused)?;
+    let exchanged = logins.providers().exchange(name, grant, peer.address).await;
+    let (token, refresh) = exchanged.inspect_err(refused)?;
     let login = logins.with_token(&token, peer.address).await.inspect_err(refused)?;
     sessions.audit().login(peer.address, &login.caller.name, Ok(&login));
     Ok(json!({
