@@ -105,7 +105,8 @@ impl<'a> Jwt<'a> {
         {
             return Err(format!("the user '{name}' is in none of the permitted_groups").into());
         }
-        let subject = self.claims["sub"].as_str().unwrap_or(principal).to_owned();
+        let subject = self.claims["sub"].as_str().filter(|subject| !subject.is_empty());
+        let subject = subject.unwrap_or(principal).to_owned();
         Ok((ExternalUser { integration: id, subject, name, groups }, expires_us))
     }
 
@@ -169,7 +170,8 @@ impl<'a> Jwt<'a> {
     fn principal(&self, settings: Settings<'_>) -> Result<&str, String> {
         let field = settings.get("principal_field").unwrap_or("sub");
         let verified = &self.claims["email_verified"];
-        if field == "email" && (verified == false || verified == "false") {
+        let is_doubted = !(verified.is_null() || verified == true || verified == "true");
+        if matches!(field, "email" | "/email") && is_doubted {
             return Err("the provider has not verified the user's email".to_owned());
         }
         let principal = self.claim(field).as_str().filter(|name| !name.is_empty());

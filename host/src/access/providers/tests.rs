@@ -89,6 +89,18 @@ async fn claims_can_be_nested_and_groups_can_have_a_prefix() {
 }
 
 #[tokio::test]
+async fn an_email_names_its_user_unless_the_provider_doubts_it() {
+    let site = Site::start(&[("principal_field", "/email")]).await;
+    for verified in [json!(false), json!("False"), json!(0)] {
+        let claims = json!({ "email": "ada@example.com", "email_verified": verified });
+        assert!(site.log_in(claims).await.unwrap_err().message.contains("has not verified"));
+    }
+    let ada = site.log_in(json!({ "email": "ada@example.com", "sub": "" })).await.unwrap();
+    let bob = site.log_in(json!({ "email": "bob@example.com", "sub": "" })).await.unwrap();
+    assert_ne!(ada.caller.id, bob.caller.id);
+}
+
+#[tokio::test]
 async fn nobody_gets_into_the_group_or_under_the_name_of_another_user() {
     let site = Site::start(&[]).await;
     let token = site.token(json!({ "groups": ["company:bob", "a:b"] }));
