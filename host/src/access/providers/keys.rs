@@ -27,6 +27,13 @@ pub(super) fn of_set(json: &[u8]) -> Result<Vec<PublicKey>> {
     Ok(keys)
 }
 
+/// Returns whether a key of a set has a private part or a shared secret.
+pub(super) fn has_secret(json: &str) -> bool {
+    let set: Value = serde_json::from_str(json).unwrap_or_default();
+    let is_secret = |key: &Value| !key["d"].is_null() || !key["k"].is_null();
+    set["keys"].as_array().is_some_and(|keys| keys.iter().any(is_secret))
+}
+
 fn reduced(key: &Value) -> PublicKey {
     let member = |name: &&str| Some(((*name).to_owned(), key.get(name)?.clone()));
     let jwk = Value::Object(MEMBERS.iter().filter_map(member).collect::<Map<_, _>>());

@@ -146,6 +146,10 @@ impl<'a> Settings<'a> {
         }
         match (self.get("jwks"), self.get("jwks_url")) {
             (Some(_), Some(_)) => bail!("set jwks or jwks_url, not both"),
+            (Some(set), None) if keys::has_secret(set) => bail!(
+                "jwks has a private key, and its value is shown and logged: replace that key at the \
+                 provider, and give only public keys"
+            ),
             (Some(set), None) => keys::of_set(set.as_bytes()).map(drop).context("jwks"),
             (None, _) => Ok(()),
         }

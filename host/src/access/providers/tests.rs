@@ -201,6 +201,7 @@ fn a_mistake_in_the_properties_is_named() {
         (("jwks_url", "keys.json"), "jwks_url: this must be a URL"),
         (("jwks_url", "https://a:b@id.example"), "without user and password"),
         (("jwks", "{}"), "jwks: the set of keys has no list"),
+        (("jwks", r#"{"keys": [{"kty": "EC", "d": "AA"}]}"#), "has a private key"),
         (("ca_certificate", "/etc/ca.crt"), "the text of a file"),
     ] {
         let refusal = check(&[change]).unwrap_err();
