@@ -460,6 +460,11 @@ step("a person logs in through the identity provider, with the roles of her grou
   ada.assertQuiet(/status of 404/);
   await ada.page.goto(`${cluster.urls[0]}?code=stolen&state=other`);
   await ada.sees("company:ada");
+  await ada.press("Log out");
+  const flow = JSON.stringify({ provider: "company", state: "own", issuer });
+  await ada.page.evaluate((text) => sessionStorage.setItem("quorate.flow", text), flow);
+  await ada.page.goto(`${cluster.urls[0]}?code=misled&state=own&iss=other`);
+  await ada.sees("The answer is from another provider");
   await ada.page.context().close();
 });
 

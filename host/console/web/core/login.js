@@ -73,9 +73,9 @@ export async function providers() {
  */
 export async function begin(provider) {
   const options = { body: { provider }, authorization: "", repeatable: true };
-  const { url, state, verifier } = await call("providers/begin", options);
+  const { url, ...flow } = await call("providers/begin", options);
   if (!/^https?:\/\//i.test(url)) throw new Error("The provider has no address of the web.");
-  remember("sessionStorage", "flow", { provider, state, verifier, view: location.hash });
+  remember("sessionStorage", "flow", { ...flow, provider, view: location.hash });
   location.assign(url);
 }
 
@@ -90,6 +90,11 @@ async function finish(query) {
   dispatchEvent(new HashChangeEvent("hashchange"));
   if (!flow || flow.state !== query.get("state")) {
     throw new Error("This login did not begin in this tab. Please log in again.");
+  }
+  if (query.has("iss") && query.get("iss") !== flow.issuer) {
+    throw new Error(
+      "The answer is from another provider than the chosen one. Please log in again.",
+    );
   }
   if (query.has("error")) {
     throw new Error(`The provider says: ${query.get("error_description") ?? query.get("error")}`);

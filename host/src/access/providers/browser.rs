@@ -27,6 +27,9 @@ pub struct Begun {
     pub state: String,
     /// The secret without which the code is useless.
     pub verifier: String,
+    /// The provider's name for itself. The page must refuse a code that comes with another one, or
+    /// a provider could send the browser on to another one and get its code (RFC 9207).
+    pub issuer: String,
 }
 
 /// A proof for which a provider gives a token.
@@ -76,7 +79,7 @@ impl Providers {
             ("code_challenge", &URL_SAFE_NO_PAD.encode(Sha256::digest(&verifier))),
             ("code_challenge_method", "S256"),
         ]);
-        Ok(Begun { url: url.into(), state, verifier })
+        Ok(Begun { url: url.into(), state, verifier, issuer: settings.issuer().to_owned() })
     }
 
     /// Asks a provider for an ID token. Returns it unchecked, with a refresh token if there is one.

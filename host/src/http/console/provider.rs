@@ -3,7 +3,7 @@
 //! | route | body | answer |
 //! |---|---|---|
 //! | `GET /api/v1/providers` | | `providers`, each with `name` and `label` |
-//! | `POST ../begin` | `provider` | `url`, `state`, `verifier` |
+//! | `POST ../begin` | `provider` | `url`, `state`, `verifier`, `issuer` |
 //! | `POST ../finish` | `provider`, `code`, `verifier` | `token`, `expires_in`, `user`, .. |
 //! | `POST ../renew` | `provider`, `refresh_token` | the same, and a new `refresh_token` |
 
@@ -89,8 +89,11 @@ async fn take(
     let logins = sessions.logins();
     let grant = match (step, &asked.code, &asked.verifier, &asked.refresh_token) {
         (Step::Begin, ..) => {
-            let Begun { url, state, verifier } = logins.providers().begin(name, origin).await?;
-            return Ok(json!({ "url": url, "state": state, "verifier": verifier }));
+            let begun = logins.providers().begin(name, origin).await?;
+            let Begun { url, state, verifier, issuer } = begun;
+            let flow =
+                json!({ "url": url, "state": state, "verifier": verifier, "issuer": issuer });
+            return Ok(flow);
         }
         (Step::Finish, Some(code), Some(verifier), _) => Grant::Code { code, verifier, origin },
         (Step::Finish, ..) => return Err(lacks("code and verifier")),
