@@ -55,6 +55,7 @@ test("only statements that change nothing but their session are repeated", () =>
     "SET PASSWORD = 'a'",
     "SET DEFAULT ROLE a TO b",
     "SET a = 1, @@global.b = 2",
+    "SET /*! GLOBAL */ a = 1",
     "SETTLE",
     "SELECT 1",
   ]) {
@@ -63,7 +64,16 @@ test("only statements that change nothing but their session are repeated", () =>
 });
 
 test("statements that take something away are recognised", () => {
-  for (const one of ["/* a */ drop table a", "ALTER TABLE a DROP COLUMN b", "ERASE TABLE a"])
+  for (const one of [
+    "/* a */ drop table a",
+    "ALTER TABLE a DROP COLUMN b",
+    "ERASE TABLE a",
+    "--it's old\nDROP TABLE a",
+    "/*!40101 DROP TABLE a */",
+    "/*!99999 SHOW */ DROP TABLE a",
+    "RESUME RESTORE 1",
+    "CREATE OR REPLACE VIEW a AS SELECT 1",
+  ])
     assert(sql.destroys(one), one);
   for (const one of [
     "SELECT 'DROP'",
@@ -71,6 +81,17 @@ test("statements that take something away are recognised", () => {
     "ALTER TABLE `DROP` RENAME b",
   ])
     assert(!sql.destroys(one), one);
+});
+
+test("a comment ends where the server ends it", () => {
+  assert.deepEqual(sql.statements("--SELECT 1; DROP TABLE a\nSELECT 2"), ["SELECT 2"]);
+});
+
+test("the history keeps no value that the server hides in its logs", () => {
+  for (const key of ["azure.blob.shared_key", "oauth2.token", "adls.connection-string.a"])
+    assert(sql.hasSecret(`ALTER CATALOG a SET ${sql.properties({ [key]: "x" })}`), key);
+  for (const one of ["SHOW TOKENS", "CREATE TABLE a (b INT) PRIMARY KEY (b)"])
+    assert(!sql.hasSecret(one), one);
 });
 
 test("no field of a CSV file starts a formula", () => {

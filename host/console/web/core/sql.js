@@ -50,7 +50,7 @@ export function properties(values) {
 
 const TOKEN = new RegExp(
   [
-    /(?<comment>--(?=\s|$)[^\n]*|#[^\n]*|\/\*.*?(?:\*\/|$))/,
+    /(?<comment>(?:--|#)[^\n]*|\/\*.*?(?:\*\/|$))/,
     /(?<string>'(?:[^'\\]+|\\.|'')*'?|"(?:[^"\\]+|\\.|"")*"?)/,
     /(?<name>`(?:[^`]+|``)*`?)/,
     /(?<number>\d+(?:\.\d+)?\b)/,
@@ -148,13 +148,28 @@ export function granted(grant) {
   return { what, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
 }
 
+/** The version of MySQL that the server reports. It runs the comments `/*!` up to this one. */
+const MYSQL_VERSION = 80033;
+
+/**
+ * Returns the words of a statement that the server runs, in upper case.
+ * @param {string} statement
+ */
+function wordsOf(statement) {
+  const run = tokens(statement).flatMap((token) => {
+    const [mark, version = 0] = /^\/\*!(\d{5,6})?/.exec(token.text) ?? [];
+    return mark && Number(version) <= MYSQL_VERSION ? tokens(token.text.slice(mark.length)) : token;
+  });
+  const words = run.filter((token) => token.kind === "word");
+  return words.map((token) => token.text.toUpperCase()).join(" ");
+}
+
 /**
  * Returns whether a statement does nothing but change its session.
  * @param {string} statement
  */
 export function isSetting(statement) {
-  const words = tokens(statement).filter((token) => token.kind === "word");
-  const line = words.map((token) => token.text.toUpperCase()).join(" ");
+  const line = wordsOf(statement);
   return /^(USE|EXECUTE AS|SET(?! PASSWORD\b| DEFAULT ROLE\b|.*\b(GLOBAL|PERSIST)\b))\b/.test(line);
 }
 
@@ -163,10 +178,10 @@ export function isSetting(statement) {
  * @param {string} statement
  */
 export function destroys(statement) {
-  const words = tokens(statement).filter((token) => token.kind === "word");
-  const line = words.map((token) => token.text.toUpperCase()).join(" ");
+  const line = wordsOf(statement);
   const verbs = "DROP|TRUNCATE|DELETE|ERASE|PURGE|RETIRE|RESTORE|REVOKE|DEACTIVATE|KILL";
-  return new RegExp(`^(${verbs}|ALTER\\b.*\\b(DROP|EXECUTE|TAKE OVER))\\b`).test(line);
+  const phrases = "RESUME RESTORE|CREATE OR REPLACE";
+  return new RegExp(`^(${verbs}|${phrases}|ALTER\\b.*\\b(DROP|EXECUTE|TAKE OVER))\\b`).test(line);
 }
 
 /**
@@ -174,5 +189,7 @@ export function destroys(statement) {
  * @param {string} statement
  */
 export function hasSecret(statement) {
-  return /identified|password|secret|credential|access[_-]?key|qr[tl]_/i.test(statement);
+  const words = /identified|password|secret|credential|access[_-]?key|qr[tl]_|\beyJ/i;
+  const property = /(key|token|pwd|connection.string|authorization)[\w.-]*["']\s*=/i;
+  return words.test(statement) || property.test(statement);
 }
