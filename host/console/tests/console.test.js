@@ -401,11 +401,20 @@ step(
     await grace.sees("Error 5203");
     grace.assertQuiet();
 
+    await grace.go("access", "you");
+    await grace.press("Change password");
+    const changed = {
+      "Your present password": "grüß dich",
+      "New password": "new",
+      "The same again": "new",
+    };
+    await grace.answer(changed, "Set password", "The password was set");
+    await grace.go("access", "tokens");
+    await grace.press("New token");
+    await grace.answer({ "Your present password": "new" }, "Create token", "It is not shown again");
+    const token = (await grace.dialog.locator("pre").textContent()) ?? "";
+    await grace.press("Close");
     await tab.go("access", "tokens");
-    await tab.press("New token");
-    await tab.answer({ User: "grace" }, "Create token", "It is not shown again");
-    const token = (await tab.dialog.locator("pre").textContent()) ?? "";
-    await tab.press("Close");
     await grace.press("Log out");
     await grace.logIn("", token);
     await grace.page.getByRole("link", { name: "grace" }).waitFor();

@@ -38,12 +38,20 @@ export async function start() {
 }
 
 /**
+ * Returns the header `Authorization` for a password.
+ * @param {string} user
+ * @param {string} password
+ */
+export function basic(user, password) {
+  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`;
+}
+
+/**
  * @param {string} user
  * @param {string} password or a token
  */
 export async function logIn(user, password) {
-  const pair = String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`));
-  const authorization = user ? `Basic ${btoa(pair)}` : `Bearer ${password}`;
+  const authorization = user ? basic(user, password) : `Bearer ${password}`;
   const { token } = await call("console/login", { body: {}, authorization, repeatable: true });
   await learnIfOpen();
   ending.set("");

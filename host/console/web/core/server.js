@@ -164,7 +164,7 @@ export async function call(path, options) {
 /**
  * Runs a statement. It is not sent twice unless it is `repeatable`.
  * @param {string} statement
- * @param {{settings?: string[], repeatable?: boolean, signal?: AbortSignal}} [options]
+ * @param {{settings?: string[]} & Omit<Call, "body">} [options]
  * @returns {Promise<Result>}
  */
 export async function run(statement, { settings = [], ...options } = {}) {

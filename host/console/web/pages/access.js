@@ -133,7 +133,8 @@ function Groups() {
   ];
 }
 
-function Tokens() {
+/** @param {{user: string}} props */
+function Tokens({ user }) {
   const revoke = (/** @type {Row} */ { Id }) =>
     remove(
       `Revoke the token ${Id}?`,
@@ -155,7 +156,8 @@ function Tokens() {
     ),
   );
   const note = "Programs and engines log in with a token instead of a password.";
-  return card({ title: "Tokens", note, actions: button("New token", createToken, "small") }, list);
+  const actions = button("New token", () => createToken(user), "small");
+  return card({ title: "Tokens", note, actions }, list);
 }
 
 /** @param {{grantee?: string}} props `grantee` is quoted. Without it, the grants are the user's own */

@@ -49,6 +49,7 @@ const TOAST_MS = 5000;
  * @property {Field[]} [fields]
  * @property {(values: Values) => string} [statement]
  * @property {string[]} [settings] statements that run first, in the same session
+ * @property {(values: Values) => string | undefined} [authorization] replaces the session's token
  * @property {(statement: string, signal: AbortSignal, values: Values) => Promise<Plan>} [plan]
  * @property {(values: Values, form: FormData) => Promise<View>} [act] replaces sending the statement
  * @property {(result: Result) => View} [result] keeps the dialog open with this content
@@ -151,7 +152,7 @@ function Question({ action }) {
     const [form, mine] = [new FormData(/** @type {HTMLFormElement} */ (event.target)), asked.value];
     setState({ runs: true });
     try {
-      const end = await (action.act?.(values, form) ?? send(action, statement));
+      const end = await (action.act?.(values, form) ?? send(action, statement, values));
       if (end) setState({ end });
       else if (asked.value === mine) close();
       if (action.done && (!end || asked.value !== mine)) toast.set(action.done);
@@ -200,9 +201,11 @@ const focus = (element) => element?.focus();
  * Sends the statement of an action. Returns what the user has to read, if there is something.
  * @param {Action} action
  * @param {string} statement
+ * @param {Values} values
  */
-async function send(action, statement) {
-  const result = await run(statement, { settings: action.settings });
+async function send(action, statement, values) {
+  const authorization = action.authorization?.(values);
+  const result = await run(statement, { settings: action.settings, authorization });
   if (action.result || result.warnings.length > 0)
     return [action.result?.(result), warnings(result)];
 }

@@ -1,7 +1,7 @@
 // The dialogs that change users, roles, grants and tokens.
 
-import { logIn } from "../../core/login.js";
-import { objects, rows, run } from "../../core/server.js";
+import { basic, logIn } from "../../core/login.js";
+import { objects, rows, run, session } from "../../core/server.js";
 import { name, strings, text, whole } from "../../core/sql.js";
 import { ask } from "../../parts/ask.js";
 import { notice } from "../../parts/basics.js";
@@ -89,6 +89,30 @@ export function remove(title, words, statement, { settings, after } = {}) {
   });
 }
 
+/**
+ * Returns the field for the user's password, and the header that it gives. The server lets no token
+ * change the password or make a token of its own account, and the session is a token.
+ * @param {string} user
+ * @param {(values: Values) => boolean} isOwn
+ */
+function proof(user, isOwn) {
+  const shown = (/** @type {Values} */ values) =>
+    Boolean(session.value?.token) && !user.includes(":") && isOwn(values);
+  const hint = "Empty only if you have none.";
+  /** @type {Field} */
+  const field = {
+    key: "own",
+    label: "Your present password",
+    type: "password",
+    optional: true,
+    hint,
+    shown,
+  };
+  const authorization = (/** @type {Values} */ values) =>
+    shown(values) ? basic(user, values.own) : undefined;
+  return { field, authorization };
+}
+
 export async function createUser() {
   ask({
     title: "New user",
@@ -112,18 +136,20 @@ export async function createUser() {
 export function changePassword(user, host, isOwn) {
   const statement = (/** @type {Values} */ { password }) =>
     `SET PASSWORD FOR ${account(user, host)} = PASSWORD(${text(password)})`;
+  const { field, authorization } = proof(user, () => isOwn);
   ask({
     title: `Set the password of ${user}`,
     text: "Clients need the new password from their next login on.",
     verb: "Set password",
     fields: [
+      field,
       { key: "password", label: "New password", type: "password" },
       { key: "again", label: "The same again", type: "password" },
     ],
     statement,
     act: async (values) => {
       if (values.password !== values.again) throw new Error("The two passwords differ.");
-      await run(statement(values));
+      await run(statement(values), { authorization: authorization(values) });
       if (isOwn) await logIn(user, values.password);
       return null;
     },
@@ -145,7 +171,9 @@ export function createRole() {
   });
 }
 
-export async function createToken() {
+/** @param {string} own the name of the one who is logged in */
+export async function createToken(own) {
+  const { field, authorization } = proof(own, ({ user }) => [own, ""].includes(user));
   ask({
     title: "New token",
     verb: "Create token",
@@ -159,7 +187,9 @@ export async function createToken() {
       },
       { key: "days", label: "Days until it expires", type: "number", value: "90", optional: true },
       { key: "comment", label: "Comment", optional: true },
+      field,
     ],
+    authorization,
     statement: ({ user, days, comment }) =>
       [
         "CREATE TOKEN",
