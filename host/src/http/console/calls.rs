@@ -13,9 +13,10 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_sql::SystemPrivilege;
-use quorate_wire::{Body as Content, ColumnType, Failure, HttpRequest, Reply, Value, errors};
+use quorate_wire::{
+    Body as Content, ColumnType, Failure, HttpRequest, Reply, Value, errors, percent_encode,
+};
 use serde::Deserialize;
 use serde_json::{Value as JsonValue, json};
 use tokio::time::{Instant, timeout};
@@ -221,7 +222,7 @@ pub(super) async fn table(
     Query(asked): Query<Table>,
 ) -> Response {
     let [catalog, namespace, table] = [&asked.catalog, &asked.namespace, &asked.table]
-        .map(|name| utf8_percent_encode(name, NON_ALPHANUMERIC).to_string());
+        .map(|name| percent_encode(name.as_bytes()));
     let request = HttpRequest {
         method: "GET".to_owned(),
         path: format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}"),
