@@ -400,18 +400,13 @@ step(
     await grace.press("Run", grace.dialog);
     await grace.sees("Error 5203");
     grace.assertQuiet();
-
     await grace.go("access", "you");
     await grace.press("Change password");
-    const changed = {
-      "Your present password": "grüß dich",
-      "New password": "new",
-      "The same again": "new",
-    };
-    await grace.answer(changed, "Set password", "The password was set");
+    const [own, twice] = ["Your present password", { "New password": "b", "The same again": "b" }];
+    await grace.answer({ [own]: "grüß dich", ...twice }, "Set password", "The password was set");
     await grace.go("access", "tokens");
     await grace.press("New token");
-    await grace.answer({ "Your present password": "new" }, "Create token", "It is not shown again");
+    await grace.answer({ [own]: "b" }, "Create token", "It is not shown again");
     const token = (await grace.dialog.locator("pre").textContent()) ?? "";
     await grace.press("Close");
     await tab.go("access", "tokens");
@@ -470,8 +465,7 @@ step("a person logs in through the identity provider, with the roles of her grou
   await ada.page.goto(`${cluster.urls[0]}?code=stolen&state=other`);
   await ada.sees("company:ada");
   await ada.press("Log out");
-  const flow = JSON.stringify({ provider: "company", state: "own", issuer });
-  await ada.page.evaluate((text) => sessionStorage.setItem("quorate.flow", text), flow);
+  await ada.page.evaluate(() => sessionStorage.setItem("quorate.flow", '{"state":"own"}'));
   await ada.page.goto(`${cluster.urls[0]}?code=misled&state=own&iss=other`);
   await ada.sees("The answer is from another provider");
   await ada.page.context().close();
