@@ -15,6 +15,8 @@
 //!    cannot see each other's data. Opening a connection takes some tens of microseconds.
 //! 5. The rows are collected under limits, and each column gets one type.
 //!
+//! StarRocks' own tables and views have columns but no rows: see [`definitions`].
+//!
 //! # Text
 //! Text columns compare without regard to ASCII case, like MySQL's default collation for ASCII.
 //! Results of functions, bytes, dates and JSON compare exactly. Bytes pass through SQLite as text
@@ -35,6 +37,7 @@
 
 mod allocator;
 mod calendar;
+mod definitions;
 mod engine;
 mod failure;
 mod function;
@@ -68,19 +71,18 @@ pub(crate) use zone::Zone;
 /// session.
 pub const HOST_DATABASE: &str = "quorate";
 /// The maximum length of a query in bytes. Longer queries are refused.
-pub const SQL_BYTES_MAX: usize = 256 * 1024;
-/// The maximum number of nested operators and keywords, such as in `a AND b AND c`. Queries with
-/// more are refused. This bounds the depth of the syntax tree.
+pub const SQL_BYTES_MAX: usize = quorate_sql::limits::TEXT_BYTES_MAX;
+/// The maximum number of nested operators and keywords, such as in `a + b + c`. Queries with more
+/// are refused. This bounds the depth of the syntax tree. Chains of OR, AND or UNION are exempt.
 pub const OPERATORS_MAX: usize = 1000;
-/// The maximum number of SELECTs in a query, including subqueries. Queries with more are refused.
+/// The maximum number of SELECTs in a query, including subqueries, but without the inner terms of
+/// long chains of UNION. Queries with more are refused.
 pub const SELECTS_MAX: usize = 64;
-/// The maximum number of columns of a result.
-const COLUMNS_MAX: usize = 1000;
+/// The maximum number of columns of a result, which is the most that SQLite allows.
+const COLUMNS_MAX: usize = 2000;
 /// The number of steps of SQLite's virtual machine between two checks of deadline, cancellation and
 /// memory.
 pub const PROGRESS_OPERATIONS: i32 = 200;
-/// The approximate memory of a syntax tree for each byte of its statement, in bytes.
-const TREE_BYTES: usize = 256;
 
 /// A consistent view of all relations that SELECT can read. Dropped when the query ends.
 pub trait Relations: Send + Sync {
@@ -203,12 +205,8 @@ pub fn select(
     cancel: &Cancel,
 ) -> Result<Rows, Failure> {
     let guard = Arc::new(guard::Guard::new(limits, cancel));
-    guard.check()?;
-    guard.charge(sql.len().min(SQL_BYTES_MAX) * TREE_BYTES)?;
-    parse::with_stack(sql, || {
-        let relations = scope.localised(relations);
-        let plan = plan(sql, scope, &relations)?;
-        guard.catch(|| engine::run(&plan, &relations, limits.rows_max, &guard))
+    with_plan(sql, scope, relations, &guard, |plan, relations| {
+        definitions::checked(plan, engine::run(plan, relations, limits.rows_max, &guard)?)
     })
 }
 
@@ -225,12 +223,26 @@ pub fn describe(
     cancel: &Cancel,
 ) -> Result<Vec<Column>, Failure> {
     let guard = Arc::new(guard::Guard::new(limits, cancel));
+    with_plan(sql, scope, relations, &guard, |plan, relations| {
+        engine::describe(plan, relations, &guard)
+    })
+}
+
+/// Plans a query and passes the plan to `work`, within the limits of `guard`.
+fn with_plan<T: Send>(
+    sql: &str,
+    scope: &Scope,
+    relations: Arc<dyn Relations>,
+    guard: &guard::Guard,
+    work: impl FnOnce(&rewrite::Plan, &Arc<dyn Relations>) -> Result<T, Failure> + Send,
+) -> Result<T, Failure> {
     guard.check()?;
-    guard.charge(sql.len().min(SQL_BYTES_MAX) * TREE_BYTES)?;
+    guard.charge(parse::memory(sql)?)?;
     parse::with_stack(sql, || {
         let relations = scope.localised(relations);
-        let plan = plan(sql, scope, &relations)?;
-        guard.catch(|| engine::describe(&plan, &relations, &guard))
+        plan(sql, scope, &relations)
+            .and_then(|plan| guard.catch(|| work(&plan, &relations)))
+            .map_err(|failure| definitions::explained(failure, sql, scope, &*relations))
     })
 }
 

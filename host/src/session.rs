@@ -45,6 +45,7 @@ mod line_queue;
 mod local;
 mod permission;
 mod prepared;
+mod relations;
 mod running;
 mod services;
 mod sessions;
@@ -79,6 +80,7 @@ pub use line_queue::LineQueue;
 pub use permission::{AllOf, permit, while_allowed};
 pub use prepared::Description;
 pub(crate) use prepared::unknown as unknown_statement;
+pub use relations::relations;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
     incoming, incoming_within,

@@ -80,4 +80,4 @@ pub use quote::{quote_ident, quote_string};
 pub use redact::{is_catalog_property, is_secret_property, redacted};
 pub use script::for_script;
 pub use split::{is_query, split};
-pub use token::{Token, TokenKind};
+pub use token::{RESERVED, Token, TokenKind};

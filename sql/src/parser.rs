@@ -288,9 +288,8 @@ impl<'a> Parser<'a> {
         let mut text = String::with_capacity(last.end() - first.start);
         let mut end = first.start;
         for token in tokens {
-            if token.start > end {
-                text.push(' ');
-            }
+            let gap = &self.text[end..token.start];
+            text.push_str(if gap.trim().is_empty() { gap } else { " " });
             text.push_str(token.text);
             end = token.end();
         }

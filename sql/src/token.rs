@@ -61,12 +61,11 @@ pub(crate) const SYMBOLS: &[&str] = &[
     ";", ".", "=", "<", ">", "@", "?", "*", "+", "-", "/", "%", ":", "!", "|", "&", "^", "~",
 ];
 
-/// The words that must be quoted to be an identifier, sorted for the binary search in
-/// [`is_reserved`].
+/// The words that must be quoted to be an identifier, sorted for a binary search.
 ///
 /// StarRocks reserves more words. Here are only those that would make the grammar ambiguous or hide
 /// a mistake.
-const RESERVED: &[&str] = &[
+pub const RESERVED: &[&str] = &[
     "ADD",
     "ALL",
     "ALTER",

@@ -26,6 +26,7 @@ mod disk_faults;
 mod disk_full;
 mod divergence;
 mod documents;
+mod dump;
 mod endurance;
 mod engines;
 mod failover;

@@ -106,6 +106,38 @@ impl Mariadb {
         }
     }
 
+    /// Returns the output of `mysqldump` with these arguments, without comments.
+    ///
+    /// # Panics
+    /// If it fails or complains.
+    #[track_caller]
+    pub fn dump(&self, arguments: &[&str]) -> String {
+        let mut command = Command::new("mysqldump");
+        command.args(["--no-defaults", "-h", &self.host, "-P", &self.port.to_string()]);
+        command.args(["-u", &self.user, "--skip-comments"]).args(arguments);
+        if !self.password.is_empty() {
+            command.arg(format!("--password={}", self.password));
+        }
+        let output = command.output().expect("mysqldump is installed: `make setup` does it");
+        let complaint = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && complaint.is_empty(), "{arguments:?}: {complaint}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// Runs a script as `mariadb < script` does, and returns its rows.
+    ///
+    /// # Panics
+    /// If a statement fails.
+    #[track_caller]
+    pub fn load(&self, script: &str) -> Output {
+        let file = tempfile::NamedTempFile::new().expect("a test may create files");
+        std::fs::write(file.path(), script).expect("a test may write files");
+        let output = self.command().stdin(file.reopen().expect("the file exists")).output();
+        let output = output.expect("the mariadb client is installed: `make setup` does it");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Output { text: String::from_utf8_lossy(&output.stdout).into_owned() }
+    }
+
     /// Runs statements that must succeed.
     ///
     /// # Panics

@@ -77,7 +77,7 @@ fn open(
     // Sorters and intermediate tables would otherwise fill the disk with temporary files.
     connection.pragma_update(None, "temp_store", "MEMORY")?;
     // Quoting and parentheses make the rewritten text longer than the client's.
-    connection.set_limit(Limit::SQLITE_LIMIT_SQL_LENGTH, SQL_BYTES_MAX as i32 * 4)?;
+    connection.set_limit(Limit::SQLITE_LIMIT_SQL_LENGTH, SQL_BYTES_MAX as i32 * 16)?;
     connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, function::VALUE_BYTES_MAX as i32)?;
     connection.set_limit(Limit::SQLITE_LIMIT_COLUMN, COLUMNS_MAX as i32)?;
     connection.set_limit(Limit::SQLITE_LIMIT_EXPR_DEPTH, EXPRESSION_DEPTH_MAX)?;

@@ -2,6 +2,8 @@
 
 use quorate_wire::{ErrorCode, Failure, RelationName, errors};
 
+use super::function::is_missing;
+
 pub(super) fn syntax(detail: &str) -> Failure {
     Failure::of(errors::SYNTAX, format!("syntax error: {detail}"))
 }
@@ -24,6 +26,9 @@ pub(super) fn no_database() -> Failure {
 }
 
 pub(super) fn unknown_function(name: &str) -> Failure {
+    if is_missing(name) {
+        return unsupported(&format!("the function {name}"));
+    }
     Failure::of(errors::UNKNOWN_FUNCTION, format!("FUNCTION {name} does not exist"))
 }
 

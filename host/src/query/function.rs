@@ -6,6 +6,7 @@
 //! (`logic`, `number`, `session`, `text` or `time`) and list it in that file's table.
 
 mod logic;
+mod missing;
 mod number;
 mod session;
 mod text;
@@ -23,6 +24,7 @@ use super::memory::Held;
 use super::regexp::Pattern;
 use super::table::{self, Cell};
 use super::{Scope, failure};
+pub(super) use missing::is_missing;
 pub(super) use number::unhex;
 
 /// The maximum length of a text or row in a query, in bytes. A longer one makes the query fail.

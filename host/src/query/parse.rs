@@ -1,5 +1,7 @@
 //! Parses a query, within limits.
 
+mod chains;
+
 use std::borrow::Cow;
 use std::str::CharIndices;
 use std::thread;
@@ -11,7 +13,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Tokenizer};
 
-use super::{OPERATORS_MAX, SELECTS_MAX, SQL_BYTES_MAX, failure};
+use super::{OPERATORS_MAX, SELECTS_MAX, failure};
 
 /// The maximum nesting depth of parentheses and subqueries.
 const NESTING_MAX: usize = 64;
@@ -23,6 +25,11 @@ const DOUBLED_MAX: usize = 8;
 const PLAIN_SQL_BYTES: usize = 512;
 /// The stack of the thread for a longer statement: 32 KiB for each allowed operator.
 const STACK_BYTES: usize = OPERATORS_MAX * 32 * 1024;
+/// The approximate memory of tokens and syntax tree, in bytes: for each token, for each byte
+/// between tokens, and for each byte of the statement.
+const TOKEN_BYTES: usize = 256;
+const BLANK_BYTES: usize = 128;
+const TEXT_COPIES: usize = 8;
 
 /// A parsed query, and the texts that label its result columns.
 pub(super) struct Parsed {
@@ -50,25 +57,34 @@ pub(super) fn with_stack<T: Send>(
     })
 }
 
+/// Returns the approximate memory that parsing `sql` needs, in bytes. Fails if the text is longer
+/// than any statement may be.
+pub(super) fn memory(sql: &str) -> Result<usize, Failure> {
+    if sql.len() <= PLAIN_SQL_BYTES {
+        return Ok(sql.len() * TOKEN_BYTES);
+    }
+    let tokens = quorate_sql::tokens(sql).map_err(|error| failure::syntax(&error.reason))?;
+    let blanks = sql.len() - tokens.iter().map(|token| token.text.len()).sum::<usize>();
+    Ok(tokens.len() * TOKEN_BYTES + blanks * BLANK_BYTES + sql.len() * TEXT_COPIES)
+}
+
 /// Parses one query: `SELECT`, `WITH` or `VALUES`, with or without parentheses.
 ///
 /// With `pipes_concatenate`, `||` concatenates strings. Otherwise it means OR and has the
 /// precedence of OR.
 pub(super) fn query(sql: &str, pipes_concatenate: bool) -> Result<Parsed, Failure> {
-    if sql.len() > SQL_BYTES_MAX {
-        return Err(failure::syntax(&format!("the query is longer than {SQL_BYTES_MAX} bytes")));
-    }
     let plain = without_comments(sql)?;
     let (dialect, sql) = (MySqlDialect {}, plain.as_ref());
     let mut tokens = Tokenizer::new(&dialect, sql)
         .tokenize_with_location()
         .map_err(|error| failure::syntax(&error.to_string()))?;
-    bound(&tokens)?;
     let texts = select_list(sql, &tokens);
     if !pipes_concatenate {
         let pipes = tokens.iter_mut().filter(|token| token.token == Token::StringConcat);
         pipes.for_each(|token| token.token = Token::make_keyword("OR"));
     }
+    let (tokens, grouped_selects) = chains::grouped(tokens);
+    bound(&tokens, grouped_selects)?;
     let mut parser =
         Parser::new(&dialect).with_recursion_limit(NESTING_MAX).with_tokens_with_locations(tokens);
     let statement = parser.parse_statement().map_err(|error| refusal(&error))?;
@@ -119,8 +135,9 @@ fn refusal(error: &ParserError) -> Failure {
 }
 
 /// Refuses queries whose tree would be too deep or that would need too many intermediate tables.
-/// Operators of one chain nest in each other; operators on two sides of a comma do not.
-fn bound(tokens: &[TokenWithSpan]) -> Result<(), Failure> {
+/// Operators of one chain nest in each other; operators on two sides of a comma do not. The
+/// `grouped_selects` of long chains of UNION do not nest either.
+fn bound(tokens: &[TokenWithSpan], grouped_selects: usize) -> Result<(), Failure> {
     let mut selects = 0;
     // The number of operators since the last comma for each open parenthesis, and their sum.
     let (mut chains, mut depth) = (vec![0], 0);
@@ -146,14 +163,15 @@ fn bound(tokens: &[TokenWithSpan]) -> Result<(), Failure> {
         }
         if depth > OPERATORS_MAX {
             return Err(failure::syntax(&format!(
-                "the query has an expression with more than {OPERATORS_MAX} operators; write IN \
-                 (..) instead of many OR, or split the query"
+                "the query has an expression with more than {OPERATORS_MAX} operators; put \
+                 parts of it in parentheses, or split the query"
             )));
         }
     }
-    if selects > SELECTS_MAX {
+    if selects > SELECTS_MAX + grouped_selects {
         return Err(failure::syntax(&format!(
-            "the query contains more than {SELECTS_MAX} SELECTs; split it"
+            "the query contains more than {SELECTS_MAX} SELECTs outside of long chains of UNION; \
+             split it"
         )));
     }
     bound_doubled(tokens)

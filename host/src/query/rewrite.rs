@@ -33,6 +33,9 @@ pub(super) use name::{mangle, variable};
 /// The maximum length of the alias that the rewriter gives to an expression without one, in
 /// characters. This is MySQL's own limit.
 const LABEL_MAX: usize = 256;
+/// The number of parameters from which on texts are written into the statement, as hexadecimal
+/// digits. SQLite allows only 32,766 parameters.
+const PARAMETERS_MAX: usize = 1000;
 
 /// A query that is ready to run on SQLite.
 pub(super) struct Plan {
@@ -142,6 +145,11 @@ fn quoted(name: &str) -> Ident {
 impl Rewriter<'_> {
     /// Adds a bound parameter and returns its placeholder.
     fn parameter(&mut self, value: Value) -> Literal {
+        if let (Value::Text(text), PARAMETERS_MAX..) = (&value, self.plan.parameters.len()) {
+            let digits: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+            // The sign removes the affinity of the cast: a parameter has none either.
+            return Literal::Placeholder(format!("(+CAST(x'{digits}' AS TEXT))"));
+        }
         self.plan.parameters.push(value);
         Literal::Placeholder(format!("?{}", self.plan.parameters.len()))
     }

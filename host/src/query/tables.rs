@@ -8,7 +8,7 @@ use sqlparser::ast::{ObjectName, Query, visit_relations};
 use super::{HOST_DATABASE, Relations, Scope, failure};
 
 /// The maximum number of relations in one statement.
-const TABLES_MAX: usize = 256;
+pub(super) const TABLES_MAX: usize = 256;
 
 /// The relations that a statement names.
 pub(super) struct Tables {
@@ -49,14 +49,7 @@ impl Tables {
         if visited.is_break() {
             return Err(failure::tables(TABLES_MAX));
         }
-        let look_up = |name: RelationName| {
-            let relation = match relations.find(&name) {
-                Ok(Some(relation)) => Ok(relation),
-                Ok(None) => Err(unknown(&name)),
-                Err(failure) => Err(failure),
-            };
-            Found { name, relation }
-        };
+        let look_up = |name: RelationName| Found { relation: find(relations, &name), name };
         Ok(Self { found: names.into_iter().map(look_up).collect() })
     }
 
@@ -80,6 +73,11 @@ impl Tables {
     }
 }
 
+/// Returns the relation with this name, which must exist. Blocks.
+pub(super) fn find(relations: &dyn Relations, name: &RelationName) -> Result<Relation, Failure> {
+    relations.find(name)?.ok_or_else(|| unknown(name))
+}
+
 fn unknown(name: &RelationName) -> Failure {
     match &name.catalog {
         Some(catalog) => failure::unknown_catalog(catalog),
@@ -94,8 +92,13 @@ fn full_name(name: &ObjectName, scope: &Scope) -> Result<RelationName, Failure> 
         let ident = part.as_ident().ok_or_else(|| failure::unsupported("a table function"))?;
         parts.push(ident.value.as_str());
     }
+    completed(&parts, scope)
+}
+
+/// Returns the name that consists of `parts`, with the session's catalog and database filled in.
+pub(super) fn completed(parts: &[&str], scope: &Scope) -> Result<RelationName, Failure> {
     let Place { catalog: current, database } = scope.place();
-    let (catalog, schema, table) = match parts.as_slice() {
+    let (catalog, schema, table) = match parts {
         [table] => (current, database.ok_or_else(failure::no_database)?, *table),
         [schema, table] if schema.eq_ignore_ascii_case(HOST_DATABASE) => (None, *schema, *table),
         [schema, table] => (current, *schema, *table),

@@ -4,7 +4,9 @@
 
 mod bounds;
 mod clients;
+mod definitions;
 mod dialect;
+mod long;
 mod pushdown;
 
 use std::time::Duration;
@@ -40,6 +42,11 @@ impl Relations for Fake {
         if name.name == "refused" {
             return Err(Failure::new(1235, "42000", "this table has no rows here"));
         }
+        if name.name == "defined" {
+            let catalog = Some(quorate_wire::DEFAULT_CATALOG.to_owned());
+            let columns = vec![typed("id", ColumnType::Int), column("note")];
+            return Ok(Some(Relation { name: RelationName { catalog, ..name.clone() }, columns }));
+        }
         Ok(self.relations.iter().find(|relation| relation.name.matches(name)).cloned())
     }
 
@@ -53,6 +60,9 @@ impl Relations for Fake {
         let key = relation.name.to_string();
         if key == "test.broken" {
             return Err(Failure::new(1105, "HY000", "the relation is broken"));
+        }
+        if relation.name.name == "defined" {
+            return Ok(Page::default());
         }
         assert_ne!(key, "test.panicking", "a defect");
         if cursor.is_none() {

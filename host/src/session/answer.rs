@@ -39,6 +39,14 @@ impl Session {
                 Ok(Reply::done())
             }
             SessionStatement::Rollback(completion) => Ok(self.roll_back(completion)),
+            // `mysqldump --single-transaction` sets savepoints. They have no effect.
+            SessionStatement::Savepoint => Ok(Reply::done()),
+            SessionStatement::RollbackToSavepoint => {
+                let Transaction { open, written } = self.transaction;
+                let reply = self.roll_back(Completion::default());
+                self.transaction = Transaction { open, written };
+                Ok(reply)
+            }
             SessionStatement::ShowVariables { scope, filter } => {
                 let globals = self.sessions.globals();
                 show::variables(scope, &self.values, &globals, filter.as_ref())

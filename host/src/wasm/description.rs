@@ -96,19 +96,27 @@ fn check_relations(relations: &[Relation]) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks the description of one relation. The error is the reason why it cannot be used.
-pub(super) fn check_relation(relation: &Relation) -> Result<(), String> {
+/// Checks a relation of the description. The error is the reason why it cannot be used.
+fn check_relation(relation: &Relation) -> Result<(), String> {
     let Relation { name: RelationName { catalog, schema, name }, columns } = relation;
     for part in catalog.iter().chain([schema, name]) {
         check_identifier(part)?;
     }
-    let name = &relation.name;
-    if !(1..=COLUMNS_MAX).contains(&columns.len()) {
-        return Err(format!("relation '{name}' has {} columns", columns.len()));
+    if columns.len() > COLUMNS_MAX {
+        return Err(format!("relation '{}' has {} columns", relation.name, columns.len()));
+    }
+    columns.iter().try_for_each(|column| check_identifier(&column.name))?;
+    check_found(relation)
+}
+
+/// Checks a relation that a module has looked up for a client. Its names are those that users have
+/// chosen, so they can be any text.
+pub(super) fn check_found(Relation { name, columns }: &Relation) -> Result<(), String> {
+    if columns.is_empty() {
+        return Err(format!("relation '{name}' has 0 columns"));
     }
     let mut names = BTreeSet::new();
     for column in columns {
-        check_identifier(&column.name)?;
         if !names.insert(column.name.to_ascii_lowercase()) {
             return Err(format!("relation '{name}' has two columns {:?}", column.name));
         }
@@ -199,6 +207,14 @@ mod tests {
             assert!(error.contains(word), "{error}");
         }
         check(&description()).unwrap();
+    }
+
+    #[test]
+    fn a_relation_that_was_looked_up_has_any_names() {
+        let name = format!("a`b{}$snapshots", "ü".repeat(100));
+        check_found(&relation(&name, &[name.as_str()])).unwrap();
+        assert!(check_found(&relation("t", &["a", "A"])).is_err());
+        assert!(check_found(&relation("t", &[])).is_err());
     }
 
     #[test]

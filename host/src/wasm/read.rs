@@ -180,7 +180,7 @@ impl Module {
             self.read(call, Purpose::Page, kind, |live, exports| exports.relation(live, name))?;
         let Some(packed) = packed else { return Ok(None) };
         let relation = Relation::unpack(&packed).map_err(unreadable)?;
-        description::check_relation(&relation).map_err(ReadError::Trap)?;
+        description::check_found(&relation).map_err(ReadError::Trap)?;
         Ok(Some(relation))
     }
 

@@ -20,6 +20,10 @@ pub enum SessionStatement {
     Commit(Completion),
     /// `ROLLBACK`.
     Rollback(Completion),
+    /// `SAVEPOINT name` or `RELEASE SAVEPOINT name`.
+    Savepoint,
+    /// `ROLLBACK TO [SAVEPOINT] name`.
+    RollbackToSavepoint,
     /// `SHOW [scope] VARIABLES`.
     ShowVariables {
         /// The scope of the variables.

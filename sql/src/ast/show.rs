@@ -23,6 +23,11 @@ pub enum Show {
         /// The condition on the rows.
         filter: Option<ShowFilter>,
     },
+    /// `SHOW DATA [IN database]`: the sizes of the tables in a database. `None` means the current
+    /// one. StarRocks lacks the clause `IN`.
+    Data(Option<DatabaseName>),
+    /// `SHOW DATA FROM table`: the sizes of a table and its rollups.
+    DataOf(ObjectName),
     /// `SHOW [FULL] COLUMNS`.
     Columns(ShowColumns),
     /// `SHOW CREATE ..`.
@@ -59,11 +64,15 @@ pub enum Show {
     Nothing(EmptyList),
 }
 
-/// A list that is always empty, such as `SHOW LOAD`. The parser drops its conditions.
+/// A list that is always empty, such as `SHOW LOAD`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmptyList {
-    /// The statement, without its conditions.
+    /// The statement as written.
     pub statement: String,
+    /// The database that the statement names, which must exist.
+    pub database: Option<DatabaseName>,
+    /// The table that the statement names, which must exist.
+    pub table: Option<ObjectName>,
     /// The column names, separated by `, `.
     pub columns: &'static str,
 }
@@ -99,6 +108,8 @@ pub enum CreateOf {
     View(ObjectName),
     /// `SHOW CREATE DATABASE`.
     Database(DatabaseName),
+    /// `SHOW CREATE DATABASE IF NOT EXISTS`, whose answer has these words too.
+    DatabaseIfNotExists(DatabaseName),
     /// `SHOW CREATE CATALOG`.
     Catalog(String),
 }

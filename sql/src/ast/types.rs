@@ -4,6 +4,8 @@
 //! `VARCHAR(65533)`, and display widths are dropped. `Display` prints the form of `SHOW CREATE
 //! TABLE` and `DESC`.
 
+use quorate_wire::ColumnType;
+
 use crate::ast::{IcebergType, NestedType};
 
 /// The type of a column.
@@ -69,6 +71,21 @@ pub struct StructField {
     pub name: String,
     /// The type of the field.
     pub data_type: DataType,
+}
+
+impl From<ColumnType> for DataType {
+    /// Returns the type that a client sees for a column of a relation.
+    fn from(column_type: ColumnType) -> Self {
+        match column_type {
+            ColumnType::Int | ColumnType::UInt => Self::BigInt,
+            ColumnType::Double => Self::Double,
+            ColumnType::Decimal => Self::Decimal { precision: 38, scale: 0 },
+            ColumnType::Bytes => Self::Varbinary(None),
+            ColumnType::Date => Self::Date,
+            ColumnType::DateTime | ColumnType::Timestamp => Self::Datetime,
+            ColumnType::Text | ColumnType::Json => Self::STRING,
+        }
+    }
 }
 
 impl DataType {

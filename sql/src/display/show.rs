@@ -23,6 +23,8 @@ impl Display for Show {
                 let database = clause(" FROM ", database.as_ref());
                 write!(f, "SHOW TABLE STATUS{database}{}", clause(" ", filter.as_ref()))
             }
+            Show::Data(database) => write!(f, "SHOW DATA{}", clause(" IN ", database.as_ref())),
+            Show::DataOf(table) => write!(f, "SHOW DATA FROM {table}"),
             Show::Columns(show) => {
                 let (full, filter) = (word(show.full, "FULL "), clause(" ", show.filter.as_ref()));
                 write!(f, "SHOW {full}COLUMNS FROM {}{filter}", show.table)
@@ -30,6 +32,9 @@ impl Display for Show {
             Show::Create(CreateOf::Table(name)) => write!(f, "SHOW CREATE TABLE {name}"),
             Show::Create(CreateOf::View(name)) => write!(f, "SHOW CREATE VIEW {name}"),
             Show::Create(CreateOf::Database(name)) => write!(f, "SHOW CREATE DATABASE {name}"),
+            Show::Create(CreateOf::DatabaseIfNotExists(name)) => {
+                write!(f, "SHOW CREATE DATABASE IF NOT EXISTS {name}")
+            }
             Show::Create(CreateOf::Catalog(name)) => {
                 write!(f, "SHOW CREATE CATALOG {}", quote_ident(name))
             }

@@ -40,7 +40,7 @@ impl Parser<'_> {
         if self.tokens.is_empty() {
             return Err(self.error(ErrorKind::Empty, "expected a statement".to_owned()));
         }
-        if let Some(list) = self.empty_list() {
+        if let Some(list) = self.empty_list()? {
             Ok(CatalogStatement::Show(Show::Nothing(list)))
         } else if let Some(statement) = self.moment_statement()? {
             Ok(statement)

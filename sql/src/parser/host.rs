@@ -52,6 +52,7 @@ fn is_host_owned(leading: &[&str]) -> bool {
         ["SET", "CATALOG", rest @ ..] => matches!(rest, ["=" | ":=", ..]),
         ["SET" | "BEGIN" | "COMMIT" | "ROLLBACK" | "KILL", ..] => true,
         ["START", "TRANSACTION", ..] => true,
+        ["SAVEPOINT", ..] | ["RELEASE", "SAVEPOINT", ..] => true,
         ["SHOW", rest @ ..] => is_host_show(rest),
         ["LOCK" | "UNLOCK", "TABLE" | "TABLES", ..] => true,
         ["CREATE" | "ALTER" | "DROP", "USER" | "ROLE", ..] => true,

@@ -129,6 +129,7 @@ const MISSING: &[(&str, &str)] = &[
     ("KILL [QUERY|CONNECTION] ''", "name the connection by its number in SHOW PROCESSLIST"),
     ("SHOW [FULL] PROCESSLIST FOR", "SHOW PROCESSLIST lists all sessions"),
     ("SYNC", "SET read_consistency = 'linearizable' makes reads see all earlier changes"),
+    ("FLUSH", "there is nothing to flush, and no global lock"),
     ("HELP", "see the documentation"),
     ("TRANSLATE", "only StarRocks' own dialect is understood"),
 ];

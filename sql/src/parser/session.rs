@@ -12,8 +12,17 @@ impl Parser<'_> {
         Ok(SessionStatement::LockTables)
     }
 
-    /// Parses `BEGIN`, `START TRANSACTION`, `COMMIT`, `ROLLBACK` or `KILL`.
+    /// Parses `BEGIN`, `START TRANSACTION`, `COMMIT`, `ROLLBACK`, a savepoint or `KILL`.
     pub(super) fn transaction_or_kill(&mut self) -> Result<SessionStatement> {
+        if self.accept("SAVEPOINT") || self.accept_words(&["RELEASE", "SAVEPOINT"]) {
+            return self.identifier("a savepoint name").map(|_| SessionStatement::Savepoint);
+        }
+        if self.accept_words(&["ROLLBACK", "TO"]) || self.accept_words(&["ROLLBACK", "WORK", "TO"])
+        {
+            self.accept("SAVEPOINT");
+            self.identifier("a savepoint name")?;
+            return Ok(SessionStatement::RollbackToSavepoint);
+        }
         match self.expect_any(&["BEGIN", "START", "COMMIT", "ROLLBACK", "KILL"])? {
             "BEGIN" => {
                 self.accept("WORK");

@@ -20,6 +20,10 @@ impl Parser<'_> {
             self.show_databases()?
         } else if self.accept_words(&["TABLE", "STATUS"]) {
             Show::TableStatus { database: self.in_database()?, filter: self.show_filter()? }
+        } else if self.accept_words(&["DATA", "FROM"]) {
+            Show::DataOf(self.object_name("a table name")?)
+        } else if self.accept("DATA") {
+            Show::Data(self.in_database()?)
         } else if self.accept("CREATE") {
             Show::Create(self.show_create()?)
         } else if self.accept_any(&["INDEX", "INDEXES", "KEY", "KEYS"]).is_some() {
@@ -72,6 +76,7 @@ impl Parser<'_> {
             "CATALOG" => Ok(CreateOf::Catalog(self.catalog_name()?)),
             "TABLE" => Ok(CreateOf::Table(self.object_name("a table name")?)),
             "VIEW" => Ok(CreateOf::View(self.object_name("a view name")?)),
+            _ if self.if_not_exists()? => Ok(CreateOf::DatabaseIfNotExists(self.database_name()?)),
             _ => Ok(CreateOf::Database(self.database_name()?)),
         }
     }

@@ -98,7 +98,7 @@ fn texts_that_begin_like_the_hosts_must_go_on_like_them() {
         "SET TRANSACTION ISOLATION LEVEL NONE",
         "BEGIN x",
         "COMMIT AND",
-        "ROLLBACK TO x",
+        "ROLLBACK TO",
         "START TRANSACTION READ",
         "SHOW VARIABLES LIKE x",
         "SHOW VARIABLES x",

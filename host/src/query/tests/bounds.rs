@@ -213,7 +213,7 @@ fn oversized_and_deep_statements_are_refused_or_survived() {
     assert_eq!(code(&format!("SELECT {}1{}", "(".repeat(5000), ")".repeat(5000))), 1064);
     assert_eq!(code(&format!("SELECT {}1", "-".repeat(5000))), 1064);
     assert_eq!(code(&format!("SELECT {}1{}", "IF(1,1,".repeat(2000), ")".repeat(2000))), 1064);
-    assert_eq!(code(&format!("SELECT 1{}", " UNION SELECT 1".repeat(SELECTS_MAX))), 1064);
+    assert_eq!(code(&format!("SELECT 1{}", " EXCEPT SELECT 1".repeat(SELECTS_MAX))), 1064);
     assert_eq!(value(&format!("SELECT {}1", "1+".repeat(400))), "401");
     let list = (0..5_000).map(|i| i.to_string()).collect::<Vec<_>>().join(",");
     assert_eq!(value(&format!("SELECT COUNT(*) FROM test.numbers WHERE n IN ({list})")), "5");

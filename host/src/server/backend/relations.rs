@@ -20,8 +20,8 @@ use super::lifecycle::reasons::sees_panics;
 use super::lifecycle::unreadable;
 use super::permission::check_module;
 use crate::cluster::Health;
-use crate::query::{HOST_DATABASE, Page, Relations};
-use crate::session::StatementContext;
+use crate::query::{HOST_DATABASE, Page, Relations, Scope};
+use crate::session::{self, StatementContext};
 use crate::state_machine::privileges::require;
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Cancel, format_time};
@@ -118,6 +118,13 @@ impl Snapshot {
             host.push(HostRelation { name: RelationName::new(schema, name), rows });
         }
         Ok(Self { host, ..Self::of_module(view, Some(evaluator), context, deadline) })
+    }
+
+    /// Adds the relations about the session of a query.
+    pub fn with_session(mut self, scope: &Scope, sql: &str) -> Self {
+        let found = session::relations(scope, sql).into_iter();
+        self.host.extend(found.map(|(name, rows)| HostRelation { name, rows }));
+        self
     }
 
     /// Creates a snapshot of a view with the relations of the modules only.

@@ -21,7 +21,7 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Answer, Failure> {
-        let snapshot = self.snapshot(&context, &sql).await?;
+        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
         let limits = self.limits(&context);
         let lsn = snapshot.lsn();
         let rows = blocking(&self.cluster, move || {
@@ -53,7 +53,7 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Vec<Column>, Failure> {
-        let snapshot = self.snapshot(&context, &sql).await?;
+        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
         let limits = self.limits(&context);
         blocking(&self.cluster, move || {
             query::describe(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)

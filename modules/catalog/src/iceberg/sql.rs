@@ -86,6 +86,11 @@ impl Catalog for Lake<'_> {
     fn show(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
         match show {
             Show::Create(of) => self.show_create(&of),
+            Show::Data(_) | Show::DataOf(_) => {
+                let message =
+                    "SHOW DATA is not supported for Iceberg tables: use SHOW TABLE STATUS";
+                Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message))
+            }
             Show::Alter { job, database, tail } => {
                 let name = database.as_ref().map(|name| name.name.as_str());
                 self.use_database(&self.scope.database_name(name)?)?;

@@ -1,7 +1,8 @@
 //! Passes the relations that the host reads to their catalogs.
 //!
-//! The name of a relation has a catalog only if that is an external one. The relations in the
-//! database `quorate` and the recycle bin span all catalogs, so their names have none.
+//! The name of a relation has a catalog only if that is an external one, or if the relation is a
+//! table or view of a client. The relations in the database `quorate` and the recycle bin span all
+//! catalogs, so their names have none.
 
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
@@ -12,6 +13,7 @@ use crate::iceberg::sql::recycled;
 use crate::iceberg::{self, inventory, maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
+use crate::shared::names::CATALOG;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::relations::RELATIONS;
 use crate::starrocks;
@@ -30,7 +32,7 @@ pub fn fixed() -> Vec<Relation> {
 /// Describes a relation that [`fixed`] does not list. Returns `None` if there is none.
 ///
 /// # Errors
-/// Fails if the caller lacks a privilege, and for tables and views, which have no rows here.
+/// Fails if the caller lacks a privilege, and for Iceberg tables, whose rows engines read.
 pub fn find(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     match name.catalog {
         Some(_) => iceberg::relation(access, name),
@@ -48,8 +50,10 @@ pub fn scan(
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
-    if name.catalog.is_some() {
-        return iceberg::scan(access, name, constraints, cursor);
+    match name.catalog.as_deref() {
+        Some(CATALOG) => return starrocks::scan(access, name, constraints, cursor),
+        Some(_) => return iceberg::scan(access, name, constraints, cursor),
+        None => {}
     }
     match (name.schema == SHOW).then(|| catalog_statement(&name.name)) {
         Some(Ok(CatalogStatement::Show(Show::RecycleBin(filter)))) => {

@@ -3,8 +3,8 @@
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
-    DropDatabase, MomentStatement, ObjectName, RestoreStatement, Show, ShowFilter, ShowTables,
-    TaskStatement, catalog_statement_in,
+    DropDatabase, EmptyList, MomentStatement, ObjectName, RestoreStatement, Show, ShowFilter,
+    ShowTables, TaskStatement, catalog_statement_in,
 };
 
 use super::choice::{Chosen, choose};
@@ -141,9 +141,7 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
             return show_catalogs(scope, filter.as_ref()).map(Evaluation::Reply);
         }
         Show::RecycleBin(filter) => return recycled::evaluate(filter.clone()).map(wrap),
-        Show::Nothing(list) => {
-            return Answer::new(list.columns.split(", ")).reply(None).map(Evaluation::Reply);
-        }
+        Show::Nothing(list) => return show_nothing(scope, list).map(Evaluation::Reply),
         Show::Columns(show) => {
             return show_columns(scope, &show.table, |found| found.show_columns(show));
         }
@@ -156,15 +154,29 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::Databases { catalog, .. } => catalog.as_deref(),
         Show::Tables(ShowTables { database, .. })
         | Show::TableStatus { database, .. }
+        | Show::Data(database)
         | Show::Alter { database, .. } => {
             database.as_ref().and_then(|name| name.catalog.as_deref())
         }
-        Show::Partitions { table, .. } => table.catalog.as_deref(),
+        Show::Partitions { table, .. } | Show::DataOf(table) => table.catalog.as_deref(),
         Show::Create(CreateOf::Catalog(name)) => Some(name.as_str()),
-        Show::Create(CreateOf::Database(name)) => name.catalog.as_deref(),
+        Show::Create(CreateOf::Database(name) | CreateOf::DatabaseIfNotExists(name)) => {
+            name.catalog.as_deref()
+        }
         Show::Create(CreateOf::Table(name) | CreateOf::View(name)) => name.catalog.as_deref(),
     };
     choose(scope, catalog)?.show(show)
+}
+
+/// Answers a list that is always empty, if the caller sees the objects that it names.
+fn show_nothing(scope: &Scope<'_>, list: &EmptyList) -> Result<Reply, Failure> {
+    if let Some(database) = &list.database {
+        choose(scope, database.catalog.as_deref())?.use_database(&database.name)?;
+    }
+    if let Some(table) = &list.table {
+        choose(scope, table.catalog.as_deref())?.describe(table)?;
+    }
+    Answer::new(list.columns.split(", ")).reply(None)
 }
 
 /// Answers with the columns of a table or view, once the catalog has all of them.

@@ -27,11 +27,12 @@ pub fn unsupported(what: &str) -> Failure {
     )
 }
 
-/// SELECT from a table or view that a client created.
+/// SELECT from a view that a client created.
 pub fn no_rows(name: &RelationName) -> Failure {
     let message = format!(
-        "'{name}' exists, but has no rows: Quorate stores only definitions of tables. SELECT can \
-         read information_schema"
+        "'{}.{}' exists, but has no rows: Quorate stores only its definition, and does not run its \
+         query. DESC shows its columns",
+        name.schema, name.name
     );
     Failure::of(errors::UNSUPPORTED, message)
 }

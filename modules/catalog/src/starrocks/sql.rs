@@ -24,6 +24,7 @@ use crate::shared::sql::relations::{self, Relation};
 use crate::shared::sql::{Catalog, Scope};
 
 mod columns;
+mod data;
 mod list;
 mod partitions;
 pub mod select;
@@ -57,6 +58,7 @@ impl Catalog for Internal<'_> {
     fn show(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
         match show {
             Show::Create(of) => self.show_create(&of).map(Evaluation::Reply),
+            Show::DataOf(table) => self.show_data(&table).map(Evaluation::Reply),
             Show::Alter { job, database, tail } => {
                 list::existing(self.scope.store, &self.database_name(database.as_ref())?)?;
                 alter_jobs(job, &tail).map(Evaluation::Reply)

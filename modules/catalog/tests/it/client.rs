@@ -102,6 +102,7 @@ pub fn texts(rows: &[Vec<Value>]) -> Vec<Vec<String>> {
         Value::Null => "NULL".to_owned(),
         Value::Int(number) => number.to_string(),
         Value::UInt(number) => number.to_string(),
+        Value::Double(number) => number.to_string(),
         Value::Text(text) => text.clone(),
         other => panic!("{other:?}"),
     };

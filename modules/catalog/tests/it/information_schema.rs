@@ -1,7 +1,9 @@
 //! Tests of the relations of information_schema.
 
 use catalog::Catalog;
-use quorate_guest::{Caller, Context, Machine, Relation, RelationName, Value};
+use quorate_guest::{
+    Caller, ColumnType, Context, Machine, Relation, RelationColumn, RelationName, Value,
+};
 
 use crate::client::{Client, equals};
 use crate::tables::RICH;
@@ -44,11 +46,14 @@ fn a_table_of_a_client_is_known_and_has_no_rows() {
     let find = |schema, name| {
         Catalog::relation(&context, &client.harness.store, &RelationName::new(schema, name))
     };
-    for name in ["t", "t_view"] {
-        let failure = find("d", name).unwrap_err();
-        assert_eq!(failure.code, 1235);
-        assert!(failure.message.starts_with(&format!("'d.{name}' exists")), "{failure}");
-    }
+    let columns = |name| find("d", name).unwrap().unwrap().columns;
+    assert_eq!(columns("t"), [RelationColumn::new("a", ColumnType::Int)]);
+    assert_eq!(columns("t_view").len(), 2);
+    assert_eq!(client.harness.rows("d.t", &[]), Ok(Vec::new()));
+    let failure = client.harness.rows("d.t_view", &[]).unwrap_err();
+    assert_eq!(failure.code, 1235);
+    assert!(failure.message.starts_with("'d.t_view' exists"), "{failure}");
+    assert_eq!(find("information_schema", "FE_METRICS").unwrap_err().code, 1235);
     assert_eq!(find("d", "nothing"), Ok(None));
     let long = "x".repeat(10_000);
     assert_eq!((find("d", &long), find(&long, "t")), (Ok(None), Ok(None)));

@@ -9,6 +9,7 @@ mod events;
 mod grants;
 mod information_schema;
 mod lake;
+mod lists;
 mod partitions;
 mod races;
 mod show;

@@ -25,6 +25,10 @@ impl Generator {
                 database: self.maybe(Self::database),
                 filter: self.show_filter(),
             }),
+            3 if self.flag() => match self.flag() {
+                true => Show::Data(self.maybe(Self::database)),
+                false => Show::DataOf(self.object()),
+            },
             3 => Show::TableStatus {
                 database: self.maybe(Self::database),
                 filter: self.show_filter(),
@@ -34,10 +38,11 @@ impl Generator {
                 table: self.object(),
                 filter: self.show_filter(),
             }),
-            5 => Show::Create(match self.below(4) {
+            5 => Show::Create(match self.below(5) {
                 0 => CreateOf::Table(self.object()),
                 1 => CreateOf::View(self.object()),
                 2 => CreateOf::Catalog(self.name()),
+                3 => CreateOf::DatabaseIfNotExists(self.database()),
                 _ => CreateOf::Database(self.database()),
             }),
             6 => Show::Index { table: self.object(), filter: self.show_filter() },

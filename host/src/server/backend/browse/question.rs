@@ -7,8 +7,8 @@ use quorate_sql::{
     CatalogStatement, DataType, DatabaseName, ObjectName, Show, ShowFilter, catalog_statement,
 };
 use quorate_wire::{
-    Column, ColumnType, DEFAULT_CATALOG, Description, Failure, Place, Relation, RelationColumn,
-    Reply, SessionChange, Value, errors,
+    Column, DEFAULT_CATALOG, Description, Failure, Place, Relation, RelationColumn, Reply,
+    SessionChange, Value, errors,
 };
 
 use crate::session::filtered;
@@ -157,7 +157,8 @@ impl Question {
     }
 
     fn row(&self, column: &RelationColumn, no_key: &str) -> Vec<Value> {
-        let (name, data_type) = (column.name.as_str(), data_type(column.column_type).to_string());
+        let (name, data_type) =
+            (column.name.as_str(), DataType::from(column.column_type).to_string());
         let mut row = vec![
             name.into(),
             data_type.into(),
@@ -174,22 +175,10 @@ impl Question {
     }
 }
 
-fn data_type(column_type: ColumnType) -> DataType {
-    match column_type {
-        ColumnType::Int | ColumnType::UInt => DataType::BigInt,
-        ColumnType::Double => DataType::Double,
-        ColumnType::Decimal => DataType::Decimal { precision: 38, scale: 0 },
-        ColumnType::Bytes => DataType::Varbinary(None),
-        ColumnType::Date => DataType::Date,
-        ColumnType::DateTime | ColumnType::Timestamp => DataType::Datetime,
-        ColumnType::Text | ColumnType::Json => DataType::STRING,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use quorate_wire::{Body, RelationName};
+    use quorate_wire::{Body, ColumnType, RelationName};
 
     use super::*;
 

@@ -1,7 +1,9 @@
 //! Statements about whole catalogs.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
-use quorate_sql::{CreateCatalog, Property, is_catalog_property, quote_ident, quote_string};
+use quorate_sql::{
+    CreateCatalog, Property, is_catalog_property, is_secret_property, quote_ident, quote_string,
+};
 
 use super::Lake;
 use crate::iceberg::command::{Action, Client, Command};
@@ -23,6 +25,9 @@ const WAREHOUSE: &str = "iceberg.catalog.warehouse";
 /// Properties of StarRocks that name a catalog service elsewhere.
 const ELSEWHERE: [&str; 3] =
     ["iceberg.catalog.type", "iceberg.catalog.uri", "iceberg.catalog.hive.metastore.uris"];
+/// The beginnings of StarRocks' properties for stores, metastores and their caches.
+const FOREIGN: [&str; 7] =
+    ["aws.", "azure.", "gcp.", "hadoop.", "hive.", "iceberg.catalog.", "enable_"];
 
 /// Returns the names and comments of the external catalogs that the caller sees.
 pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
@@ -88,21 +93,26 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             "'{PROPERTY}' = '{value}' is neither true nor false"
         )));
     }
+    let is_elsewhere =
+        |key: &&String| ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key));
+    if let Some(key) = properties.keys().find(is_elsewhere) {
+        let message = format!(
+            "'{key}' is not supported: Quorate is the catalog service itself and needs only \
+             '{WAREHOUSE}'"
+        );
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
     for key in properties.keys() {
-        if ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key)) {
-            let message = format!(
-                "'{key}' is not supported: Quorate is the catalog service itself and needs only \
-                 '{WAREHOUSE}'"
-            );
-            return Err(Failure::of(errors::UNSUPPORTED, message));
-        }
         if !is_catalog_property(key) {
             let message = format!(
                 "'{key}' is no property of a catalog: see docs/lake-sql.md. Properties are \
                  replicated and shown, so set keys of the storage in the environment of each \
                  frontend"
             );
-            return Err(refusal::invalid(message));
+            let is_foreign =
+                is_secret_property(key) || FOREIGN.iter().any(|start| key.starts_with(start));
+            let code = if is_foreign { errors::UNSUPPORTED } else { errors::SYNTAX };
+            return Err(Failure::of(code, message));
         }
     }
     Ok(())

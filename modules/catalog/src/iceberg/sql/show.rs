@@ -22,8 +22,8 @@ impl Lake<'_> {
     pub(super) fn show_create(&self, of: &CreateOf) -> Result<Evaluation<Command>, Failure> {
         let name = match of {
             CreateOf::Catalog(_) => return self.show_catalog().map(Evaluation::Reply),
-            CreateOf::Database(name) => {
-                return self.show_database(&name.name).map(Evaluation::Reply);
+            CreateOf::Database(name) | CreateOf::DatabaseIfNotExists(name) => {
+                return self.show_database(of, &name.name).map(Evaluation::Reply);
             }
             CreateOf::Table(name) | CreateOf::View(name) => name,
         };
@@ -49,16 +49,16 @@ impl Lake<'_> {
         let reply = match (kind, content) {
             (Kind::Table, Ok(content)) => show_table(&found.object, &content),
             (Kind::Table, Err(why)) => show_columns(&found, &why),
-            (Kind::View, Ok(content)) => show_view(&found.object, &content),
+            (Kind::View, Ok(content)) => show_view(of, &found.object, &content),
             (Kind::View, Err(why)) => Err(Failure::of(errors::NOT_FOUND, why)),
         };
         reply.map(Evaluation::Reply)
     }
 
-    fn show_database(&self, name: &str) -> Result<Reply, Failure> {
+    fn show_database(&self, of: &CreateOf, name: &str) -> Result<Reply, Failure> {
         let mut gaps = Gaps::default();
         if is_information_schema(name) {
-            return show::database(name, &[], gaps);
+            return show::database(of, name, &[], gaps);
         }
         self.check_seen()?;
         let mut namespace = self.namespace(Some(name))?;
@@ -71,7 +71,7 @@ impl Lake<'_> {
             );
         }
         databases::show_location(self.store(), &self.warehouse, &mut namespace);
-        show::database(name, &definition::listed(namespace.properties), gaps)
+        show::database(of, name, &definition::listed(namespace.properties), gaps)
     }
 }
 
@@ -90,7 +90,7 @@ fn show_columns(Found { object, definition }: &Found, why: &str) -> Result<Reply
     show::table(&object.name, definition::from_summary(&object.name, definition), gaps)
 }
 
-fn show_view(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
+fn show_view(of: &CreateOf, object: &Object, document: &[u8]) -> Result<Reply, Failure> {
     let view = View::parse(document).map_err(broken)?;
     let queries = view.current_version().map_err(broken)?.queries;
     let shown = queries.get_key_value(DIALECT).or_else(|| queries.iter().next());
@@ -109,6 +109,6 @@ fn show_view(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
         "The query is in the dialect '{dialect}'. The statement lacks other dialects, the types of \
          the columns, the default namespace and properties: only engines create such views"
     );
-    let reply = show::view(&object.name, statement.to_string(), gaps)?;
+    let reply = show::view(of, &object.name, statement.to_string(), gaps)?;
     Ok(reply.with_warning(errors::UNSUPPORTED.number, note))
 }

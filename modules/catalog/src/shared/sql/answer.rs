@@ -7,6 +7,15 @@ use quorate_sql::{OrderBy, ShowFilter, like_match};
 
 use crate::shared::refusal;
 
+/// Columns of information_schema that a condition can name, as in StarRocks, each with the start of
+/// the name of the first column for which it stands.
+const ALIASES: [(&str, &str); 4] = [
+    ("SCHEMA_NAME", "Database"),
+    ("TABLE_NAME", "Tables_in_"),
+    ("TABLE_NAME", "Name"),
+    ("COLUMN_NAME", "Field"),
+];
+
 /// The columns of an answer.
 #[derive(Debug, Clone)]
 pub struct Columns(pub Vec<Column>);
@@ -54,10 +63,9 @@ impl Columns {
             Some(ShowFilter::Like(pattern)) => {
                 row.first().and_then(text).is_some_and(|name| like_match(pattern, &name, true))
             }
-            Some(ShowFilter::Where(filter)) => filter.matches(&|name| {
-                let at = self.0.iter().position(|c| c.name.eq_ignore_ascii_case(name))?;
-                row.get(at).and_then(text)
-            }),
+            Some(ShowFilter::Where(filter)) => {
+                filter.matches(&|name| row.get(self.find(name)?).and_then(text))
+            }
         }
     }
 
@@ -74,9 +82,19 @@ impl Columns {
     }
 
     fn position(&self, name: &str, place: &str) -> Result<u32, Failure> {
-        let mut numbered = (0..).zip(&self.0);
-        let found = numbered.find(|(_, column)| column.name.eq_ignore_ascii_case(name));
-        found.map(|(at, _)| at).ok_or_else(|| refusal::unknown_column(name, place))
+        let found = self.find(name).and_then(|at| u32::try_from(at).ok());
+        found.ok_or_else(|| refusal::unknown_column(name, place))
+    }
+
+    /// Returns the position of the column that has this name, here or in information_schema.
+    fn find(&self, name: &str) -> Option<usize> {
+        self.0.iter().position(|column| column.name.eq_ignore_ascii_case(name)).or_else(|| {
+            let first = &self.0.first()?.name;
+            let names_first = |(alias, start): &(&str, &str)| {
+                alias.eq_ignore_ascii_case(name) && first.starts_with(start)
+            };
+            ALIASES.iter().any(names_first).then_some(0)
+        })
     }
 }
 

@@ -8,7 +8,6 @@
 use quorate_guest::{
     ColumnType, Constraint, Failure, Operator, RelationColumn, RelationName, Value,
 };
-use quorate_sql::DataType;
 
 use super::columns::{Described, Line, Type};
 use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
@@ -28,34 +27,44 @@ const NAME_BYTES_MAX: usize = 2000;
 pub struct Relation {
     /// The name in information_schema.
     pub name: &'static str,
-    /// The names and types of the columns.
-    pub columns: &'static [(&'static str, ColumnType)],
-    /// False if the relation is empty in all catalogs.
+    /// The columns, separated by blanks: `NAME` for text, or else `NAME:type`.
+    layout: &'static str,
+    /// False if no catalog has rows for the relation.
     pub has_rows: bool,
 }
 
 impl Relation {
+    /// Returns the names and types of the columns.
+    pub fn columns(&self) -> impl Iterator<Item = (&'static str, ColumnType)> {
+        self.layout.split(' ').map(|column| match column.split_once(':') {
+            None => (column, ColumnType::Text),
+            Some((name, "int")) => (name, ColumnType::Int),
+            Some((name, "double")) => (name, ColumnType::Double),
+            Some((name, "datetime")) => (name, ColumnType::DateTime),
+            Some((name, _)) => (name, ColumnType::Timestamp),
+        })
+    }
+
     /// Returns the description for the host.
     pub fn describe(&self) -> quorate_guest::Relation {
-        let column = |(at, (name, column_type)): (usize, &(&'static str, ColumnType))| {
-            let narrows = Some(at) == self.schema_column() || Some(at) == self.table_column();
-            RelationColumn {
-                name: (*name).to_owned(),
-                column_type: *column_type,
-                constrainable: narrows,
-            }
+        let narrowing = [self.schema_column(), self.table_column()];
+        let column = |(at, (name, column_type)): (usize, (&str, ColumnType))| {
+            let constrainable = narrowing.contains(&Some(at));
+            RelationColumn { name: name.to_owned(), column_type, constrainable }
         };
         quorate_guest::Relation {
             name: RelationName::new(INFORMATION_SCHEMA, self.name),
-            columns: self.columns.iter().enumerate().map(column).collect(),
+            columns: self.columns().enumerate().map(column).collect(),
         }
     }
 
     /// Returns the description for `DESC` and `information_schema.columns`.
     pub fn described(&self) -> Described {
-        Described::of(self.columns.iter().map(|(name, column_type)| {
-            Line::new((*name).to_owned(), Type::Known(data_type(*column_type)))
-        }))
+        Described::of(
+            self.columns().map(|(name, column_type)| {
+                Line::new(name.to_owned(), Type::Known(column_type.into()))
+            }),
+        )
     }
 
     /// Returns the position of the column with the database name.
@@ -89,7 +98,7 @@ impl Relation {
 
     /// Returns the position of the column with one of these names, if it can narrow a scan.
     fn position(&self, names: &[&str]) -> Option<usize> {
-        self.columns.iter().position(|(name, _)| self.has_rows && names.contains(name))
+        self.columns().position(|(name, _)| self.has_rows && names.contains(&name))
     }
 }
 
@@ -104,17 +113,4 @@ pub fn find(name: &str) -> Option<&'static Relation> {
 /// Fails if there is no such relation.
 pub fn existing(schema: &str, name: &str) -> Result<&'static Relation, Failure> {
     find(name).ok_or_else(|| refusal::no_table(&format!("{schema}.{name}")))
-}
-
-/// Returns the SQL type that a client sees for a column of a relation.
-pub fn data_type(column_type: ColumnType) -> DataType {
-    match column_type {
-        ColumnType::Int | ColumnType::UInt => DataType::BigInt,
-        ColumnType::Double => DataType::Double,
-        ColumnType::Decimal => DataType::Decimal { precision: 38, scale: 0 },
-        ColumnType::Bytes => DataType::Varbinary(None),
-        ColumnType::Date => DataType::Date,
-        ColumnType::DateTime | ColumnType::Timestamp => DataType::Datetime,
-        ColumnType::Text | ColumnType::Json => DataType::STRING,
-    }
 }

@@ -2,10 +2,10 @@
 
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::limits::TEXT_BYTES_MAX;
-use quorate_sql::{CreateOf, Property, for_script, quote_ident, quote_string};
+use quorate_sql::{CreateOf, DataType, Property, for_script, quote_ident, quote_string};
 
 use super::answer::Answer;
-use super::relations::{self, Relation};
+use super::relations::Relation;
 use super::{CHARSET, COLLATION};
 use crate::shared::refusal;
 
@@ -77,8 +77,15 @@ pub fn catalog(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
 }
 
 /// Answers with the statement that creates a database.
-pub fn database(name: &str, properties: &[Property], gaps: Gaps) -> Result<Reply, Failure> {
-    let text = format!("CREATE DATABASE {}{}", quote_ident(name), properties_text(properties));
+pub fn database(
+    of: &CreateOf,
+    name: &str,
+    properties: &[Property],
+    gaps: Gaps,
+) -> Result<Reply, Failure> {
+    let guard = if let CreateOf::DatabaseIfNotExists(_) = of { "IF NOT EXISTS " } else { "" };
+    let text =
+        format!("CREATE DATABASE {guard}{}{}", quote_ident(name), properties_text(properties));
     gaps.reply(("Database", name), text, "", &[])
 }
 
@@ -87,10 +94,12 @@ pub fn table(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
     gaps.reply(("Table", name), text, ";", &[])
 }
 
-/// Answers with the statement that creates a view, and a semicolon.
-pub fn view(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
+/// Answers with the statement that creates a view. A semicolon follows only for `SHOW CREATE VIEW`:
+/// `mysqldump` sends `SHOW CREATE TABLE`, and puts the answer into a comment that it would cut.
+pub fn view(of: &CreateOf, name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
     let more = [("character_set_client", CHARSET), ("collation_connection", COLLATION)];
-    gaps.reply(("View", name), text, ";", &more)
+    let end = if let CreateOf::Table(_) = of { "" } else { ";" };
+    gaps.reply(("View", name), text, end, &more)
 }
 
 /// Answers a statement that names a relation of information_schema, which counts as a table.
@@ -98,8 +107,8 @@ pub fn relation(of: &CreateOf, relation: &Relation) -> Result<Reply, Failure> {
     if let CreateOf::View(name) = of {
         return Err(refusal::wrong_object(&name.name, "VIEW"));
     }
-    let columns = relation.columns.iter().map(|(name, column_type)| {
-        format!("  {} {} NULL COMMENT \"\"", quote_ident(name), relations::data_type(*column_type))
+    let columns = relation.columns().map(|(name, column_type)| {
+        format!("  {} {} NULL COMMENT \"\"", quote_ident(name), DataType::from(column_type))
     });
     let (name, columns) = (quote_ident(relation.name), columns.collect::<Vec<_>>().join(",\n"));
     let text = format!("CREATE TABLE {name} (\n{columns}\n) ENGINE=SCHEMA ");

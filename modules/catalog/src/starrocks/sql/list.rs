@@ -8,7 +8,7 @@ use quorate_sql::{
 };
 
 use super::walk::{Named, Rows, Walk};
-use super::{Found, Internal, database, find, partitions};
+use super::{Found, Internal, data, database, find, partitions};
 use crate::shared::grants::Access;
 use crate::shared::model::Kind;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
@@ -51,7 +51,9 @@ impl Internal<'_> {
     /// Adds the session's database to a statement that names none: [`scan`] knows no session.
     fn complete(&self, mut show: Show) -> Result<Show, Failure> {
         match &mut show {
-            Show::Tables(ShowTables { database, .. }) | Show::TableStatus { database, .. } => {
+            Show::Tables(ShowTables { database, .. })
+            | Show::TableStatus { database, .. }
+            | Show::Data(database) => {
                 let name = self.database_name(database.as_ref())?;
                 *database = Some(DatabaseName { catalog: None, name });
             }
@@ -81,7 +83,11 @@ pub fn scan(
     let List { columns, rows, schema, table, filter } = List::of(access, &show)?;
     let fulfils = |row: &Row| columns.fulfils(row, filter.as_ref());
     let walk = Walk { access, rows, schema, table };
-    Page::build(cursor, &fulfils, |page| walk.fill(page))
+    let mut page = Page::build(cursor, &fulfils, |page| walk.fill(page))?;
+    if let (Show::Data(_), None) = (&show, &page.next) {
+        page.rows.extend(data::totals());
+    }
+    Ok(page)
 }
 
 impl List {
@@ -112,6 +118,13 @@ impl List {
                 schema: existing(store, &database.name)?,
                 table: beginning(filter.as_ref()),
                 filter: filter.clone(),
+            }),
+            Show::Data(Some(database)) => Ok(Self {
+                columns: Columns::new(data::COLUMNS),
+                rows: Rows::Names(data::row),
+                schema: existing(store, &database.name)?,
+                table: Name::Any,
+                filter: None,
             }),
             Show::Partitions { temporary, table: name, tail } => {
                 let schema = name.database.as_deref().unwrap_or_default();

@@ -4,38 +4,48 @@
 //! table. [`Walk`] visits the subjects, page by page.
 
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage, errors};
-use quorate_sql::ObjectPrivilege;
 
 use super::list;
 use super::walk::{Rows, Walk};
-use crate::shared::grants::{Access, INTERNAL, Securable};
+use crate::shared::grants::Access;
 use crate::shared::names::INFORMATION_SCHEMA;
 use crate::shared::refusal;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::page::Page;
 use crate::shared::sql::relations;
-use crate::starrocks::keys;
 
 mod columns;
+mod definitions;
 mod partitions;
 mod tables;
 
 /// The `TABLE_CATALOG` of all objects.
 pub(super) const DEF: &str = "def";
 
-/// Describes no relation: the description of the module lists all that can be read.
+/// The system tables of StarRocks that would have rows here, but do not exist.
+const MISSING: [(&str, &str); 5] = [
+    (INFORMATION_SCHEMA, "fe_metrics"),
+    (INFORMATION_SCHEMA, "fe_threads"),
+    ("sys", "fe_locks"),
+    ("sys", "fe_memory_usage"),
+    ("sys", "object_dependencies"),
+];
+
+/// Describes a table or view that a client created. The description of the module lists all other
+/// relations.
 ///
 /// # Errors
-/// Fails for the tables and views that clients created, which have no rows here.
+/// Fails if the caller may not read it, and for the system tables of StarRocks that are missing.
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
-    let Some(database) = keys::database(access.store, &name.schema) else { return Ok(None) };
-    let Some(entry) = keys::entry(access.store, database.id, &name.name) else { return Ok(None) };
-    let on = Securable::object(INTERNAL, database.id, entry.kind, entry.id);
-    access.check(ObjectPrivilege::Select, on, &name.name)?;
-    Err(refusal::no_rows(name))
+    let is_missing =
+        MISSING.iter().any(|(schema, own)| RelationName::new(schema, own).matches(name));
+    if is_missing || name.schema.eq_ignore_ascii_case("_statistics_") {
+        return Err(refusal::unsupported(&format!("the system table {name}")));
+    }
+    definitions::relation(access, name)
 }
 
-/// Returns one page of a relation of information_schema, or of one that a listing names.
+/// Returns one page of a relation of information_schema, of a table, or of a listing.
 ///
 /// # Errors
 /// Fails if the relation is unknown or the cursor is invalid.
@@ -45,6 +55,9 @@ pub fn scan(
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
+    if name.catalog.is_some() {
+        return definitions::scan(access, name);
+    }
     if name.schema == SHOW {
         return list::scan(access, &name.name, cursor);
     }
@@ -63,6 +76,7 @@ fn rows(relation: &str) -> Rows {
     match relation {
         "columns" => Rows::Columns,
         "key_column_usage" => Rows::Objects(columns::key_column_usage),
+        "partitions" => Rows::Partitions(partitions::partitions, &[false]),
         "partitions_meta" => Rows::Partitions(partitions::partitions_meta, &[false, true]),
         "schemata" => Rows::Databases(tables::schemata),
         "statistics" => Rows::Objects(columns::statistics),

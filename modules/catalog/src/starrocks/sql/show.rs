@@ -22,7 +22,9 @@ impl Internal<'_> {
                 let message = format!("{CATALOG} is internal and exists in each cluster");
                 return Err(refusal::invalid(message));
             }
-            CreateOf::Database(name) => return self.show_database(name),
+            CreateOf::Database(name) | CreateOf::DatabaseIfNotExists(name) => {
+                return self.show_database(of, name);
+            }
             CreateOf::Table(name) | CreateOf::View(name) => name,
         };
         let mut gaps = Gaps::default();
@@ -30,7 +32,7 @@ impl Internal<'_> {
             Found::Relation(relation) => show::relation(of, relation),
             Found::Object(_, Object::View(view)) => {
                 let text = view_statement(&view, &mut gaps).to_string();
-                show::view(&view.name, text, gaps)
+                show::view(of, &view.name, text, gaps)
             }
             Found::Object(database, Object::Table(table)) if matches!(of, CreateOf::Table(_)) => {
                 let place = (database.id, table.id, 0);
@@ -43,14 +45,14 @@ impl Internal<'_> {
         }
     }
 
-    fn show_database(&self, name: &DatabaseName) -> Result<Reply, Failure> {
+    fn show_database(&self, of: &CreateOf, name: &DatabaseName) -> Result<Reply, Failure> {
         let name = self.database_name(Some(name))?;
         if is_information_schema(&name) {
-            return show::database(&name, &[], Gaps::default());
+            return show::database(of, &name, &[], Gaps::default());
         }
         let database = database(self.scope.store, &name)?;
         self.scope.access().check_seen(Securable::database(INTERNAL, database.id), &name)?;
-        show::database(&name, &database.properties, Gaps::default())
+        show::database(of, &name, &database.properties, Gaps::default())
     }
 }
 

@@ -12,7 +12,7 @@ fn a_catalog_that_cannot_work_is_refused() {
     for (properties, reason) in [
         ("'iceberg.catalog.warehouse' = 's3://b/l'", "'type' = 'iceberg' is missing"),
         ("'type' = 'iceberg'", "'iceberg.catalog.warehouse' is missing"),
-        ("'type' = 'iceberg', 'aws.s3.secret_key' = 'x'", "environment of each frontend"),
+        ("'type' = 'iceberg', 'colour' = 'red'", "is no property"),
         ("'type' = 'iceberg', 'iceberg.catalog.warehouse' = '/x'", "/x"),
     ] {
         let create = format!("CREATE EXTERNAL CATALOG lake PROPERTIES ({properties})");
@@ -21,8 +21,11 @@ fn a_catalog_that_cannot_work_is_refused() {
         assert!(failure.message.contains(reason), "{failure}");
     }
     unsupported(&mut client, "CREATE EXTERNAL CATALOG h PROPERTIES ('type' = 'hive')");
+    let secret = "CREATE EXTERNAL CATALOG r PROPERTIES ('type' = 'iceberg', \
+                  'aws.s3.secret_key' = 'x')";
+    assert!(unsupported(&mut client, secret).contains("environment of each frontend"));
     let elsewhere = "CREATE EXTERNAL CATALOG r PROPERTIES ('type' = 'iceberg', \
-                     'iceberg.catalog.type' = 'rest')";
+                     'aws.s3.access_key' = 'x', 'iceberg.catalog.type' = 'rest')";
     assert!(unsupported(&mut client, elsewhere).contains("catalog service itself"));
     for name in ["`a.b`", "`1a`", "`größe`"] {
         assert_eq!(client.code(&CREATE.replace("lake PROP", &format!("{name} PROP"))), 1064);
