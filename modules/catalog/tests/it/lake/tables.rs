@@ -161,7 +161,7 @@ fn views_are_shown_and_dropped() {
     );
     let text = "CREATE VIEW `recent` (`id`)\nAS SELECT id FROM orders;";
     assert_eq!(client.rows("SHOW CREATE VIEW lake.shop.recent")[0][1], text);
-    assert_eq!(client.rows("SHOW CREATE TABLE lake.shop.recent")[0][1], text);
+    assert_eq!(client.create_table("lake.shop.recent") + ";", text);
     assert_eq!(fields(&mut client, "lake.shop.recent"), ["id bigint(20) YES"]);
     assert_eq!(client.code("DROP TABLE lake.shop.recent"), 1347);
     assert_eq!(client.code("DROP VIEW lake.shop.orders"), 1347);
