@@ -9,10 +9,11 @@
 //! Ids come from a counter in the state, times from the log entry. Each change of an object emits
 //! one event for the change feed and adds one row to `quorate.changes`.
 
-use quorate_guest::{Codec, Context, Failure, Reply, WriteStore, Writer};
+use quorate_guest::{Codec, Context, Failure, Reply, Warning, WriteStore, Writer};
 use quorate_sql::{ObjectPrivilege, Property};
 
 use super::command::{Command, Target};
+use super::define::properties::{self, Owner};
 use super::define::{self, Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
 use super::model::{Database, Entry, Object, Partition, Table};
@@ -64,9 +65,10 @@ pub fn run(
     let first_id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
     let stamp = Stamp::of(context);
     let details = record::details(&command);
-    let mut change =
-        Change { context, store, origin: Origin { next_id: first_id, stamp }, details };
-    let reply = change.run(command)?;
+    let origin = Origin { next_id: first_id, stamp };
+    let mut change = Change { context, store, origin, details, warnings: Vec::new() };
+    let mut reply = change.run(command)?;
+    reply.warnings.append(&mut change.warnings);
     if change.origin.next_id != first_id {
         NEXT_ID.put(change.store, &ID_COUNTER, &change.origin.next_id);
     }
@@ -80,6 +82,8 @@ struct Change<'a> {
     origin: Origin,
     /// The details of the command for `quorate.changes`, as JSON.
     details: String,
+    /// The warnings that are added to the reply.
+    warnings: Vec<Warning>,
 }
 
 impl Change<'_> {
@@ -118,6 +122,13 @@ impl Change<'_> {
 
     fn access(&self) -> Access<'_> {
         Access::new(self.context, self.store)
+    }
+
+    /// Returns the properties of a statement sorted by key, and warns of unknown ones. Fails if a
+    /// known one has a wrong value.
+    fn checked(&mut self, owner: Owner, given: &[Property]) -> Result<Vec<Property>, Failure> {
+        self.warnings.extend(properties::check(owner, given)?);
+        Ok(define::sorted(given))
     }
 
     /// Returns the database that was resolved at evaluation. Fails if it was dropped, renamed or
@@ -270,11 +281,4 @@ fn full_name(target: &Target) -> String {
 
 fn name_key(database: u64, name: &str) -> (u64, String, String) {
     (database, fold(name), name.to_owned())
-}
-
-/// Returns the properties sorted by key. Fails if a property that the catalog itself uses has an
-/// invalid value. Other properties are not checked.
-fn checked(properties: &[Property]) -> Result<Vec<Property>, Failure> {
-    define::check_properties(properties)?;
-    Ok(define::sorted(properties))
 }

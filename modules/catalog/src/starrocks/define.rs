@@ -21,6 +21,7 @@ use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 mod columns;
 mod every;
 mod partitions;
+pub mod properties;
 
 pub use columns::column;
 pub use partitions::{Extents, Places, key_type};

@@ -8,7 +8,7 @@
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
-use super::{Change, Event, checked, columns};
+use super::{Change, Event, Owner, columns};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -59,7 +59,10 @@ impl Change<'_> {
             AlterAction::Rename(to) => self.rename_table(database, table, to)?,
             AlterAction::SwapWith(other) => self.swap_tables(database, table, other)?,
             AlterAction::SetProperties(properties) => {
-                model::set_properties(&mut table.properties, &checked(properties)?);
+                model::set_properties(
+                    &mut table.properties,
+                    &self.checked(Owner::Table, properties)?,
+                );
             }
             AlterAction::SetComment(comment) => table.comment.clone_from(comment),
             AlterAction::SetDistribution(distribution) => {

@@ -3,7 +3,7 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{ObjectPrivilege, Property};
 
-use super::{Change, Event, checked};
+use super::{Change, Event, Owner};
 use crate::shared::grants::{self, INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::{CATALOG, fold, is_system};
@@ -24,7 +24,7 @@ impl Change<'_> {
         if let Some(failure) = self.taken(&name) {
             return noted_if(if_not_exists, failure);
         }
-        let properties = checked(properties)?;
+        let properties = self.checked(Owner::Database, properties)?;
         let (id, created) = (self.origin.id(), self.origin.stamp);
         let database = Database { id, name, properties, created };
         self.put_database(&database);
@@ -71,7 +71,10 @@ impl Change<'_> {
         properties: &[Property],
     ) -> Result<Reply, Failure> {
         let mut database = self.database_for(ObjectPrivilege::Alter, wanted)?;
-        model::set_properties(&mut database.properties, &checked(properties)?);
+        model::set_properties(
+            &mut database.properties,
+            &self.checked(Owner::Database, properties)?,
+        );
         self.put_database(&database);
         let on = Securable::database(INTERNAL, database.id);
         self.emit(Event::Altered, on, &database.name);
