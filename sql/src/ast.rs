@@ -57,7 +57,7 @@ pub use account::{
     Account, AccountList, AccountStatement, AuthMethod, GrantObject, GrantTarget, Grantee,
     NewPassword, ObjectPrivilege, RoleChoice, SystemPrivilege,
 };
-pub use alter::{AlterAction, AlterTable, ColumnPosition};
+pub use alter::{AlterAction, AlterTable, ColumnPosition, FieldPath};
 pub use cluster::{ClusterStatement, FrontendKind};
 pub use database::{AlterDatabase, CreateDatabase, DatabaseAction, DropDatabase};
 pub use external::{AlterCatalog, CreateCatalog, DropCatalog};

@@ -15,10 +15,11 @@ use quorate_wire::codec;
 
 use crate::{
     Account, AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView,
-    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, GrantObject,
-    GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, NestedType, ObjectName,
-    ObjectPrivilege, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm,
-    PartitionValue, PartitionValues, Property, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
+    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, FieldPath,
+    GrantObject, GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, NestedType,
+    ObjectName, ObjectPrivilege, Partition, PartitionBy, PartitionItem, PartitionMethod,
+    PartitionTerm, PartitionValue, PartitionValues, Property, Rollup, StructField, TableKey,
+    TimeUnit, ViewColumn,
 };
 
 codec!(enum Literal { 0 = String(text), 1 = Number(text), 2 = Boolean(value), 3 = Null });
@@ -103,12 +104,15 @@ codec!(struct ViewColumn { name, comment });
 codec!(struct CreateView { name, or_replace, if_not_exists, columns, comment, query });
 
 codec!(enum ColumnPosition { 0 = First, 1 = After(column) });
+codec!(struct FieldPath { column, parents, name });
 codec!(enum AlterAction {
     0 = AddColumn { column, position },
     1 = AddColumns(columns),
     2 = DropColumn(name),
     3 = ModifyColumn { column, position },
     4 = ModifyColumnComment { name, comment },
+    32 = AddField { field, data_type, position },
+    33 = DropField(field),
     5 = RenameColumn { from, to },
     6 = OrderBy(columns),
     7 = Rename(name),
@@ -122,6 +126,7 @@ codec!(enum AlterAction {
     15 = AddIndex(index),
     16 = DropIndex(name),
     17 = AddRollup(rollup),
+    34 = RenameRollup { from, to },
     18 = DropRollup(name),
 });
 

@@ -114,6 +114,8 @@ impl Display for AlterDatabase {
         match &self.action {
             DatabaseAction::Rename(name) => write!(f, "RENAME {}", quote_ident(name)),
             DatabaseAction::SetProperties(properties) => write!(f, "SET ({})", joined(properties)),
+            DatabaseAction::SetDataQuota(bytes) => write!(f, "SET DATA QUOTA {bytes}B"),
+            DatabaseAction::SetReplicaQuota(number) => write!(f, "SET REPLICA QUOTA {number}"),
         }
     }
 }

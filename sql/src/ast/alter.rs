@@ -1,6 +1,8 @@
 //! `ALTER TABLE` and its actions.
 
-use crate::ast::{ColumnDef, Distribution, IndexDef, ObjectName, PartitionItem, Property, Rollup};
+use crate::ast::{
+    ColumnDef, DataType, Distribution, IndexDef, ObjectName, PartitionItem, Property, Rollup,
+};
 
 /// `ALTER TABLE name action [, action ..]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +41,17 @@ pub enum AlterAction {
         /// The new comment.
         comment: String,
     },
+    /// `MODIFY COLUMN column ADD FIELD path type [FIRST | AFTER field]`.
+    AddField {
+        /// The new field.
+        field: FieldPath,
+        /// Its type.
+        data_type: DataType,
+        /// Its position in the struct; `None` means at the end.
+        position: Option<ColumnPosition>,
+    },
+    /// `MODIFY COLUMN column DROP FIELD path`.
+    DropField(FieldPath),
     /// `RENAME COLUMN from TO to`.
     RenameColumn {
         /// The present name.
@@ -96,6 +109,25 @@ pub enum AlterAction {
     AddRollup(Rollup),
     /// `DROP ROLLUP name`.
     DropRollup(String),
+    /// `RENAME ROLLUP from to`.
+    RenameRollup {
+        /// The present name.
+        from: String,
+        /// The new name.
+        to: String,
+    },
+}
+
+/// A field of a struct in a column, such as `stops.[*].city`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FieldPath {
+    /// The column.
+    pub column: String,
+    /// The way from the column to the struct: names of fields, and `None` for `[*]`, the items of
+    /// an array.
+    pub parents: Vec<Option<String>>,
+    /// The name of the field.
+    pub name: String,
 }
 
 /// The position of a column.

@@ -45,4 +45,8 @@ pub enum DatabaseAction {
     Rename(String),
     /// `SET ("key" = "value", ..)` or `SET PROPERTIES (..)`.
     SetProperties(Vec<Property>),
+    /// `SET DATA QUOTA size`, in bytes.
+    SetDataQuota(u64),
+    /// `SET REPLICA QUOTA number`.
+    SetReplicaQuota(u64),
 }

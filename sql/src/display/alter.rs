@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::ast::{AlterAction, AlterTable, ColumnPosition, PartitionItem};
+use crate::ast::{AlterAction, AlterTable, ColumnPosition, FieldPath, PartitionItem};
 use crate::display::{clause, if_exists, joined, list, names, word};
 use crate::quote::{quote_double, quote_ident};
 
@@ -27,6 +27,14 @@ impl Display for AlterAction {
                 let comment = quote_double(comment);
                 write!(f, "MODIFY COLUMN {} COMMENT {comment}", quote_ident(name))
             }
+            AlterAction::AddField { field, data_type, position } => {
+                let (column, position) =
+                    (quote_ident(&field.column), clause(" ", position.as_ref()));
+                write!(f, "MODIFY COLUMN {column} ADD FIELD {field} {data_type}{position}")
+            }
+            AlterAction::DropField(field) => {
+                write!(f, "MODIFY COLUMN {} DROP FIELD {field}", quote_ident(&field.column))
+            }
             AlterAction::RenameColumn { from, to } => {
                 write!(f, "RENAME COLUMN {} TO {}", quote_ident(from), quote_ident(to))
             }
@@ -42,6 +50,9 @@ impl Display for AlterAction {
             AlterAction::AddIndex(index) => write!(f, "ADD INDEX {index}"),
             AlterAction::DropIndex(name) => write!(f, "DROP INDEX {}", quote_ident(name)),
             AlterAction::AddRollup(rollup) => write!(f, "ADD ROLLUP {rollup}"),
+            AlterAction::RenameRollup { from, to } => {
+                write!(f, "RENAME ROLLUP {} {}", quote_ident(from), quote_ident(to))
+            }
             AlterAction::DropRollup(name) => write!(f, "DROP ROLLUP {}", quote_ident(name)),
             AlterAction::AddPartition { temporary, partition, distribution, properties } => {
                 let temporary = word(*temporary, "TEMPORARY ");
@@ -58,6 +69,16 @@ impl Display for AlterAction {
                 write!(f, "DROP {temporary}PARTITION {exists}{name}{force}")
             }
         }
+    }
+}
+
+/// Prints the path without its column.
+impl Display for FieldPath {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        for parent in &self.parents {
+            write!(f, "{}.", parent.as_deref().map_or_else(|| "[*]".to_owned(), quote_ident))?;
+        }
+        f.write_str(&quote_ident(&self.name))
     }
 }
 

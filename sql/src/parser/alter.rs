@@ -1,6 +1,8 @@
 //! Parses `ALTER TABLE`.
 
-use crate::ast::{AlterAction, AlterTable, CatalogStatement, ColumnPosition, PartitionItem};
+use crate::ast::{
+    AlterAction, AlterTable, CatalogStatement, ColumnPosition, FieldPath, PartitionItem,
+};
 use crate::parser::{Parser, Result};
 use crate::token::TokenKind;
 
@@ -137,6 +139,9 @@ impl Parser<'_> {
     }
 
     fn alter_modify_column(&mut self) -> Result<AlterAction> {
+        if self.peek(1).is_any(&["ADD", "DROP"]) {
+            return self.alter_field();
+        }
         if self.is_word(1, "COMMENT") && self.peek(2).kind == TokenKind::String {
             let name = self.identifier("a column name")?;
             self.expect("COMMENT")?;
@@ -149,7 +154,46 @@ impl Parser<'_> {
         Ok(AlterAction::ModifyColumn { column, position })
     }
 
+    /// Parses `column ADD FIELD ..` or `column DROP FIELD ..`.
+    fn alter_field(&mut self) -> Result<AlterAction> {
+        let column = self.identifier("a column name")?;
+        let adds = self.expect_any(&["ADD", "DROP"])? == "ADD";
+        self.expect("FIELD")?;
+        let mut parents = Vec::new();
+        // The number of tokens bounds this loop.
+        let name = loop {
+            if self.accept_symbol("[") {
+                ["*", "]", "."].into_iter().try_for_each(|symbol| self.expect_symbol(symbol))?;
+                parents.push(None);
+                continue;
+            }
+            let name = match parents.is_empty() {
+                true => self.identifier("a field name")?,
+                false => self.identifier_after_dot("a field name")?,
+            };
+            if !self.accept_symbol(".") {
+                break name;
+            }
+            parents.push(Some(name));
+        };
+        let field = FieldPath { column, parents, name };
+        let action = match adds {
+            true => {
+                let data_type = self.data_type()?;
+                AlterAction::AddField { field, data_type, position: self.column_position()? }
+            }
+            false => AlterAction::DropField(field),
+        };
+        self.no_column_options().map(|()| action)
+    }
+
     fn alter_rename(&mut self) -> Result<AlterAction> {
+        // Without a further name, `ROLLUP` is the new name of the table.
+        if self.is_name(1) && self.accept("ROLLUP") {
+            let from = self.identifier("a rollup name")?;
+            self.accept("TO");
+            return Ok(AlterAction::RenameRollup { from, to: self.identifier("a rollup name")? });
+        }
         if self.accept("COLUMN") {
             let from = self.identifier("a column name")?;
             self.expect("TO")?;

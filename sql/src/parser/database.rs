@@ -5,6 +5,12 @@ use crate::limits::IDENTIFIER_CHARS_MAX;
 use crate::parser::{Parser, Result};
 use crate::token::TokenKind;
 
+/// The highest quota of a database, as in StarRocks.
+const QUOTA_MAX: u64 = i64::MAX.unsigned_abs();
+
+/// The units of sizes. Each is 1024 times the one before, and `B` may follow it.
+const UNITS: [&str; 6] = ["", "K", "M", "G", "T", "P"];
+
 impl Parser<'_> {
     /// Parses the rest of `CREATE DATABASE`.
     pub(super) fn create_database(&mut self) -> Result<CatalogStatement> {
@@ -31,12 +37,35 @@ impl Parser<'_> {
         let name = self.database_name()?;
         let action = match self.expect_any(&["RENAME", "SET"])? {
             "RENAME" => DatabaseAction::Rename(self.identifier("a database name")?),
+            _ if self.accept_words(&["DATA", "QUOTA"]) => {
+                DatabaseAction::SetDataQuota(self.size()?)
+            }
+            _ if self.accept_words(&["REPLICA", "QUOTA"]) => {
+                DatabaseAction::SetReplicaQuota(self.integer_in("replica quota", 1..=QUOTA_MAX)?)
+            }
             _ => {
                 self.accept("PROPERTIES");
                 DatabaseAction::SetProperties(self.properties()?)
             }
         };
         Ok(CatalogStatement::AlterDatabase(AlterDatabase { name, action }))
+    }
+
+    /// Parses a size such as `10GB`, and returns its bytes.
+    fn size(&mut self) -> Result<u64> {
+        let text = self.peek(0).value().to_ascii_uppercase();
+        let (number, unit) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+        let unit = unit.strip_suffix('B').unwrap_or(unit);
+        let power = UNITS.iter().position(|known| *known == unit);
+        let size = number.parse::<u64>().ok().zip(power);
+        let bytes = size.and_then(|(number, power)| number.checked_mul(1 << (10 * power)));
+        let bytes = bytes.filter(|bytes| (1..=QUOTA_MAX).contains(bytes)).ok_or_else(|| {
+            self.expected(
+                "a size above 0 and below 8192PB, in B, KB, MB, GB, TB or PB, such as 10GB",
+            )
+        })?;
+        self.at += 1;
+        Ok(bytes)
     }
 
     /// Parses the rest of `USE`.

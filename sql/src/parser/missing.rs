@@ -61,7 +61,6 @@ const MISSING: &[(&str, &str)] = &[
     ("CREATE|DROP DATACACHE RULE", DATA),
     ("CLEAR DATACACHE RULES", DATA),
     ("CACHE SELECT", DATA),
-    ("ALTER DATABASE|SCHEMA * SET DATA|REPLICA QUOTA", DATA),
     // Materialized views.
     ("CREATE|ALTER|DROP|REFRESH MATERIALIZED VIEW", MATERIALIZED),
     ("CANCEL REFRESH|ALTER MATERIALIZED VIEW", MATERIALIZED),
@@ -119,8 +118,6 @@ const MISSING: &[(&str, &str)] = &[
     ("ALTER TABLE * MODIFY PARTITION|PARTITIONS", "partitions keep their properties"),
     ("ALTER TABLE * PARTITION|PARTITIONS", "a table keeps its partitioning"),
     ("ALTER TABLE * PRIMARY|DUPLICATE|UNIQUE|AGGREGATE KEY", "a table keeps its key"),
-    ("ALTER TABLE * MODIFY COLUMN * ADD|DROP FIELD", "give MODIFY COLUMN the whole type"),
-    ("ALTER TABLE * RENAME ROLLUP", "drop the rollup and add it anew"),
     ("ALTER VIEW * SET|RENAME|ADD|MODIFY", "use ALTER VIEW .. AS, or drop and create the view"),
     // Other statements.
     ("EXECUTE AS", OFFERED),

@@ -151,9 +151,11 @@ impl Generator {
             }),
             2 => CatalogStatement::AlterDatabase(AlterDatabase {
                 name: self.database(),
-                action: match self.flag() {
-                    true => DatabaseAction::Rename(self.name()),
-                    false => DatabaseAction::SetProperties(self.properties(1)),
+                action: match self.below(4) {
+                    0 => DatabaseAction::Rename(self.name()),
+                    1 => DatabaseAction::SetDataQuota(1 + self.below(1 << 40)),
+                    2 => DatabaseAction::SetReplicaQuota(1 + self.below(1 << 40)),
+                    _ => DatabaseAction::SetProperties(self.properties(1)),
                 },
             }),
             3 => CatalogStatement::Use(self.database()),

@@ -3,7 +3,7 @@
 use quorate_sql::{
     AggregateType, AlterAction, AlterTable, CatalogStatement, ColumnDef, ColumnPosition,
     CreateTable, CreateTableLike, DataType, DefaultValue, Distribution, DistributionMethod,
-    DropTable, Every, IndexDef, KeyKind, Literal, Partition, PartitionBy, PartitionItem,
+    DropTable, Every, FieldPath, IndexDef, KeyKind, Literal, Partition, PartitionBy, PartitionItem,
     PartitionMethod, PartitionTerm, PartitionValue, PartitionValues, Rollup, StructField, TableKey,
     TimeUnit, TruncateTable,
 };
@@ -22,6 +22,13 @@ const ACTIONS: &[fn(&mut Generator) -> AlterAction] = &[
     |g| AlterAction::DropColumn(g.name()),
     |g| AlterAction::ModifyColumn { column: Box::new(g.column()), position: g.position() },
     |g| AlterAction::ModifyColumnComment { name: g.name(), comment: g.text() },
+    |g| AlterAction::AddField {
+        field: g.field(),
+        data_type: g.column().data_type,
+        position: g.position(),
+    },
+    |g| AlterAction::DropField(g.field()),
+    |g| AlterAction::RenameRollup { from: g.name(), to: g.name() },
     |g| AlterAction::RenameColumn { from: g.name(), to: g.name() },
     |g| AlterAction::OrderBy(g.names()),
     |g| AlterAction::Rename(g.name()),
@@ -242,6 +249,11 @@ impl Generator {
             1 => PartitionValue::Literal(Literal::Null),
             _ => PartitionValue::Literal(self.literal()),
         }
+    }
+
+    fn field(&mut self) -> FieldPath {
+        let parents = self.many(0, |g| g.maybe(Self::name));
+        FieldPath { column: self.name(), parents, name: self.name() }
     }
 
     fn position(&mut self) -> Option<ColumnPosition> {
