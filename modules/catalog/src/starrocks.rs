@@ -21,6 +21,7 @@
 
 mod apply;
 mod check;
+pub mod colocation;
 mod command;
 mod define;
 mod keys;

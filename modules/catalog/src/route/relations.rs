@@ -16,12 +16,13 @@ use crate::shared::grants::Access;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::relations::RELATIONS;
-use crate::starrocks;
+use crate::starrocks::{self, colocation};
 
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
+    let own = own.into_iter().chain([colocation::relation::describe()]);
     let lake = maintenance::relations::describe().chain(inventory::describe());
     let lake = lake.chain([rules::relation::describe()]);
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
@@ -69,6 +70,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => {
             Ok(grants::relation::scan(access, constraints, cursor))
         }
+        (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => Ok(rules::relation::scan(access, None, cursor)),
         (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
         (DATABASE, name) => maintenance::relations::scan(access, name, cursor)

@@ -33,6 +33,10 @@ pub mod tag {
     pub const ROWS: u8 = 8;
     pub const REMOVALS: u8 = 9;
 
+    // The tables of `starrocks/colocation.rs`.
+    pub const MEMBERS: u8 = 94;
+    pub const GROUPS: u8 = 95;
+
     // The tables in `iceberg/keys.rs`.
     pub const WAREHOUSES: u8 = 10;
     pub const WAREHOUSE_NAMES: u8 = 11;

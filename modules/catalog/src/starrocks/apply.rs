@@ -10,11 +10,11 @@
 //! one event for the change feed and adds one row to `quorate.changes`.
 
 use quorate_guest::{Codec, Context, Failure, Reply, Warning, WriteStore, Writer};
-use quorate_sql::{ObjectPrivilege, Property};
+use quorate_sql::ObjectPrivilege;
 
 use super::command::{Command, Target};
-use super::define::properties::{self, Owner};
-use super::define::{self, Origin, Places};
+use super::define::properties::Owner;
+use super::define::{Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
 use super::model::{Database, Entry, Object, Partition, Table};
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
@@ -26,6 +26,8 @@ use crate::shared::refusal;
 mod alter;
 mod columns;
 mod database;
+mod fields;
+mod properties;
 mod record;
 mod table;
 mod view;
@@ -122,13 +124,6 @@ impl Change<'_> {
 
     fn access(&self) -> Access<'_> {
         Access::new(self.context, self.store)
-    }
-
-    /// Returns the properties of a statement sorted by key, and warns of unknown ones. Fails if a
-    /// known one has a wrong value.
-    fn checked(&mut self, owner: Owner, given: &[Property]) -> Result<Vec<Property>, Failure> {
-        self.warnings.extend(properties::check(owner, given)?);
-        Ok(define::sorted(given))
     }
 
     /// Returns the database that was resolved at evaluation. Fails if it was dropped, renamed or

@@ -5,7 +5,7 @@
 //! the spelling of their definition. `SHOW CREATE TABLE` prints a statement that defines the same
 //! record again, except for ids and times.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::Failure;
 use quorate_sql::{
@@ -16,14 +16,21 @@ use quorate_sql::{
 use crate::shared::model::Stamp;
 use crate::shared::names::fold;
 use crate::shared::refusal;
+use crate::starrocks::colocation;
 use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 
 mod columns;
 mod every;
+pub mod generated;
+mod indexes;
+pub mod listed;
 mod partitions;
 pub mod properties;
+pub mod rollups;
+#[cfg(test)]
+mod tests;
 
-pub use columns::column;
+pub use columns::{check_fields, column};
 pub use partitions::{Extents, Places, key_type};
 
 /// The maximum number of indexes of a table, and of its rollups. StarRocks has no fixed limit. Here
@@ -32,6 +39,9 @@ const INDEXES_MAX: usize = 256;
 
 /// The properties that StarRocks sets if the client does not.
 const DEFAULT_PROPERTIES: [(&str, &str); 1] = [("replication_num", "3")];
+
+/// The columns of a table by their lower-case names.
+type Columns<'t> = BTreeMap<String, &'t Column>;
 
 /// Assigns ids and times to new objects.
 pub struct Origin {
@@ -77,9 +87,12 @@ pub fn table(
         distribution: Distribution { method: DistributionMethod::Random, buckets: None },
         order_by: Vec::new(),
         rollups: Vec::new(),
-        properties: properties(&statement.properties)?,
+        properties: properties(&statement.properties),
         partitions: 0,
     };
+    if statement.distribution.is_none() {
+        check_default_distribution(&table)?;
+    }
     table.distribution = distribution(&table, statement.distribution.as_ref())?;
     table.order_by = sort_key(&table, &statement.order_by)?;
     table.partitioning =
@@ -92,6 +105,7 @@ pub fn table(
         let rollup = rollup(&table, definition)?;
         table.rollups.push(rollup);
     }
+    check_faults(&table, &[])?;
     let (partitions, places) = match &statement.partition {
         None => (vec![partitions::only(&table, origin)], Places::default()),
         Some(by) => {
@@ -105,6 +119,47 @@ pub fn table(
     };
     table.partitions = model::count(&partitions);
     Ok((table, partitions, places))
+}
+
+/// Returns the rules that a table breaks, among those that relate its parts to each other.
+pub fn faults(table: &Table) -> Vec<Failure> {
+    let mut faults = generated::faults(table);
+    for (at, index) in table.indexes.iter().enumerate() {
+        faults.extend(indexes::check(table, &table.indexes[..at], index).err());
+    }
+    faults.extend(table.properties.iter().filter_map(|own| listed::check(table, own).err()));
+    faults.extend(distribution(table, Some(&table.distribution)).err());
+    faults.extend(sort_key(table, &table.order_by).err());
+    faults
+}
+
+/// Checks that a table has no more [`faults`] than it had `before` a change. A table of an earlier
+/// release may have some, and can still be changed.
+///
+/// # Errors
+/// Returns a new fault.
+pub fn check_faults(table: &Table, before: &[Failure]) -> Result<(), Failure> {
+    let faults = faults(table);
+    if faults.len() <= before.len() {
+        return Ok(());
+    }
+    Err(faults.iter().find(|fault| !before.contains(fault)).unwrap_or(&faults[0]).clone())
+}
+
+/// Checks that a new table may leave its distribution to the default.
+fn check_default_distribution(table: &Table) -> Result<(), Failure> {
+    if table.merges() {
+        let model = table.key.keyword();
+        return Err(refusal::invalid(format!(
+            "{model} KEY tables have no default distribution: add DISTRIBUTED BY HASH with key \
+             columns"
+        )));
+    }
+    colocation::wanted(table).map_or(Ok(()), |_| Err(colocation::needs_hash()))
+}
+
+fn by_name(table: &Table) -> Columns<'_> {
+    table.columns.iter().map(|column| (fold(&column.name), column)).collect()
 }
 
 /// Returns whether only key columns may decide the partition and bucket of a row.
@@ -213,8 +268,7 @@ pub fn sort_key(table: &Table, names: &[String]) -> Result<Vec<String>, Failure>
             let message = format!("Sort key column[{name}] type not supported");
             return Err(refusal::invalid(message));
         }
-        let merged = matches!(table.key, KeyKind::Aggregate | KeyKind::Unique);
-        if merged && (!column.key || names.len() != keys) {
+        if table.merges() && (!column.key || names.len() != keys) {
             let message =
                 "The sort columns of aggregate and unique key tables must be the key columns";
             return Err(refusal::invalid(message));
@@ -250,11 +304,7 @@ pub fn index(table: &Table, definition: &IndexDef) -> Result<IndexDef, Failure> 
 pub fn rollup(table: &Table, definition: &Rollup) -> Result<Rollup, Failure> {
     let named = |name: &str| table.rollups.iter().any(|r| r.name.eq_ignore_ascii_case(name));
     if named(&definition.name) || table.name == definition.name {
-        let message = format!(
-            "Duplicate rollup name '{}': the table or another of its rollups has this name",
-            definition.name
-        );
-        return Err(refusal::invalid(message));
+        return Err(rollups::duplicate(&definition.name));
     }
     if table.rollups.len() >= INDEXES_MAX {
         return Err(refusal::invalid(format!("a table has at most {INDEXES_MAX} rollups")));
@@ -272,27 +322,20 @@ pub fn rollup(table: &Table, definition: &Rollup) -> Result<Rollup, Failure> {
 }
 
 /// Returns the properties of a table: the defaults, overridden by the given ones.
-fn properties(given: &[Property]) -> Result<Vec<Property>, Failure> {
-    check_properties(given)?;
+fn properties(given: &[Property]) -> Vec<Property> {
     let defaults = DEFAULT_PROPERTIES
         .map(|(key, value)| Property { key: key.to_owned(), value: value.to_owned() });
     let mut all = sorted(&defaults);
     model::set_properties(&mut all, given);
-    Ok(all)
+    all
 }
 
-/// Checks the properties that the catalog itself uses.
+/// Checks the properties of a partition.
 ///
 /// # Errors
-/// Fails if the replication number is not a positive number.
-pub fn check_properties(properties: &[Property]) -> Result<(), Failure> {
-    let number = properties.iter().find(|property| property.key == "replication_num");
-    match number.map(|property| property.value.parse::<u16>()) {
-        Some(Err(_) | Ok(0)) => {
-            Err(refusal::invalid("Replication num should be larger than 0 and a number"))
-        }
-        _ => Ok(()),
-    }
+/// Fails if a known property has a wrong value.
+pub fn check_properties(given: &[Property]) -> Result<(), Failure> {
+    properties::check(properties::Owner::Partition, given).map(drop)
 }
 
 /// Returns the properties sorted by key. The last value of each key wins.
@@ -304,6 +347,8 @@ pub fn sorted(properties: &[Property]) -> Vec<Property> {
 
 /// Renames a column in the whole record of a table.
 pub fn rename_column(table: &mut Table, from: &str, to: &str) {
+    generated::rename(table, from, to);
+    listed::follow(table, from, Some(to));
     let mut lists: Vec<&mut Vec<String>> = vec![&mut table.order_by];
     if let DistributionMethod::Hash(names) = &mut table.distribution.method {
         lists.push(names);

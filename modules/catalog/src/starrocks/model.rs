@@ -289,6 +289,11 @@ impl Table {
         self.columns.iter().take_while(|column| column.key)
     }
 
+    /// Returns whether rows with the same key are merged when they are read.
+    pub fn merges(&self) -> bool {
+        matches!(self.key, KeyKind::Aggregate | KeyKind::Unique)
+    }
+
     /// Returns whether loading a row can replace a value of an older row with the same key.
     pub fn replaces(&self) -> bool {
         let replace = [Some(AggregateType::Replace), Some(AggregateType::ReplaceIfNotNull)];

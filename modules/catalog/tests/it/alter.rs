@@ -95,7 +95,7 @@ fn columns_come_where_they_are_put() {
 #[test]
 fn added_columns_of_an_aggregate_table_are_keys_unless_aggregated() {
     let mut client = Client::new();
-    client.run("CREATE TABLE t (k INT, v INT SUM) AGGREGATE KEY (k)");
+    client.run("CREATE TABLE t (k INT, v INT SUM) AGGREGATE KEY (k) DISTRIBUTED BY HASH(k)");
     client.run("ALTER TABLE t ADD COLUMN l INT, ADD COLUMN w INT MAX");
     assert_eq!(columns(&mut client), ["k", "l", "v", "w"]);
     client.run("ALTER TABLE t MODIFY COLUMN v BIGINT");
@@ -120,7 +120,7 @@ fn a_renamed_column_is_renamed_wherever_it_is_used() {
 fn dropped_columns_leave_indexes_and_rollups() {
     let mut client = Client::new();
     client.run(
-        "CREATE TABLE t (k INT, a INT, b INT, INDEX i (a, b), INDEX j (b)) DUPLICATE KEY (k) ROLLUP (r \
+        "CREATE TABLE t (k INT, a INT, b INT, INDEX i (a), INDEX j (b)) DUPLICATE KEY (k) ROLLUP (r \
          (k, b), s (b))",
     );
     client.run("ALTER TABLE t DROP COLUMN b");

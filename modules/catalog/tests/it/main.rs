@@ -4,13 +4,16 @@
 
 mod alter;
 mod client;
+mod colocation;
 mod databases;
+mod definitions;
 mod events;
 mod grants;
 mod information_schema;
 mod lake;
 mod lists;
 mod partitions;
+mod properties;
 mod races;
 mod show;
 mod tables;

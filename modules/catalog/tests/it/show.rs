@@ -94,9 +94,9 @@ fn a_table_is_described() {
 #[test]
 fn indexes_and_status_are_shown() {
     let mut client = Client::new();
-    client.run("CREATE TABLE t (a INT, b INT, INDEX i (a, b) COMMENT 'x') COMMENT 'y'");
+    client.run("CREATE TABLE t (a INT, b INT, INDEX h (a), INDEX i (b) COMMENT 'x') COMMENT 'y'");
     let rows = client.rows("SHOW INDEX FROM t FROM d");
-    assert_eq!(rows[1][..5], ["t", "1", "i", "2", "b"]);
+    assert_eq!(rows[1][..5], ["t", "1", "i", "1", "b"]);
     assert_eq!(rows[1][10..], ["BITMAP", "x"]);
     assert!(client.rows("SHOW KEYS FROM t WHERE Key_name = 'PRIMARY'").is_empty());
     client.harness.time_us += 60_000_000;

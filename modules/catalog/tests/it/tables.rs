@@ -34,7 +34,7 @@ fn tables_against_the_rules_are_refused() {
         (1064, "(a INT, b INT REPLACE) AGGREGATE KEY (a) DISTRIBUTED BY RANDOM"),
         (1064, "(a INT, b FLOAT) DISTRIBUTED BY HASH(b)"),
         (1054, "(a INT) ORDER BY (b)"),
-        (1064, "(a INT, b INT) UNIQUE KEY (a) ORDER BY (b)"),
+        (1064, "(a INT, b INT) UNIQUE KEY (a) DISTRIBUTED BY HASH(a) ORDER BY (b)"),
         (1054, "(a INT, INDEX i (b))"),
         (1061, "(a INT, INDEX i (a), INDEX I (a))"),
         (1064, "(a INT) ROLLUP (r (a), r (a))"),
@@ -63,7 +63,7 @@ fn the_key_nobody_wrote_is_the_short_key() {
         ("a INT KEY, b INT", "DUPLICATE KEY(`a`)"),
         ("a INT, b INT, c INT SUM", "AGGREGATE KEY(`a`, `b`)"),
     ] {
-        client.run(&format!("CREATE TABLE t ({columns})"));
+        client.run(&format!("CREATE TABLE t ({columns}) DISTRIBUTED BY HASH(a)"));
         let text = client.create_table("t");
         assert!(text.contains(&format!("\n{key}\n")), "{text}");
         client.run("DROP TABLE t");
@@ -103,7 +103,7 @@ pub const RICH: [&str; 5] = [
      ('storage_medium' = 'SSD'), PARTITION p3 VALUES LESS THAN MAXVALUE) DISTRIBUTED BY HASH(k2) \
      BUCKETS 8 ROLLUP (r1 (k1, v1), r2 (k2, v1) FROM r1) PROPERTIES ('b' = '2', 'a' = '1')",
     "CREATE TABLE t (a INT, b VARCHAR(10), c DATETIME DEFAULT CURRENT_TIMESTAMP, d ARRAY<STRUCT<x INT, y \
-     MAP<INT, STRING>>>, e JSON, f INT AS a + 1, g VARCHAR(40) DEFAULT (uuid()), INDEX i (a) USING \
+     MAP<INT, STRING>>>, e JSON, g VARCHAR(40) DEFAULT (uuid()), f BIGINT AS a + 1, INDEX i (a) USING \
      BITMAP COMMENT 'idx', INDEX j (b) USING GIN ('parser' = 'english')) DUPLICATE KEY (a, b) PARTITION \
      BY LIST (b) (PARTITION x VALUES IN ('a', 'b'), PARTITION y VALUES IN (NULL)) DISTRIBUTED BY \
      RANDOM BUCKETS 3 ORDER BY (b, a)",
@@ -111,7 +111,7 @@ pub const RICH: [&str; 5] = [
      '1.5e3') PRIMARY KEY (id, dt) PARTITION BY date_trunc('day', dt) DISTRIBUTED BY HASH(id) ORDER BY \
      (dt)",
     "CREATE TABLE t (a INT, b INT, c VARBINARY) UNIQUE KEY (a, b) PARTITION BY RANGE (a, b) (PARTITION \
-     p VALUES [('1', '2'), ('1', '9')), PARTITION q VALUES [('2'), (MAXVALUE, '3')))",
+     p VALUES [('1', '2'), ('1', '9')), PARTITION q VALUES [('2'), (MAXVALUE, '3'))) DISTRIBUTED BY HASH(a)",
     "CREATE TABLE t (d DATE, c VARCHAR(9), n INT) PARTITION BY RANGE(d) (START ('2024-01-15') END \
      ('2024-04-01') EVERY (INTERVAL 1 MONTH)) DISTRIBUTED BY HASH(c)",
 ];

@@ -148,7 +148,7 @@ fn system(
 }
 
 fn schemata(visited: &Visited<'_>) -> Row {
-    schema_row(visited.catalog, visited.schema)
+    schema_row(visited.catalog, visited.schema, [None; 2])
 }
 
 fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {

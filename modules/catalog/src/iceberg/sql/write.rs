@@ -96,6 +96,9 @@ impl Lake<'_> {
                 let (set, remove) = (properties(set), Vec::new());
                 log(self.scope, Action::SetProperties { namespace, set, remove })
             }
+            DatabaseAction::SetDataQuota(_) | DatabaseAction::SetReplicaQuota(_) => {
+                Err(unsupported_but("a quota", "only databases of default_catalog have quotas"))
+            }
             DatabaseAction::Rename(_) => {
                 Err(unsupported_but("ALTER DATABASE RENAME", "rename the tables one by one"))
             }

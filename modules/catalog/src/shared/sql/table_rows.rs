@@ -133,9 +133,19 @@ impl StatusRow<'_> {
     }
 }
 
-/// Returns the row of a database in `information_schema.schemata`.
-pub fn schema_row(catalog: &str, schema: &str) -> Row {
-    vec![catalog.into(), schema.into(), CHARSET.into(), COLLATION.into(), Value::Null]
+/// Returns the row of a database in `information_schema.schemata`. `quotas` are those of data and
+/// replicas; a missing one is shown as the highest number, as in StarRocks.
+pub fn schema_row(catalog: &str, schema: &str, quotas: [Option<i64>; 2]) -> Row {
+    let [data, replicas] = quotas.map(|quota| Value::Int(quota.unwrap_or(i64::MAX)));
+    vec![
+        catalog.into(),
+        schema.into(),
+        CHARSET.into(),
+        COLLATION.into(),
+        Value::Null,
+        data,
+        replicas,
+    ]
 }
 
 /// Returns the row of a view in `information_schema.views`.

@@ -8,12 +8,13 @@
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
-use super::{Change, Event, Owner, columns};
+use super::{Change, Event, columns, fields};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::names::fold;
 use crate::shared::refusal;
+use crate::starrocks::colocation;
 use crate::starrocks::command::Target;
-use crate::starrocks::define::{self, Extents};
+use crate::starrocks::define::{self, Extents, rollups};
 use crate::starrocks::keys::{self, PARTITIONS};
 use crate::starrocks::model::{self, Database, Object, Partition, Table};
 
@@ -24,9 +25,13 @@ impl Change<'_> {
         actions: &[AlterAction],
     ) -> Result<Reply, Failure> {
         let (database, mut table) = self.table(ObjectPrivilege::Alter, target)?;
+        let faults = define::faults(&table);
         for action in actions {
+            self.check_action((database.id, table.id), action)?;
             self.alter(&database, &mut table, action)?;
         }
+        define::check_faults(&table, &faults)?;
+        colocation::check_table(self.store, database.id, &table)?;
         table.changed = self.origin.stamp;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;
@@ -44,9 +49,7 @@ impl Change<'_> {
             AlterAction::AddColumn { column, position } => {
                 columns::add(table, column, position.as_ref())?;
             }
-            AlterAction::AddColumns(added) => {
-                added.iter().try_for_each(|column| columns::add(table, column, None))?;
-            }
+            AlterAction::AddColumns(added) => columns::add_all(table, added)?,
             AlterAction::DropColumn(name) => columns::drop(table, name)?,
             AlterAction::ModifyColumn { column, position } => {
                 columns::modify(table, column, position.as_ref())?;
@@ -54,15 +57,16 @@ impl Change<'_> {
             AlterAction::ModifyColumnComment { name, comment } => {
                 columns::find(table, name)?.comment.clone_from(comment);
             }
+            AlterAction::AddField { field, data_type, position } => {
+                fields::add(table, field, data_type, position.as_ref())?;
+            }
+            AlterAction::DropField(field) => fields::drop(table, field)?,
             AlterAction::RenameColumn { from, to } => columns::rename(table, from, to)?,
             AlterAction::OrderBy(names) => columns::order(table, names)?,
             AlterAction::Rename(to) => self.rename_table(database, table, to)?,
             AlterAction::SwapWith(other) => self.swap_tables(database, table, other)?,
             AlterAction::SetProperties(properties) => {
-                model::set_properties(
-                    &mut table.properties,
-                    &self.checked(Owner::Table, properties)?,
-                );
+                self.set_table_properties(database.id, table, properties)?;
             }
             AlterAction::SetComment(comment) => table.comment.clone_from(comment),
             AlterAction::SetDistribution(distribution) => {
@@ -94,9 +98,11 @@ impl Change<'_> {
                 let rollup = define::rollup(table, rollup)?;
                 table.rollups.push(rollup);
             }
+            AlterAction::RenameRollup { from, to } => rollups::rename(table, from, to)?,
             AlterAction::DropRollup(name) => {
                 let at = table.rollups.iter().position(|r| r.name.eq_ignore_ascii_case(name));
                 table.rollups.remove(at.ok_or_else(|| refusal::nothing_to_drop(name))?);
+                rollups::mend_sources(table);
             }
         }
         Ok(())
@@ -161,7 +167,7 @@ impl Change<'_> {
                 self.put_partition(place, false, &partition)?;
             }
         }
-        name.clone_into(&mut table.name);
+        rollups::name_table(table, name)?;
         let object = Object::Table(Box::new(table.clone()));
         self.put_name(database.id, &object);
         Ok(())

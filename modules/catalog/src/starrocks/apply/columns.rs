@@ -2,11 +2,11 @@
 //! partition or bucket of a row cannot change.
 
 use quorate_guest::Failure;
-use quorate_sql::{ColumnDef, ColumnPosition, DataType, KeyKind};
+use quorate_sql::{AggregateType, ColumnDef, ColumnPosition, DataType, KeyKind};
 
 use crate::shared::model::COLUMNS_MAX;
 use crate::shared::refusal;
-use crate::starrocks::define;
+use crate::starrocks::define::{self, generated, listed, rollups};
 use crate::starrocks::model::{Column, Table};
 
 /// Returns the column with this name.
@@ -17,8 +17,8 @@ pub(super) fn find<'t>(table: &'t mut Table, name: &str) -> Result<&'t mut Colum
     }
 }
 
-/// `ADD COLUMN`. Without a position, the column is added after the last column of its kind (key or
-/// value).
+/// `ADD COLUMN`. Without a position, the column is added after the last column of its kind (key,
+/// ordinary or generated).
 pub(super) fn add(
     table: &mut Table,
     definition: &ColumnDef,
@@ -38,13 +38,41 @@ pub(super) fn add(
         return Err(refusal::invalid(message));
     }
     let column = define::column(definition, table.key, key)?;
-    if column.auto_increment && table.columns.iter().any(|column| column.auto_increment) {
-        return Err(refusal::invalid("More than one AUTO_INCREMENT column defined"));
+    if column.auto_increment {
+        return Err(auto_increment(&column.name));
     }
-    let end = if key { table.key_columns().count() } else { table.columns.len() };
+    let end = match (&column.generated, position) {
+        (Some(_), None) => table.columns.len(),
+        (Some(_), Some(_)) => {
+            return Err(refusal::invalid(
+                "A generated column is added at the end: give no position",
+            ));
+        }
+        (None, _) if key => table.key_columns().count(),
+        (None, _) => {
+            table.columns.iter().rposition(|c| c.generated.is_none()).map_or(0, |at| at + 1)
+        }
+    };
     let at = place(table, position)?.unwrap_or(end);
+    // Such a table is sorted by all its key columns.
+    if key && table.merges() && !table.order_by.is_empty() {
+        table.order_by.push(column.name.clone());
+    }
     table.columns.insert(at, column);
     check_order(table)
+}
+
+/// `ADD COLUMN (..)`.
+pub(super) fn add_all(table: &mut Table, definitions: &[ColumnDef]) -> Result<(), Failure> {
+    let generated = definitions.iter().filter(|column| column.generated.is_some()).count();
+    if generated > 0 && generated < definitions.len() {
+        return Err(refusal::invalid("Add ordinary and generated columns in separate lists"));
+    }
+    definitions.iter().try_for_each(|definition| add(table, definition, None))
+}
+
+fn auto_increment(name: &str) -> Failure {
+    refusal::invalid(format!("AUTO_INCREMENT column[{name}] can be neither added nor modified"))
 }
 
 /// `DROP COLUMN`.
@@ -63,6 +91,8 @@ pub(super) fn drop(table: &mut Table, name: &str) -> Result<(), Failure> {
     if table.columns[at].key {
         check_drop_key(table, name)?;
     }
+    generated::check_unused(table, name, "dropped")?;
+    listed::follow(table, name, None);
     table.columns.remove(at);
     for index in &mut table.indexes {
         index.columns.retain(|column| !is(column));
@@ -73,6 +103,7 @@ pub(super) fn drop(table: &mut Table, name: &str) -> Result<(), Failure> {
         rollup.duplicate_key.retain(|column| !is(column));
     }
     table.rollups.retain(|rollup| !rollup.columns.is_empty());
+    rollups::mend_sources(table);
     Ok(())
 }
 
@@ -94,8 +125,8 @@ fn check_drop_key(table: &Table, name: &str) -> Result<(), Failure> {
     }
 }
 
-/// `MODIFY COLUMN`. Key and aggregation do not change. `AUTO_INCREMENT`, the comment and the
-/// expression of a generated column are kept if the statement gives none.
+/// `MODIFY COLUMN`. Key and aggregation do not change. The comment is kept if the statement
+/// gives none.
 pub(super) fn modify(
     table: &mut Table,
     definition: &ColumnDef,
@@ -106,14 +137,20 @@ pub(super) fn modify(
     if definition.key && !old.key {
         return Err(refusal::invalid(format!("Can not modify value column[{name}] to key")));
     }
-    if definition.aggregate.is_some() && definition.aggregate != old.aggregate {
+    if definition.auto_increment || old.auto_increment {
+        return Err(auto_increment(name));
+    }
+    if definition.generated.is_some() != old.generated.is_some() {
+        let message = format!("Can not change whether column[{name}] is generated");
+        return Err(refusal::invalid(message));
+    }
+    let present = old.aggregate.or((!old.key).then_some(AggregateType::Replace));
+    if definition.aggregate.is_some() && definition.aggregate != present {
         return Err(refusal::invalid(format!("Can not change aggregation type of column[{name}]")));
     }
     let mut definition = definition.clone();
     definition.name.clone_from(&old.name);
     definition.aggregate = old.aggregate;
-    definition.auto_increment |= old.auto_increment;
-    definition.generated = definition.generated.or_else(|| old.generated.clone());
     definition.comment = definition.comment.or_else(|| Some(old.comment.clone()));
     let column = define::column(&definition, table.key, old.key)?;
     if old.nullable && !column.nullable {
@@ -123,6 +160,14 @@ pub(super) fn modify(
     if column.data_type != old.data_type {
         if let Some(what) = define::places_rows(table, name) {
             return Err(refusal::invalid(format!("Can not modify {what} column[{name}]")));
+        }
+        generated::check_unused(table, name, "given another type")?;
+        let is_text = |column: &Column| matches!(column.data_type, DataType::Varchar(_));
+        let sorts = old.key || table.order_by.contains(&old.name);
+        if table.key == KeyKind::Primary && sorts && !(is_text(&old) && is_text(&column)) {
+            let message =
+                format!("Can not modify key or sort column[{name}] of a primary key table");
+            return Err(refusal::invalid(message));
         }
         if !may_become(&old.data_type, &column.data_type) {
             let (from, to) = (&old.data_type, &column.data_type);
@@ -143,7 +188,7 @@ pub(super) fn modify(
     check_order(table)
 }
 
-/// `RENAME COLUMN`. Also renames the column in keys, indexes and rollups.
+/// `RENAME COLUMN`. Also renames the column in keys, indexes, rollups, expressions and properties.
 pub(super) fn rename(table: &mut Table, from: &str, to: &str) -> Result<(), Failure> {
     find(table, from)?;
     if !from.eq_ignore_ascii_case(to) && table.column(to).is_some() {
@@ -188,12 +233,11 @@ fn check_order(table: &Table) -> Result<(), Failure> {
 }
 
 /// Returns whether `MODIFY COLUMN` can change one type to another, as in StarRocks. It can change
-/// numbers and dates to larger types, text to types whose values it may hold, and most types to
-/// text.
+/// numbers to larger types and to `VARCHAR`, and `VARCHAR` to most types whose values it may hold.
 fn may_become(from: &DataType, to: &DataType) -> bool {
     use DataType::{
-        BigInt, Boolean, Char, Date, Datetime, Decimal, Double, Float, Int, Json, LargeInt,
-        SmallInt, TinyInt, Varbinary, Varchar,
+        BigInt, Char, Date, Datetime, Decimal, Double, Float, Int, Json, LargeInt, SmallInt,
+        TinyInt, Varbinary, Varchar,
     };
     let integer = |data_type: &DataType| {
         [TinyInt, SmallInt, Int, BigInt, LargeInt].iter().position(|width| width == data_type)
@@ -202,7 +246,7 @@ fn may_become(from: &DataType, to: &DataType) -> bool {
         return from < to;
     }
     match (from, to) {
-        (Char(a) | Varchar(a), Char(b) | Varchar(b)) => a <= b,
+        (Char(a), Char(b)) | (Char(a) | Varchar(a), Varchar(b)) => a <= b,
         (Varbinary(a), Varbinary(b)) => match (a, b) {
             (_, None) => true,
             (Some(a), Some(b)) => a <= b,
@@ -211,12 +255,9 @@ fn may_become(from: &DataType, to: &DataType) -> bool {
         (Decimal { precision: p, scale: s }, Decimal { precision, scale }) => {
             scale >= s && precision - scale >= p - s
         }
-        (Char(_) | Varchar(_), other) => {
-            integer(other).is_some() || matches!(other, Float | Double | Date | Datetime | Json)
-        }
-        (other, Varchar(_)) => other.may_be_key() || matches!(other, Float | Double | Json),
-        (TinyInt | SmallInt | Int | BigInt, Float | Double) | (Float, Double) => true,
-        (Boolean, other) => integer(other).is_some(),
+        (Varchar(_), other) => other.numeric_precision().is_some() || matches!(other, Date | Json),
+        (other, Varchar(_)) => other.numeric_precision().is_some() || *other == Json,
+        (TinyInt | SmallInt | Int | BigInt | Float, Double) => true,
         (Int, Date) | (Date, Datetime) | (Datetime, Date) => true,
         _ => false,
     }

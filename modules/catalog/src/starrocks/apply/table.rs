@@ -8,9 +8,10 @@ use crate::shared::model::{Kind, Ref};
 use crate::shared::names::fold;
 use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
+use crate::starrocks::colocation;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents, Places};
-use crate::starrocks::keys::{self, OBJECTS, PARTITIONS};
+use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
 use crate::starrocks::model::{self, Database, Object, Partition, Table};
 use crate::starrocks::removal;
 
@@ -29,7 +30,9 @@ impl Change<'_> {
         if keys::entry(self.store, database.id, name).is_some() {
             return noted_if(statement.if_not_exists, refusal::table_exists(name));
         }
-        let (table, partitions, places) = define::table(statement, &mut self.origin)?;
+        let (mut table, partitions, places) = define::table(statement, &mut self.origin)?;
+        self.check_statement(statement)?;
+        colocation::join(self.store, &mut self.origin, database.id, &mut table, &partitions)?;
         self.insert_table(&database, table, &partitions, places)
     }
 
@@ -56,8 +59,12 @@ impl Change<'_> {
             return Err(refusal::invalid(message));
         }
         let mut partitions = keys::partitions(self.store, (source_database.id, table.id), false);
+        let is_member = MEMBERS.contains(self.store, &(source_database.id, table.id));
         table.id = self.origin.id();
-        table.name = name;
+        define::rollups::name_table(&mut table, &name)?;
+        if is_member {
+            colocation::join(self.store, &mut self.origin, database.id, &mut table, &partitions)?;
+        }
         table.created = self.origin.stamp;
         table.changed = self.origin.stamp;
         for partition in &mut partitions {

@@ -107,6 +107,12 @@ fn actions_are_logged_in_these_bytes() {
         ("DROP COLUMN c", b"\x02\x01c".to_vec()),
         ("MODIFY COLUMN c INT AFTER b", with_column(3, b"\x01\x01\x01b")),
         ("MODIFY COLUMN c COMMENT 'x'", b"\x04\x01c\x01x".to_vec()),
+        (
+            "MODIFY COLUMN c ADD FIELD a.[*].b INT FIRST",
+            b"\x20\x01c\x02\x01\x01a\x00\x01b\x03\x01\x00".to_vec(),
+        ),
+        ("MODIFY COLUMN c DROP FIELD b", b"\x21\x01c\x00\x01b".to_vec()),
+        ("RENAME ROLLUP r s", b"\x22\x01r\x01s".to_vec()),
         ("RENAME COLUMN c TO b", b"\x05\x01c\x01b".to_vec()),
         ("ORDER BY (c)", b"\x06\x01\x01c".to_vec()),
         ("RENAME u", b"\x07\x01u".to_vec()),

@@ -81,7 +81,12 @@ fn default_key(definitions: &[ColumnDef]) -> Result<(KeyKind, usize), Failure> {
     }
     if aggregated {
         let keys = definitions.iter().take_while(|column| column.aggregate.is_none()).count();
-        return Ok((kind, keys));
+        return match keys {
+            0 => {
+                Err(refusal::invalid("The first column is a key column, and cannot be aggregated"))
+            }
+            keys => Ok((kind, keys)),
+        };
     }
     let mut bytes = 0;
     let mut keys = 0;
@@ -111,7 +116,11 @@ fn default_key(definitions: &[ColumnDef]) -> Result<(KeyKind, usize), Failure> {
 /// Fails if StarRocks would refuse the column.
 pub fn column(definition: &ColumnDef, kind: KeyKind, key: bool) -> Result<Column, Failure> {
     let name = &definition.name;
-    check_aggregate(definition, kind, key)?;
+    // The other models have no choice, so `REPLACE` says nothing there and is not kept.
+    let implied = !key && kind != KeyKind::Aggregate;
+    let aggregate = definition.aggregate.filter(|own| !implied || *own != AggregateType::Replace);
+    check_aggregate(definition, aggregate, kind, key)?;
+    check_fields(&definition.data_type)?;
     if key && !definition.data_type.may_be_key() {
         let data_type = definition.data_type.data_type();
         let message = format!("Invalid data type of key column '{name}': '{data_type}'");
@@ -126,17 +135,25 @@ pub fn column(definition: &ColumnDef, kind: KeyKind, key: bool) -> Result<Column
         return Err(refusal::invalid(format!("The AUTO_INCREMENT column {name} must be BIGINT")));
     }
     let given = definition.default.is_some() || definition.auto_increment;
-    if definition.generated.is_some() && (key || given || definition.aggregate.is_some()) {
+    if definition.generated.is_some() && (key || given || aggregate.is_some()) {
         return Err(refusal::invalid(format!(
             "Generated column {name} can be neither key nor aggregated nor have a default value"
         )));
+    }
+    if definition.generated.is_some() && kind == KeyKind::Aggregate {
+        return Err(refusal::invalid(format!(
+            "Generated column {name} cannot be in an aggregate table"
+        )));
+    }
+    if definition.generated.is_some() && definition.nullable == Some(false) {
+        return Err(refusal::invalid(format!("Generated column {name} must be nullable")));
     }
     let nullable = !primary && !definition.auto_increment && definition.nullable.unwrap_or(true);
     Ok(Column {
         name: name.clone(),
         data_type: definition.data_type.clone(),
         key,
-        aggregate: definition.aggregate,
+        aggregate,
         nullable,
         auto_increment: definition.auto_increment,
         default: default_value(definition, nullable)?,
@@ -145,10 +162,33 @@ pub fn column(definition: &ColumnDef, kind: KeyKind, key: bool) -> Result<Column
     })
 }
 
-fn check_aggregate(definition: &ColumnDef, kind: KeyKind, key: bool) -> Result<(), Failure> {
+/// Checks the structs in a type. The parser limits their nesting.
+///
+/// # Errors
+/// Fails if a struct has two fields with the same name.
+pub fn check_fields(data_type: &DataType) -> Result<(), Failure> {
+    match data_type {
+        DataType::Array(inner) | DataType::Map(_, inner) => check_fields(inner),
+        DataType::Struct(fields) => {
+            let mut seen = BTreeSet::new();
+            fields.iter().try_for_each(|field| match seen.insert(fold(&field.name)) {
+                true => check_fields(&field.data_type),
+                false => Err(refusal::invalid(format!("Duplicate field name '{}'", field.name))),
+            })
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_aggregate(
+    definition: &ColumnDef,
+    aggregate: Option<AggregateType>,
+    kind: KeyKind,
+    key: bool,
+) -> Result<(), Failure> {
     let name = &definition.name;
     let model = kind.table_model();
-    let Some(aggregate) = definition.aggregate else {
+    let Some(aggregate) = aggregate else {
         return match kind == KeyKind::Aggregate && !key && definition.generated.is_none() {
             true => Err(refusal::invalid(format!(
                 "{model} table should specify aggregate type for non-key column[{name}]"

@@ -96,7 +96,7 @@ impl List {
         match show {
             Show::Databases { filter, .. } => Ok(Self {
                 columns: Columns::new(["Database"]),
-                rows: Rows::Databases(|name| vec![name.into()]),
+                rows: Rows::Databases(|_, name| vec![name.into()]),
                 schema: beginning(filter.as_ref()),
                 table: Name::Any,
                 filter: filter.clone(),

@@ -22,7 +22,7 @@ pub enum Rows {
     /// The relation is always empty.
     None,
     /// One row for each database name.
-    Databases(fn(&str) -> Row),
+    Databases(fn(&dyn ReadStore, &str) -> Row),
     /// At most one row for each table, view and relation. Reads only the index of names.
     Names(fn(&Named<'_>) -> Option<Row>),
     /// Rows for each table, view and relation. Reads their records.
@@ -112,7 +112,7 @@ impl Walk<'_> {
                 continue;
             }
             match (self.rows, id) {
-                (Rows::Databases(row), _) => page.add(row(&schema), here)?,
+                (Rows::Databases(row), _) => page.add(row(self.access.store, &schema), here)?,
                 (_, Some(id)) => self.objects(&schema, id, page)?,
                 (_, None) => self.relations(page)?,
             }

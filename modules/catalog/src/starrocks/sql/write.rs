@@ -6,7 +6,7 @@
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateTableLike, DatabaseAction, DatabaseName,
-    DropTable, DropView, ObjectName,
+    DropTable, DropView, ObjectName, Property,
 };
 
 use super::{Internal, check_length, database};
@@ -14,6 +14,7 @@ use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
 use crate::starrocks::command::{Command, Target};
+use crate::starrocks::define::properties::{DATA_QUOTA, REPLICA_QUOTA};
 use crate::starrocks::keys;
 
 impl Internal<'_> {
@@ -104,12 +105,15 @@ impl Internal<'_> {
     fn alter_database(&self, alter: AlterDatabase) -> Result<Command, Failure> {
         let name = self.writable_database(&alter.name)?;
         let database = self.reference(name)?;
-        Ok(match alter.action {
-            DatabaseAction::Rename(to) => Command::RenameDatabase { database, to },
-            DatabaseAction::SetProperties(properties) => {
-                Command::SetDatabaseProperties { database, properties }
-            }
-        })
+        let quota =
+            |key: &str, n: u64| vec![Property { key: key.to_owned(), value: n.to_string() }];
+        let properties = match alter.action {
+            DatabaseAction::Rename(to) => return Ok(Command::RenameDatabase { database, to }),
+            DatabaseAction::SetProperties(properties) => properties,
+            DatabaseAction::SetDataQuota(bytes) => quota(DATA_QUOTA, bytes),
+            DatabaseAction::SetReplicaQuota(number) => quota(REPLICA_QUOTA, number),
+        };
+        Ok(Command::SetDatabaseProperties { database, properties })
     }
 
     fn create_table_like(&self, like: CreateTableLike) -> Result<Command, Failure> {

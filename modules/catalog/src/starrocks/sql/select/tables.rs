@@ -1,5 +1,6 @@
 //! Rows of the relations about databases, tables and views.
 
+use quorate_guest::ReadStore;
 use quorate_sql::{DistributionMethod, KeyKind, Property, quote_ident};
 
 use super::DEF;
@@ -7,12 +8,14 @@ use crate::shared::model::Kind;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::relations::SYSTEM_VIEW;
 use crate::shared::sql::table_rows::{TableRow, schema_row, view_row};
+use crate::starrocks::keys;
 use crate::starrocks::model::{Object, Table};
 use crate::starrocks::sql::partitions::{distribution_key, partition_key};
 use crate::starrocks::sql::walk::{Item, Named, Subject};
 
-pub(super) fn schemata(name: &str) -> Row {
-    schema_row(DEF, name)
+pub(super) fn schemata(store: &dyn ReadStore, name: &str) -> Row {
+    let quotas = keys::database(store, name).map(|database| database.quotas());
+    schema_row(DEF, name, quotas.unwrap_or_default())
 }
 
 pub(super) fn tables(named: &Named<'_>) -> Option<Row> {
