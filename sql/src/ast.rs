@@ -133,6 +133,15 @@ pub enum CatalogStatement {
     DropTable(DropTable),
     /// `RECOVER TABLE`: makes a dropped table exist again.
     RecoverTable(ObjectName),
+    /// `RECOVER DATABASE`.
+    RecoverDatabase(DatabaseName),
+    /// `RECOVER PARTITION name FROM table`.
+    RecoverPartition {
+        /// The name of the dropped partition.
+        name: String,
+        /// Its table.
+        table: ObjectName,
+    },
     /// `TRUNCATE TABLE`.
     TruncateTable(TruncateTable),
     /// `CREATE VIEW`.

@@ -40,6 +40,10 @@ impl Display for CatalogStatement {
             CatalogStatement::AlterTable(statement) => statement.fmt(f),
             CatalogStatement::DropTable(statement) => statement.fmt(f),
             CatalogStatement::RecoverTable(name) => write!(f, "RECOVER TABLE {name}"),
+            CatalogStatement::RecoverDatabase(name) => write!(f, "RECOVER DATABASE {name}"),
+            CatalogStatement::RecoverPartition { name, table } => {
+                write!(f, "RECOVER PARTITION {} FROM {table}", quote_ident(name))
+            }
             CatalogStatement::TruncateTable(statement) => statement.fmt(f),
             CatalogStatement::CreateView(statement) => statement.fmt(f),
             CatalogStatement::AlterView(statement) => statement.fmt(f),

@@ -11,7 +11,8 @@
 //! | `names_of` | names an object on which something is granted | the id of its catalog: [`grants`] |
 //! | `Check` | finds contradictions | the tag of the key: [`check`](mod@check) |
 //!
-//! `GRANT` and `SHOW CATALOGS` name objects of both catalogs, so they are answered here.
+//! `GRANT`, `SHOW CATALOGS` and `SHOW CATALOG RECYCLE BIN` name objects of both catalogs, so they
+//! are answered here.
 
 use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore};
 
@@ -26,6 +27,7 @@ mod check;
 mod choice;
 mod command;
 mod grants;
+mod recycled;
 pub mod relations;
 mod sql;
 
@@ -65,8 +67,8 @@ pub fn apply(
     }
 }
 
-/// Runs a job. Those that remove grants have keys of their own. Of the others, only those of the
-/// Iceberg catalog have a payload.
+/// Runs a job. Those that remove grants or empty the recycle bin have keys of their own. Of the
+/// others, only those of the Iceberg catalog have a payload.
 ///
 /// # Errors
 /// Fails if the job is not one of this module.
@@ -76,6 +78,9 @@ pub fn run_job(
     key: &[u8],
     payload: &[u8],
 ) -> Result<(), Failure> {
+    if starrocks::empty_bin(store, context.time_us, key) {
+        return Ok(());
+    }
     if removal::run_job(store, key) || iceberg::restore::ending::run_job(context, store, payload) {
         return Ok(());
     }

@@ -7,7 +7,8 @@
 //! 2. The host logs the command. [`apply`](mod@apply) runs it on every frontend, checks everything
 //!    again and writes [`model`] records under the [`keys`]. [`define`] contains StarRocks' rules
 //!    for tables.
-//! 3. [`removal`] removes the rows of dropped objects in steps.
+//! 3. [`bin`] keeps dropped objects for a day. Then, or at once after `FORCE`, [`removal`] removes
+//!    their rows in steps.
 //!
 //! # Invariants
 //!
@@ -16,10 +17,11 @@
 //!
 //! # Limits
 //!
-//! A dropped object cannot be recovered, with or without `FORCE`. The query of a view is stored as
-//! text, and only simple column lists are derived from it: see [`projection`].
+//! The query of a view is stored as text, and only simple column lists are derived from it: see
+//! [`projection`].
 
 mod apply;
+mod bin;
 mod check;
 pub mod colocation;
 mod command;
@@ -34,9 +36,11 @@ mod sql;
 mod tests;
 
 pub use apply::run as apply;
+pub use bin::run_job as empty_bin;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
 pub use keys::names_of;
 pub use removal::run_job;
 pub use sql::Internal;
+pub use sql::recycled::scan as recycled;
 pub use sql::select::{relation, scan};

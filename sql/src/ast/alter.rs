@@ -90,8 +90,7 @@ pub enum AlterAction {
         if_exists: bool,
         /// The partition.
         name: String,
-        /// `FORCE`: StarRocks then does not keep the partition for `RECOVER`. It has no effect
-        /// here, because dropped partitions are never kept.
+        /// `FORCE`: the partition is not kept for `RECOVER`.
         force: bool,
     },
     /// `RENAME PARTITION from to`.

@@ -24,8 +24,8 @@ pub struct DropDatabase {
     pub name: DatabaseName,
     /// `IF EXISTS`: a missing database is no error.
     pub if_exists: bool,
-    /// `FORCE`: StarRocks then does not keep the database for `RECOVER`. Here, dropped databases
-    /// are never kept.
+    /// `FORCE`: the database is not kept for `RECOVER`. In an Iceberg catalog: it need not be
+    /// empty.
     pub force: bool,
 }
 

@@ -57,7 +57,7 @@ pub enum Show {
         /// The condition on the rows, their order and limit.
         tail: Tail,
     },
-    /// `SHOW CATALOG RECYCLE BIN`: the dropped tables that can be recovered. Only Doris has this
+    /// `SHOW CATALOG RECYCLE BIN`: the dropped objects that can be recovered. Only Doris has this
     /// statement.
     RecycleBin(Option<ShowFilter>),
     /// A list of objects that cannot exist here, so it is always empty.

@@ -196,8 +196,8 @@ pub struct DropTable {
     pub name: ObjectName,
     /// `IF EXISTS`: a missing table is no error.
     pub if_exists: bool,
-    /// `FORCE`: StarRocks then does not keep the table for `RECOVER`. It has no effect here,
-    /// because dropped tables are never kept.
+    /// `FORCE`: the table is not kept for `RECOVER`. In an Iceberg catalog: its files are to be
+    /// deleted.
     pub force: bool,
 }
 

@@ -38,8 +38,16 @@ impl Parser<'_> {
 
     /// Parses the rest of `RECOVER`.
     pub(super) fn recover(&mut self) -> Result<CatalogStatement> {
-        self.expect("TABLE")?;
-        Ok(CatalogStatement::RecoverTable(self.object_name("a table name")?))
+        Ok(match self.expect_any(&["DATABASE", "SCHEMA", "TABLE", "PARTITION"])? {
+            "TABLE" => CatalogStatement::RecoverTable(self.object_name("a table name")?),
+            "PARTITION" => {
+                let name = self.identifier("a partition name")?;
+                self.expect("FROM")?;
+                let table = self.object_name("a table name")?;
+                CatalogStatement::RecoverPartition { name, table }
+            }
+            _ => CatalogStatement::RecoverDatabase(self.database_name()?),
+        })
     }
 
     pub(super) fn catalog_name(&mut self) -> Result<String> {

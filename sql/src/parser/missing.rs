@@ -17,7 +17,6 @@ const DONE_AT_ONCE: &str = "changes are done at once, so there is nothing to can
 const FUNCTIONS: &str = "there are no backends that could run functions of users";
 const MATERIALIZED: &str = "materialized views need backends, and there are none";
 const NODES: &str = "there are no backends, the cluster consists of frontends only";
-const NO_RECYCLE_BIN: &str = "only dropped Iceberg tables can be recovered";
 const PARTITION_COLUMNS: &str = "engines such as Spark change the partitioning of Iceberg tables";
 const PLANS: &str = "there are no backends, and so no query plans to manage";
 const PREPARED: &str = "statements are prepared through the client's protocol only";
@@ -102,7 +101,6 @@ const MISSING: &[(&str, &str)] = &[
     ("DROP|ENABLE|DISABLE BASELINE", PLANS),
     ("ALTER|TRUNCATE|SHOW PLAN ADVISOR", PLANS),
     // Tables.
-    ("RECOVER DATABASE|SCHEMA|PARTITION", NO_RECYCLE_BIN),
     ("CREATE|DROP|CLEAN TEMPORARY TABLE", TEMPORARY),
     ("CANCEL ALTER TABLE", DONE_AT_ONCE),
     ("SHOW DYNAMIC PARTITION TABLES", SCHEDULE),

@@ -78,6 +78,8 @@ fn what_is_no_catalog_statement_is_refused() {
         "DROP CATALOG a, b",
         "ALTER CATALOG c RENAME d",
         "RECOVER TABLE",
+        "RECOVER PARTITION p",
+        "RECOVER VIEW v",
         "USE 'd'",
         "USE 'CATALOG '",
         "SHOW CATALOG",

@@ -163,7 +163,11 @@ impl Generator {
             5..=6 => self.view(),
             7..=12 => self.table_statement(),
             13 => self.catalog_statement(),
-            14 => CatalogStatement::RecoverTable(self.object()),
+            14 => match self.below(3) {
+                0 => CatalogStatement::RecoverDatabase(self.database()),
+                1 => CatalogStatement::RecoverTable(self.object()),
+                _ => CatalogStatement::RecoverPartition { name: self.name(), table: self.object() },
+            },
             15 => self.grant_statement(),
             _ => self.show_statement(),
         }

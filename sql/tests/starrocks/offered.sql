@@ -37,6 +37,12 @@ CREATE TABLE lake.shop.orders (id BIGINT NOT NULL, placed DATETIME, total DECIMA
 CREATE TABLE lake.shop.events (a INT, b STRING) PARTITION BY (a, truncate(b, 4));
 RECOVER TABLE lake.shop.orders;
 
+-- The recycle bin
+RECOVER DATABASE shop;
+RECOVER SCHEMA shop;
+RECOVER TABLE shop.orders;
+RECOVER PARTITION p1 FROM orders;
+
 -- Tables
 CREATE TABLE orders (id BIGINT NOT NULL, placed DATETIME, total DECIMAL(12, 2))
   DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 16;

@@ -23,8 +23,8 @@ use crate::shared::refusal::unknown_job;
 
 pub mod content;
 
-/// The time for which dropped tables can be recovered, in microseconds: a day.
-pub const RECOVERABLE_US: u64 = 24 * 60 * 60 * 1_000_000;
+pub use crate::shared::model::RECOVERABLE_US;
+
 /// The time for which the catalog knows that the files of a table were to be purged, in
 /// microseconds: 90 days. `quorate lake clean` deletes them in this time.
 const PURGED_US: u64 = 90 * RECOVERABLE_US;

@@ -51,6 +51,7 @@ pub fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, 
                 audit.row(tag, &key, &value)
             }
             Some(tag @ tag::DATABASES..=tag::REMOVALS) => internal.row(tag, &key, &value),
+            Some(tag @ tag::BIN..=tag::BIN_JOB) => internal.bin_row(tag, &key, &value),
             Some(tag) => lake.row(tag, &key, &value),
         };
         audit.report(key, verdict);

@@ -7,9 +7,8 @@
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
-use super::grants;
+use super::{grants, recycled};
 use crate::iceberg::moments::relation as history;
-use crate::iceberg::sql::recycled;
 use crate::iceberg::{self, inventory, maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;

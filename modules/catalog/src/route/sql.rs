@@ -9,8 +9,8 @@ use quorate_sql::{
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants};
-use crate::iceberg::sql::{catalogs, recycled};
+use super::{apply, grants, recycled};
+use crate::iceberg::sql::catalogs;
 use crate::iceberg::{maintenance, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
@@ -91,6 +91,8 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         CatalogStatement::AlterTable(ref alter) => alter.name.catalog.as_deref(),
         CatalogStatement::DropTable(ref drop) => drop.name.catalog.as_deref(),
         CatalogStatement::RecoverTable(ref name) => name.catalog.as_deref(),
+        CatalogStatement::RecoverDatabase(ref name) => name.catalog.as_deref(),
+        CatalogStatement::RecoverPartition { ref table, .. } => table.catalog.as_deref(),
         CatalogStatement::TruncateTable(ref truncate) => truncate.name.catalog.as_deref(),
         CatalogStatement::CreateView(ref view) => view.name.catalog.as_deref(),
         CatalogStatement::AlterView(ref alter) => alter.name.catalog.as_deref(),
@@ -140,8 +142,12 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::Catalogs(filter) => {
             return show_catalogs(scope, filter.as_ref()).map(Evaluation::Reply);
         }
-        Show::RecycleBin(filter) => return recycled::evaluate(filter.clone()).map(wrap),
-        Show::Nothing(list) => return show_nothing(scope, list).map(Evaluation::Reply),
+        Show::RecycleBin(filter) => {
+            return recycled::listing(filter.clone()).map(Evaluation::Listing);
+        }
+        Show::Nothing(list) => {
+            return Answer::new(list.columns.split(", ")).reply(None).map(Evaluation::Reply);
+        }
         Show::Columns(show) => {
             return show_columns(scope, &show.table, |found| found.show_columns(show));
         }
@@ -262,6 +268,8 @@ pub fn statements() -> Vec<StatementKind> {
         "TRUNCATE TABLE ..",
         "DROP TABLE ..",
         "RECOVER TABLE ..",
+        "RECOVER DATABASE ..",
+        "RECOVER PARTITION ..",
         "CREATE TAG ..",
         "DROP TAG ..",
         "ERASE TABLE .. FROM HISTORY",

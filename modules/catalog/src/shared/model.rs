@@ -6,6 +6,9 @@ use quorate_sql::ObjectPrivilege;
 /// The maximum number of columns of a table, as in StarRocks (`max_column_number_per_table`).
 pub const COLUMNS_MAX: usize = 10_000;
 
+/// The time for which dropped objects can be recovered, in microseconds: a day.
+pub const RECOVERABLE_US: u64 = 24 * 60 * 60 * 1_000_000;
+
 /// The time of a change: the log entry, and the leader's clock in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stamp {

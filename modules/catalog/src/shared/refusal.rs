@@ -37,13 +37,6 @@ pub fn no_rows(name: &RelationName) -> Failure {
     Failure::of(errors::UNSUPPORTED, message)
 }
 
-/// RECOVER TABLE of a table in the internal catalog.
-pub fn not_kept() -> Failure {
-    let message = "Dropped tables of default_catalog are not kept. Only tables and views of Iceberg \
-                   catalogs can be recovered";
-    Failure::of(errors::UNSUPPORTED, message)
-}
-
 /// The name of a database, table or view is too long.
 pub fn too_long(name: &str) -> Failure {
     Failure::of(errors::NAME_TOO_LONG, format!("Identifier name '{name}' is too long"))

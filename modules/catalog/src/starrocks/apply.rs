@@ -12,6 +12,7 @@
 use quorate_guest::{Codec, Context, Failure, Reply, Warning, WriteStore, Writer};
 use quorate_sql::ObjectPrivilege;
 
+use self::bin::Fate;
 use super::command::{Command, Target};
 use super::define::properties::Owner;
 use super::define::{Origin, Places};
@@ -24,6 +25,7 @@ use crate::shared::names::fold;
 use crate::shared::refusal;
 
 mod alter;
+mod bin;
 mod columns;
 mod database;
 mod fields;
@@ -45,6 +47,7 @@ enum Event {
     Created = 0,
     Altered = 1,
     Dropped = 2,
+    Recovered = 3,
 }
 
 /// The kind of the changed object. Never change or reuse a tag.
@@ -95,8 +98,12 @@ impl Change<'_> {
                 self.create_database(name, if_not_exists, &properties)
             }
             Command::DropDatabase { database, if_exists } => {
-                self.drop_database(&database, if_exists)
+                self.drop_database(&database, if_exists, Fate::Removed)
             }
+            Command::RecycleDatabase { database, if_exists } => {
+                self.drop_database(&database, if_exists, Fate::Kept)
+            }
+            Command::RecoverDatabase { name } => self.recover_database(&name),
             Command::RenameDatabase { database, to } => self.rename_database(&database, to),
             Command::SetDatabaseProperties { database, properties } => {
                 self.set_database_properties(&database, &properties)
@@ -105,19 +112,27 @@ impl Change<'_> {
             Command::CreateTableLike { database, name, if_not_exists, source } => {
                 self.create_table_like(&database, name, if_not_exists, &source)
             }
-            Command::AlterTable { target, actions } => self.alter_table(&target, &actions),
+            Command::AlterTable { target, actions } => {
+                self.alter_table(&target, &bin::forced(actions))
+            }
+            Command::AlterTableRecycling { target, actions } => self.alter_table(&target, &actions),
+            Command::RecoverPartition { target, name } => self.recover_partition(&target, &name),
             Command::TruncateTable { target, partitions } => {
                 self.truncate_table(&target, &partitions)
             }
             Command::DropTable { target, if_exists } => {
-                self.drop_object(&target, Kind::Table, if_exists)
+                self.drop_object(&target, Kind::Table, if_exists, Fate::Removed)
             }
+            Command::RecycleTable { target, if_exists } => {
+                self.drop_object(&target, Kind::Table, if_exists, Fate::Kept)
+            }
+            Command::RecoverTable { database, name } => self.recover_table(&database, &name),
             Command::CreateView { database, view } => self.create_view(&database, *view),
             Command::AlterView { target, columns, query } => {
                 self.alter_view(&target, columns, query)
             }
             Command::DropView { target, if_exists } => {
-                self.drop_object(&target, Kind::View, if_exists)
+                self.drop_object(&target, Kind::View, if_exists, Fate::Removed)
             }
         }
     }

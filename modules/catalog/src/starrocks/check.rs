@@ -11,7 +11,9 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{Key, codec};
 
 use self::balance::Balance;
+use self::bin::NextKept;
 use self::partitions::Counted;
+use super::bin::TOP;
 use super::define::{self, Places};
 use super::keys::{DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS};
 use super::model::{Database, Entry, Object, Table};
@@ -21,6 +23,7 @@ use crate::shared::keys::tag;
 use crate::shared::names::fold;
 
 mod balance;
+mod bin;
 mod partitions;
 
 /// The knowledge that the check keeps from one page to the next.
@@ -38,7 +41,10 @@ pub struct Check<'a> {
     audit: &'a Audit<'a>,
     counted: Option<Counted>,
     balance: Balance,
-    /// The id of the database that was looked up most recently, and whether it exists.
+    /// The last search for a table in the recycle bin.
+    next_kept: Option<NextKept>,
+    /// The id of the database that was looked up most recently, and whether it exists or is in the
+    /// recycle bin.
     database: Option<(u64, bool)>,
     /// The table that was looked up most recently, after the ids of its database and itself. `None`
     /// if there is no such table.
@@ -54,7 +60,15 @@ type LookedUp<K, V> = (K, Option<Rc<V>>);
 impl<'a> Check<'a> {
     /// Begins a page.
     pub fn new(audit: &'a Audit<'a>, Progress { counted, balance }: Progress) -> Self {
-        Self { audit, counted, balance, database: None, table: None, places: BTreeMap::new() }
+        Self {
+            audit,
+            counted,
+            balance,
+            next_kept: None,
+            database: None,
+            table: None,
+            places: BTreeMap::new(),
+        }
     }
 
     /// Ends the page.
@@ -185,8 +199,9 @@ impl<'a> Check<'a> {
             return Ok(exists);
         }
         let database: Option<Database> = self.audit.read(&DATABASES.stored_key(&id))?;
-        self.database = Some((id, database.is_some()));
-        Ok(database.is_some())
+        let exists = database.is_some() || self.kept((TOP, id))?.is_some();
+        self.database = Some((id, exists));
+        Ok(exists)
     }
 }
 

@@ -34,12 +34,24 @@ pub enum Command {
         /// The properties as written.
         properties: Vec<Property>,
     },
-    /// `DROP DATABASE`, with everything in it.
+    /// `DROP DATABASE .. FORCE`, with everything in it.
     DropDatabase {
         /// The database.
         database: Ref,
         /// True if a missing database is no error.
         if_exists: bool,
+    },
+    /// `DROP DATABASE` without `FORCE`.
+    RecycleDatabase {
+        /// The database.
+        database: Ref,
+        /// True if a missing database is no error.
+        if_exists: bool,
+    },
+    /// `RECOVER DATABASE`.
+    RecoverDatabase {
+        /// The name of the dropped database.
+        name: String,
     },
     /// `ALTER DATABASE .. RENAME`.
     RenameDatabase {
@@ -73,12 +85,26 @@ pub enum Command {
         /// The table to copy.
         source: Target,
     },
-    /// `ALTER TABLE`: applies all actions or none.
+    /// `ALTER TABLE`: applies all actions or none. `DROP PARTITION` keeps nothing.
     AlterTable {
         /// The table.
         target: Target,
         /// The actions, in order.
         actions: Vec<AlterAction>,
+    },
+    /// `ALTER TABLE` in which `DROP PARTITION` without `FORCE` keeps the partition.
+    AlterTableRecycling {
+        /// The table.
+        target: Target,
+        /// The actions, in order.
+        actions: Vec<AlterAction>,
+    },
+    /// `RECOVER PARTITION`.
+    RecoverPartition {
+        /// The table.
+        target: Target,
+        /// The name of the dropped partition.
+        name: String,
     },
     /// `TRUNCATE TABLE`.
     TruncateTable {
@@ -87,7 +113,21 @@ pub enum Command {
         /// The partitions to empty; an empty list means all.
         partitions: Vec<String>,
     },
-    /// `DROP TABLE`.
+    /// `DROP TABLE` without `FORCE`.
+    RecycleTable {
+        /// The table.
+        target: Target,
+        /// True if a missing table is no error.
+        if_exists: bool,
+    },
+    /// `RECOVER TABLE`.
+    RecoverTable {
+        /// The database from which the table was dropped.
+        database: Ref,
+        /// The name of the dropped table.
+        name: String,
+    },
+    /// `DROP TABLE .. FORCE`.
     DropTable {
         /// The table.
         target: Target,
@@ -132,6 +172,12 @@ codec!(enum Command {
     10 = AlterView { target, columns, query },
     11 = DropView { target, if_exists },
     // Tags 12 and 13 are taken: see `route/command.rs`.
+    20 = RecycleDatabase { database, if_exists },
+    21 = RecycleTable { target, if_exists },
+    22 = AlterTableRecycling { target, actions },
+    23 = RecoverDatabase { name },
+    24 = RecoverTable { database, name },
+    25 = RecoverPartition { target, name },
 });
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! Removes the rows of dropped objects in steps.
 //!
-//! `DROP` removes the object's name and record, so no statement finds the object any more. A
-//! database may have millions of rows in the store, and removing them at once would stop all other
-//! statements for seconds. So `DROP` removes only the first [`STEP_ROWS`] rows, which is enough for
-//! most objects. For the other rows it adds a job, which removes the same number each time it runs.
-//! Ids are never reused, so a new object with the same name does not see the old rows.
+//! A removal begins with `DROP .. FORCE`, or when the object's day in the [`bin`](super::bin) ends.
+//! A database may have millions of rows in the store, and removing them at once would stop all
+//! other statements for seconds. So the first step removes only [`STEP_ROWS`] rows, which is enough
+//! for most objects. For the other rows it adds a job, which removes the same number each time it
+//! runs. Ids are never reused, so a new object with the same name does not see the old rows.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Failure, Job, Key, WriteStore, versioned};
 
+use crate::shared::grants::{self, INTERNAL, Securable};
 use crate::shared::refusal;
 use crate::starrocks::keys::{OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SPANS};
 
@@ -26,10 +27,11 @@ pub struct Removal {
 }
 versioned!(struct Removal { 1 = { next } });
 
-/// Begins to remove the rows that belong to a database. The caller has removed the record and name
-/// of the database itself.
+/// Begins to remove the rows and grants that belong to a database. The caller has removed the
+/// record and name of the database itself.
 pub fn remove_database(store: &mut dyn WriteStore, database: u64) {
     step(store, (database, ALL_TABLES), &[]);
+    grants::removal::begin(store, &Securable::database(INTERNAL, database).content());
 }
 
 /// Begins to remove the partitions of a table.

@@ -2,6 +2,7 @@
 //!
 //! - [`write`](mod@write): statements that change databases, tables and views
 //! - [`list`], [`show`] and [`columns`]: `SHOW` and `DESC`
+//! - [`recycled`]: the rows of `SHOW CATALOG RECYCLE BIN`
 //! - [`select`]: information_schema, for `SELECT`
 //!
 //! [`walk`] makes the rows of all answers that can be long, page by page. The catalog stores no
@@ -27,6 +28,7 @@ mod columns;
 mod data;
 mod list;
 mod partitions;
+pub mod recycled;
 pub mod select;
 mod show;
 mod walk;

@@ -117,7 +117,7 @@ fn a_large_database_is_gone_at_once_and_its_rows_are_removed_in_steps() {
     client.run("CREATE DATABASE e");
     client.run("CREATE TABLE e.t (a INT)");
     let rows = client.harness.store.pairs().count();
-    client.run("DROP DATABASE d");
+    client.run("DROP DATABASE d FORCE");
     assert_eq!(client.code("DESC d.t0"), 1049);
     assert!(client.harness.store.pairs().count() > rows / 2, "the rest waits for later steps");
     client.check();
@@ -139,7 +139,7 @@ fn a_dropped_table_with_many_partitions_is_removed_in_steps() {
     let create = "CREATE TABLE t (a DATE) PARTITION BY RANGE(a) \
                   (START ('2018-01-01') END ('2026-01-01') EVERY (INTERVAL 1 DAY))";
     client.run(create);
-    client.run("DROP TABLE t");
+    client.run("DROP TABLE t FORCE");
     client.run(create);
     client.check();
     assert!(client.harness.run_jobs().unwrap() > 1);

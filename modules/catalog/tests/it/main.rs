@@ -15,6 +15,7 @@ mod lists;
 mod partitions;
 mod properties;
 mod races;
+mod recycle_bin;
 mod show;
 mod tables;
 mod versions;

@@ -169,14 +169,34 @@ export function Tags() {
   });
 }
 
-/** @param {Row} row */
-function recover({ Catalog, Database, Name }) {
-  const isSame = (/** @type {Row} */ row) =>
-    row.Catalog === Catalog && row.Database === Database && row.Name === Name;
+/**
+ * Returns the statement that brings back an entry of the recycle bin.
+ * @param {Row} row
+ */
+function recovery({ Type, Catalog, Database, Name }) {
+  if (Type === "Database") return `RECOVER DATABASE ${name(Catalog, Name)}`;
+  if (Type !== "Partition") return `RECOVER TABLE ${name(Catalog, Database, Name)}`;
+  const dot = Name.lastIndexOf(".");
+  const table = name(Catalog, Database, Name.slice(0, dot));
+  return `RECOVER PARTITION ${name(Name.slice(dot + 1))} FROM ${table}`;
+}
+
+/**
+ * Returns the names before that of an entry of the recycle bin.
+ * @param {Row} row
+ */
+function placeOf({ Type, Catalog, Database }) {
+  return Type === "Database" ? Catalog : `${Catalog}.${Database}`;
+}
+
+/** @param {Row} entry */
+function recover(entry) {
+  const { Type, Catalog, Database, Name } = entry;
+  const isSame = (/** @type {Row} */ row) => recovery(row) === recovery(entry);
   ask({
     title: `Recover ${Name}`,
     verb: "Recover",
-    statement: () => `RECOVER TABLE ${name(Catalog, Database, Name)}`,
+    statement: () => recovery(entry),
     plan: async (_, signal) => {
       const dropped = (await rows("SHOW CATALOG RECYCLE BIN", signal)).filter(isSame);
       const last = dropped.sort((a, b) => a.DropTime.localeCompare(b.DropTime)).at(-1);
@@ -184,11 +204,13 @@ function recover({ Catalog, Database, Name }) {
       const from = name(Catalog, "information_schema", "tables");
       const where = `TABLE_SCHEMA = ${text(Database)} AND TABLE_NAME = ${text(Name)}`;
       const present = await rows(`SELECT TABLE_NAME FROM ${from} WHERE ${where}`, signal);
-      const isTaken = present.some((row) => row.TABLE_NAME === Name);
+      const isTable = Type === "Table" || Type === "View";
+      const isTaken = isTable && present.some((row) => row.TABLE_NAME === Name);
+      const content = Catalog === "default_catalog" ? "definitions" : "snapshots";
       const view = [
         facts([
-          ["Comes back as", [Catalog, Database, Name].join(".")],
-          ["With", "its snapshots, properties and privileges"],
+          ["Comes back as", `${placeOf(entry)}.${Name}`],
+          ["With", `its ${content}, properties and privileges`],
           ["Dropped", `${last.DropTime} by ${last.User}`],
         ]),
         dropped.length > 1 &&
@@ -208,7 +230,7 @@ export function Bin() {
       [
         [
           "Name",
-          (row) => [muted(`${row.Catalog}.${row.Database}.`), html`<b>${row.Name}</b>`],
+          (row) => [muted(`${placeOf(row)}.`), html`<b>${row.Name}</b>`],
           "name",
         ],
         [
@@ -231,5 +253,5 @@ export function Bin() {
       "The recycle bin is empty.",
     ),
   );
-  return card({ title: "Dropped tables and views" }, list);
+  return card({ title: "Dropped objects" }, list);
 }

@@ -1,9 +1,7 @@
-//! `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
+//! Rows of `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
 
-use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage, Value};
-use quorate_sql::{Show, ShowFilter};
+use quorate_guest::{RelationPage, Value};
 
-use crate::iceberg::command::Command;
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
 use crate::iceberg::model::{Dropped, Kind};
 use crate::iceberg::moments::held_until;
@@ -11,35 +9,12 @@ use crate::iceberg::names::dotted;
 use crate::iceberg::removal::RECOVERABLE_US;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Access;
-use crate::shared::sql::answer::Columns;
-use crate::shared::sql::list::SHOW;
 
 /// The number of dropped objects that are visited for one page.
 const PAGE_VISITS: u32 = 500;
 
-fn columns() -> Columns {
-    let names = "Name, Type, Catalog, Database, DropTime, RecoverableUntil, User, PurgesFiles";
-    Columns::new(names.split(", ")).timestamps(&["DropTime", "RecoverableUntil"])
-}
-
-/// Names the relation with the rows of the statement.
-///
-/// # Errors
-/// Fails if the condition names an unknown column.
-pub fn evaluate(filter: Option<ShowFilter>) -> Result<Evaluation<Command>, Failure> {
-    columns().check(filter.as_ref())?;
-    let statement = Show::RecycleBin(filter).to_string();
-    let listing = Listing::new(RelationName::new(SHOW, &statement), columns().0);
-    Ok(Evaluation::Listing(listing))
-}
-
-/// Returns one page of the rows that fulfil the condition, without objects on which the caller had
-/// no privilege.
-pub fn scan(
-    access: &Access<'_>,
-    filter: Option<&ShowFilter>,
-    cursor: Option<&[u8]>,
-) -> RelationPage {
+/// Returns one page, without objects on which the caller had no privilege.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let store = access.store;
     let page = DROPPED.page(store, cursor, PAGE_VISITS);
     let row = |((warehouse, Levels(levels), name, id), dropped): (
@@ -70,7 +45,5 @@ pub fn scan(
             if dropped.purge { "true".into() } else { "false".into() },
         ])
     };
-    let (rows, columns) = (page.entries.into_iter().filter_map(row), columns());
-    let rows = rows.filter(|row| columns.fulfils(row, filter)).collect();
-    RelationPage { rows, next: page.next }
+    RelationPage { rows: page.entries.into_iter().filter_map(row).collect(), next: page.next }
 }

@@ -47,6 +47,10 @@ impl Lake<'_> {
                 execute(self, &table, procedure)
             }
             CatalogStatement::RecoverTable(name) => self.recover(&name),
+            CatalogStatement::RecoverDatabase(_) => Err(unsupported_but(
+                "RECOVER DATABASE",
+                "create the database again, and run RECOVER TABLE for each of its tables",
+            )),
             CatalogStatement::Moment(statement) => self.moment(statement),
             CatalogStatement::CreateTableLike(_) => Err(unsupported("CREATE TABLE LIKE")),
             CatalogStatement::TruncateTable(_) => {

@@ -8,7 +8,7 @@
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
-use super::{Change, Event, columns, fields};
+use super::{Change, Event, Fate, checked, columns};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -80,8 +80,9 @@ impl Change<'_> {
                 let place = (database.id, table.id);
                 self.add_partition(place, table, *temporary, &item, distribution.as_ref())?;
             }
-            AlterAction::DropPartition { temporary, if_exists, name, force: _ } => {
-                self.drop_partition((database.id, table.id), table, *temporary, name, *if_exists)?;
+            AlterAction::DropPartition { temporary, if_exists, name, force } => {
+                let (place, fate) = ((database.id, table.id), Fate::of(*force));
+                self.drop_partition(place, table, *temporary, name, *if_exists, fate)?;
             }
             AlterAction::RenamePartition { from, to } => {
                 self.rename_partition((database.id, table.id), table, from, to)?;
@@ -207,17 +208,13 @@ impl Change<'_> {
         temporary: bool,
         name: &str,
         if_exists: bool,
+        fate: Fate,
     ) -> Result<(), Failure> {
         if table.partitioning.is_none() {
             return Err(refusal::not_partitioned(&table.name));
         }
         match self.partition(place, temporary, name) {
-            Some(partition) => {
-                let places = Extents::places(table, &[partition])?;
-                self.delete_places((place.0, place.1, u8::from(temporary)), places);
-                self.delete_partition(place, temporary, name);
-                table.partitions = table.partitions.saturating_sub(1);
-            }
+            Some(partition) => self.remove_partition(place, table, temporary, partition, fate)?,
             None if if_exists => {}
             None => {
                 let message = format!("Error in list of partitions to DROP: {name}");
@@ -255,7 +252,7 @@ impl Change<'_> {
         PARTITIONS.get(self.store, &(place.0, place.1, u8::from(temporary), fold(name)))
     }
 
-    fn delete_partition(&mut self, place: (u64, u64), temporary: bool, name: &str) {
+    pub(super) fn delete_partition(&mut self, place: (u64, u64), temporary: bool, name: &str) {
         let key = (place.0, place.1, u8::from(temporary), fold(name));
         PARTITIONS.delete(self.store, &key);
     }

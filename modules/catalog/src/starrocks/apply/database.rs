@@ -3,11 +3,12 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{ObjectPrivilege, Property};
 
-use super::{Change, Event, Owner};
-use crate::shared::grants::{self, INTERNAL, Securable};
+use super::{Change, Event, Fate, checked};
+use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::{CATALOG, fold, is_system};
 use crate::shared::refusal::{self, noted_if};
+use crate::starrocks::bin::{Kept, TOP};
 use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES};
 use crate::starrocks::model::{self, Database};
 use crate::starrocks::removal;
@@ -37,17 +38,19 @@ impl Change<'_> {
         &mut self,
         wanted: &Ref,
         if_exists: bool,
+        fate: Fate,
     ) -> Result<Reply, Failure> {
         if if_exists && keys::database(self.store, &wanted.name).is_none() {
             return noted_if(true, refusal::no_database_to_drop(&wanted.name));
         }
-        let Database { id, name, .. } = self.database_for(ObjectPrivilege::Drop, wanted)?;
-        DATABASES.delete(self.store, &id);
-        self.delete_database_name(&name);
-        removal::remove_database(self.store, id);
-        let on = Securable::database(INTERNAL, id);
-        grants::removal::begin(self.store, &on.content());
-        self.emit(Event::Dropped, on, &name);
+        let database = self.database_for(ObjectPrivilege::Drop, wanted)?;
+        DATABASES.delete(self.store, &database.id);
+        self.delete_database_name(&database.name);
+        self.emit(Event::Dropped, Securable::database(INTERNAL, database.id), &database.name);
+        match fate {
+            Fate::Kept => self.keep(TOP, &Kept::Database(database)),
+            Fate::Removed => removal::remove_database(self.store, database.id),
+        }
         Ok(Reply::done())
     }
 
@@ -82,12 +85,12 @@ impl Change<'_> {
     }
 
     /// Returns an error if a database with this name exists already.
-    fn taken(&self, name: &str) -> Option<Failure> {
+    pub(super) fn taken(&self, name: &str) -> Option<Failure> {
         let taken = is_system(name) || keys::database(self.store, name).is_some();
         taken.then(|| refusal::database_exists(name))
     }
 
-    fn put_database_name(&mut self, database: &Database) {
+    pub(super) fn put_database_name(&mut self, database: &Database) {
         let key = (fold(&database.name), database.name.clone());
         DATABASE_NAMES.put(self.store, &key, &database.id);
     }

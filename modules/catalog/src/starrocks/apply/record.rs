@@ -21,6 +21,7 @@ impl Change<'_> {
             Event::Created => "create",
             Event::Altered => "alter",
             Event::Dropped => "drop",
+            Event::Recovered => "recover",
         };
         let noun = match subject {
             Subject::Database => "database",
@@ -42,9 +43,10 @@ impl Change<'_> {
 /// Returns the details of a command as a JSON object.
 pub(super) fn details(command: &Command) -> String {
     let details = match command {
-        Command::AlterTable { actions, .. } => {
+        Command::AlterTable { actions, .. } | Command::AlterTableRecycling { actions, .. } => {
             json!({ "actions": cut(actions.iter().map(AlterAction::to_string)) })
         }
+        Command::RecoverPartition { name, .. } => json!({ "recovered-partition": name }),
         Command::TruncateTable { partitions, .. } => {
             json!({ "truncated-partitions": cut(partitions.iter().cloned()) })
         }

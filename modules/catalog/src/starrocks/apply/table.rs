@@ -3,12 +3,12 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateTable, ObjectPrivilege};
 
-use super::{Change, Event, full_name, securable};
+use super::{Change, Event, Fate, full_name, securable};
 use crate::shared::model::{Kind, Ref};
 use crate::shared::names::fold;
 use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
-use crate::starrocks::colocation;
+use crate::starrocks::bin::Kept;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents, Places};
 use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
@@ -144,6 +144,7 @@ impl Change<'_> {
         target: &Target,
         kind: Kind,
         if_exists: bool,
+        fate: Fate,
     ) -> Result<Reply, Failure> {
         let Some((database, object)) = self.find(ObjectPrivilege::Drop, target)? else {
             return noted_if(if_exists, refusal::unknown_table(&full_name(target)));
@@ -154,11 +155,15 @@ impl Change<'_> {
         let place = (database.id, object.id());
         self.delete_name(database.id, object.name());
         OBJECTS.delete(self.store, &place);
+        self.emit_object(Event::Dropped, &database, &object);
+        if fate == Fate::Kept {
+            self.keep((database.id, 0), &Kept::Object(object));
+            return Ok(Reply::done());
+        }
         if kind == Kind::Table {
             removal::remove_partitions(self.store, place);
         }
         grants::removal::begin(self.store, &securable(&database, &object).content());
-        self.emit_object(Event::Dropped, &database, &object);
         Ok(Reply::done())
     }
 }

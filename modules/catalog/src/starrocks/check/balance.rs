@@ -117,6 +117,11 @@ impl Check<'_> {
         key: (u64, u64, u8, String),
         value: &[u8],
     ) -> Verdict {
+        // The record of a table in the recycle bin is not among the weighed rows.
+        if self.is_kept((key.0, key.1))? {
+            self.count((key.0, key.1));
+            return self.partition(key, value);
+        }
         let partition: Partition = decoded(value)?;
         if partition.extent == Extent::All {
             self.balance.subtract(&[stored, partition.name.as_bytes()]);

@@ -12,6 +12,7 @@ use super::Check;
 use crate::shared::check::{Verdict, decoded, ensure};
 use crate::shared::keys::Tail;
 use crate::shared::names::fold;
+use crate::starrocks::bin::Kept;
 use crate::starrocks::define::{Extents, Places};
 use crate::starrocks::keys::{OBJECTS, PARTITIONS, ROWS, SPANS};
 use crate::starrocks::model::{Extent, Object, Partition, Span, Table};
@@ -123,7 +124,7 @@ impl Check<'_> {
         Ok(places)
     }
 
-    /// Returns the table with this id, or `None` if there is none.
+    /// Returns the table with this id, also from the recycle bin, or `None` if there is none.
     fn owner(&mut self, database: u64, id: u64) -> Result<Option<Rc<Table>>, String> {
         if let Some((known, table)) = &self.table
             && *known == (database, id)
@@ -132,7 +133,11 @@ impl Check<'_> {
         }
         let table = match self.audit.read(&OBJECTS.stored_key(&(database, id)))? {
             Some(Object::Table(table)) => Some(Rc::from(table)),
-            Some(Object::View(_)) | None => None,
+            Some(Object::View(_)) => None,
+            None => match self.kept(((database, 0), id))? {
+                Some(Kept::Object(Object::Table(table))) => Some(Rc::from(table)),
+                _ => None,
+            },
         };
         self.table = Some(((database, id), table.clone()));
         Ok(table)

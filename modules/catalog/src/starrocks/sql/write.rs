@@ -5,8 +5,8 @@
 
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{
-    AlterDatabase, CatalogStatement, CreateDatabase, CreateTableLike, DatabaseAction, DatabaseName,
-    DropTable, DropView, ObjectName, Property,
+    AlterAction, AlterDatabase, CatalogStatement, CreateDatabase, CreateTableLike, DatabaseAction,
+    DatabaseName, DropTable, DropView, ObjectName,
 };
 
 use super::{Internal, check_length, database};
@@ -31,7 +31,11 @@ impl Internal<'_> {
                     let failure = refusal::no_database_to_drop(&name);
                     return noted_if(if_exists, failure).map(Evaluation::Reply);
                 };
-                Command::DropDatabase { database: Ref { id: database.id, name }, if_exists }
+                let database = Ref { id: database.id, name };
+                match drop.force {
+                    true => Command::DropDatabase { database, if_exists },
+                    false => Command::RecycleDatabase { database, if_exists },
+                }
             }
             CatalogStatement::AlterDatabase(alter) => self.alter_database(alter)?,
             CatalogStatement::CreateTable(mut table) => {
@@ -41,15 +45,17 @@ impl Internal<'_> {
             }
             CatalogStatement::CreateTableLike(like) => self.create_table_like(*like)?,
             CatalogStatement::AlterTable(alter) => {
-                Command::AlterTable { target: self.existing(&alter.name)?, actions: alter.actions }
+                alter_table(self.existing(&alter.name)?, alter.actions)
             }
             CatalogStatement::TruncateTable(truncate) => Command::TruncateTable {
                 target: self.existing(&truncate.name)?,
                 partitions: truncate.partitions,
             },
-            CatalogStatement::DropTable(DropTable { name, if_exists, .. }) => {
-                return self
-                    .drop(&name, if_exists, |target| Command::DropTable { target, if_exists });
+            CatalogStatement::DropTable(DropTable { name, if_exists, force }) => {
+                return self.drop(&name, if_exists, |target| match force {
+                    true => Command::DropTable { target, if_exists },
+                    false => Command::RecycleTable { target, if_exists },
+                });
             }
             CatalogStatement::CreateView(mut view) => {
                 let database = self.place(&view.name)?;
@@ -65,7 +71,15 @@ impl Internal<'_> {
                 return self
                     .drop(&name, if_exists, |target| Command::DropView { target, if_exists });
             }
-            CatalogStatement::RecoverTable(_) => return Err(refusal::not_kept()),
+            CatalogStatement::RecoverDatabase(name) => {
+                Command::RecoverDatabase { name: self.writable_database(&name)? }
+            }
+            CatalogStatement::RecoverTable(name) => {
+                Command::RecoverTable { database: self.place(&name)?, name: name.name }
+            }
+            CatalogStatement::RecoverPartition { name, table } => {
+                Command::RecoverPartition { target: self.existing(&table)?, name }
+            }
             CatalogStatement::AlterCatalog(_) => {
                 return Err(refusal::invalid(format!(
                     "{CATALOG} is internal and has no properties"
@@ -161,5 +175,13 @@ impl Internal<'_> {
     /// Returns a table or view, which must exist.
     fn existing(&self, name: &ObjectName) -> Result<Target, Failure> {
         self.target(name)?.map_err(|name| refusal::no_table(&name))
+    }
+}
+
+/// Returns the command for `ALTER TABLE`.
+fn alter_table(target: Target, actions: Vec<AlterAction>) -> Command {
+    match actions.iter().any(|it| matches!(it, AlterAction::DropPartition { force: false, .. })) {
+        true => Command::AlterTableRecycling { target, actions },
+        false => Command::AlterTable { target, actions },
     }
 }

@@ -147,8 +147,8 @@ fn a_dropped_table_can_be_recovered_for_a_day() {
     client.harness.run_jobs().unwrap();
     assert!(client.rows("SHOW CATALOG RECYCLE BIN").is_empty());
     assert_eq!(client.code("RECOVER TABLE lake.shop.orders"), 1064);
-    client.run("CREATE DATABASE d");
-    unsupported(&mut client, "RECOVER TABLE d.t");
+    unsupported(&mut client, "RECOVER DATABASE lake.shop");
+    unsupported(&mut client, "RECOVER PARTITION p FROM lake.shop.orders");
 }
 
 #[test]
