@@ -184,7 +184,7 @@ fn system_views_are_listed_too() {
     let tables = client.select("tables", &[(2, "SCHEMATA")]);
     assert_eq!(tables[0][1..4], ["information_schema", "schemata", "SYSTEM VIEW"]);
     let columns = client.select("columns", &[(1, "information_schema"), (2, "schemata")]);
-    assert_eq!(columns.len(), 5);
+    assert_eq!(columns.len(), 7);
 }
 
 #[test]

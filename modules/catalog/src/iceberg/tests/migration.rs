@@ -19,7 +19,7 @@ impl Machine for First {
     type Command = u8;
 
     fn describe() -> Description {
-        Description { schema: 1, migrates_from: vec![4], serves: Vec::new(), ..Catalog::describe() }
+        Description { schema: 1, migrates_from: vec![5], serves: Vec::new(), ..Catalog::describe() }
     }
 
     fn evaluate(
