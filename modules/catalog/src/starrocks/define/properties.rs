@@ -40,13 +40,16 @@ pub enum Owner {
     Index,
 }
 
+/// The key of a property, and its values.
+type Known = (&'static str, Values);
+
 const COUNT: Values = Integer(1, i32::MAX as i64);
 const AMOUNT: Values = Integer(0, i64::MAX);
 const FALSE_POSITIVES: Values = Fraction(0.0001, 0.05);
 
 /// The known properties by their owners. A key that ends with a point stands for all that begin so.
 /// Those that create and drop partitions are `Text` here: their values depend on the partitioning.
-const KNOWN: &[(&[Owner], &[(&str, Values)])] = &[
+const KNOWN: &[(&[Owner], &[Known])] = &[
     (&[Database], &[(DATA_QUOTA, Integer(1, i64::MAX)), (REPLICA_QUOTA, Integer(1, i64::MAX))]),
     (&[Database, Table, MaterializedView], &[("storage_volume", Values::Name)]),
     (&[Database, Table, MaterializedView, Partition], &[("replication_num", Integer(1, 32_767))]),
