@@ -239,7 +239,7 @@ fn long_lists_are_complete_for_any_number_of_privileges() {
     }
     allow(&mut client, "GRANT SELECT ON ALL TABLES IN DATABASE secret TO USER jack");
     assert_eq!(client.rows("SHOW TABLES FROM secret").len(), 1_302);
-    allow(&mut client, "DROP DATABASE secret");
+    allow(&mut client, "DROP DATABASE secret FORCE");
     client.check();
     assert!(client.harness.run_jobs().unwrap() > 1);
     assert!(client.harness.rows("quorate.object_grants", &[]).unwrap().is_empty());
