@@ -19,8 +19,8 @@ fn a_dump_that_is_loaded_into_a_new_cluster_dumps_the_same() {
         assert!(dump.contains(part), "{part} is not in {dump}");
     }
     // The second time, the objects exist already.
-    for _ in 0..2 {
-        copy.load(&dump);
+    for script in [&dump, &source.dump(&["--all-databases", "--add-drop-database"])] {
+        copy.load(script);
         assert_eq!(copy.dump(&["--all-databases"]), dump);
         assert_eq!(copy.ok(COLUMNS), source.ok(COLUMNS));
     }

@@ -28,7 +28,9 @@ fn an_empty_list_checks_its_names() {
 #[test]
 fn show_data_lists_tables_and_rollups() {
     let mut client = client();
-    assert_eq!(client.column("SHOW DATA", 0), ["plain", "sales", "Total"]);
+    assert_eq!(client.column("SHOW DATA", 0), ["plain", "sales", "Total", "Quota", "Left"]);
+    client.run("ALTER DATABASE d SET DATA QUOTA 1536MB");
+    assert_eq!(client.rows("SHOW DATA")[3][1], "1.500 GB");
     assert_eq!(client.rows("SHOW DATA")[0], ["plain", "0.000 B", "0"]);
     assert_eq!(client.column("SHOW DATA FROM d.sales", 1), ["sales", "r", "Total"]);
     assert_eq!(client.code("SHOW DATA FROM nodb.notable"), 1049);
@@ -55,6 +57,15 @@ fn partitions_are_listed_as_mysql_and_starrocks_do() {
     assert_eq!(rows[1][2..9], ["sales", "p1", "NULL", "NULL", "RANGE", "NULL", "a"]);
     assert_eq!(client.select("partitions_meta", &[(1, "sales")])[0][24..27], ["0", "0", "0"]);
     assert!(client.select("task_runs", &[]).is_empty());
+}
+
+#[test]
+fn the_recycle_bin_is_a_system_table_too() {
+    let mut client = client();
+    let id = client.select("tables_config", &[(1, "plain")])[0][11].clone();
+    client.run("DROP TABLE plain");
+    let rows = client.select("recyclebin_catalogs", &[]);
+    assert_eq!([0, 1, 3, 4].map(|at| rows[0][at].as_str()), ["Table", "plain", &id, "NULL"]);
 }
 
 #[test]

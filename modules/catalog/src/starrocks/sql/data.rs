@@ -9,7 +9,7 @@ use crate::shared::model::Kind;
 use crate::shared::refusal;
 use crate::shared::sql::answer::Answer;
 use crate::shared::sql::page::Row;
-use crate::starrocks::model::Object;
+use crate::starrocks::model::{Database, Object};
 
 /// The columns of the list of a database.
 pub(super) const COLUMNS: [&str; 3] = ["TableName", "Size", "ReplicaCount"];
@@ -21,9 +21,20 @@ pub(super) fn row(named: &Named<'_>) -> Option<Row> {
     (named.entry?.kind == Kind::Table).then(|| vec![named.name.into(), EMPTY.into(), "0".into()])
 }
 
-/// Returns the rows that end the list of a database.
-pub(super) fn totals() -> Vec<Row> {
-    vec![vec!["Total".into(), EMPTY.into(), "0".into()]]
+/// Returns the rows that end the list of a database: the sums, its quotas, and what is left of them.
+pub(super) fn totals(database: Option<Database>) -> [Row; 3] {
+    let quotas = database.map(|database| database.quotas()).unwrap_or_default();
+    let [bytes, replicas] = quotas.map(|quota| quota.unwrap_or(i64::MAX));
+    let quota = |name: &str| vec![name.into(), size(bytes).into(), replicas.to_string().into()];
+    [vec!["Total".into(), EMPTY.into(), "0".into()], quota("Quota"), quota("Left")]
+}
+
+/// Returns a number of bytes with three decimal places, in the largest unit that fits.
+fn size(bytes: i64) -> String {
+    let power = (bytes.max(1).ilog2() / 10).min(4);
+    let thousandths = (i128::from(bytes) * 1000 + (1 << (10 * power)) / 2) >> (10 * power);
+    let unit = ["B", "KB", "MB", "GB", "TB"][power as usize];
+    format!("{}.{:03} {unit}", thousandths / 1000, thousandths % 1000)
 }
 
 impl Internal<'_> {

@@ -84,8 +84,8 @@ pub fn scan(
     let fulfils = |row: &Row| columns.fulfils(row, filter.as_ref());
     let walk = Walk { access, rows, schema, table };
     let mut page = Page::build(cursor, &fulfils, |page| walk.fill(page))?;
-    if let (Show::Data(_), None) = (&show, &page.next) {
-        page.rows.extend(data::totals());
+    if let (Show::Data(Some(of)), None) = (&show, &page.next) {
+        page.rows.extend(data::totals(database(access.store, &of.name).ok()));
     }
     Ok(page)
 }

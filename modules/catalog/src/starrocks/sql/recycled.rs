@@ -13,16 +13,33 @@ use crate::starrocks::keys::{self, DATABASES};
 /// The number of entries that are visited for one page.
 const PAGE_VISITS: u32 = 250;
 
+/// Converts the row of an entry in `SHOW CATALOG RECYCLE BIN` to that of another list.
+type Form = fn(Slot, Row) -> Row;
+
+/// Returns one page of `SHOW CATALOG RECYCLE BIN`.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    page(access, cursor, |_, row| row)
+}
+
+/// Returns one page of `information_schema.recyclebin_catalogs`.
+pub(super) fn relation(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    page(access, cursor, |((database, table), id), shown| {
+        let mut ids = [database, table, id].into_iter().filter(|id| *id != 0);
+        let mut id = || ids.next().map(u64::cast_signed).into();
+        vec![shown[1].clone(), shown[0].clone(), id(), id(), id(), shown[4].clone()]
+    })
+}
+
 /// Returns one page, without objects on which the caller has no privilege, and without those whose
 /// database or table is dropped too.
-pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+fn page(access: &Access<'_>, cursor: Option<&[u8]>, form: Form) -> RelationPage {
     let page = BIN.page(access.store, cursor, PAGE_VISITS);
     let mut rows = Vec::new();
     // The record of a table may be large, so a page reads at most one.
     let mut partitioned: Option<(u64, Option<String>)> = None;
     for (slot @ ((database, table), _), dropped) in page.entries {
         if table == 0 {
-            rows.extend(row(access, slot, dropped, None));
+            rows.extend(row(access, slot, dropped, None).map(|row| form(slot, row)));
             continue;
         }
         let (known, name) = partitioned.get_or_insert_with(|| {
@@ -32,7 +49,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         if *known != table {
             return RelationPage { rows, next: Some(bin::ENTRIES.stored_key(&slot)) };
         }
-        rows.extend(row(access, slot, dropped, name.as_deref()));
+        rows.extend(row(access, slot, dropped, name.as_deref()).map(|row| form(slot, row)));
     }
     RelationPage { rows, next: page.next }
 }

@@ -22,6 +22,9 @@ mod tables;
 /// The `TABLE_CATALOG` of all objects.
 pub(super) const DEF: &str = "def";
 
+/// The relation about dropped objects, which a [`Walk`] does not visit.
+const RECYCLE_BIN: &str = "recyclebin_catalogs";
+
 /// The system tables of StarRocks that would have rows here, but do not exist.
 const MISSING: [(&str, &str); 5] = [
     (INFORMATION_SCHEMA, "fe_metrics"),
@@ -66,6 +69,9 @@ pub fn scan(
         Failure::of(errors::UNKNOWN_SYSTEM_TABLE, message)
     };
     let relation = relations::find(&name.name).ok_or_else(unknown)?;
+    if relation.name == RECYCLE_BIN {
+        return Ok(super::recycled::relation(access, cursor));
+    }
     let (schema, table) = relation.wanted(constraints);
     let walk = Walk { access, rows: rows(relation.name), schema, table };
     Page::build(cursor, &|_| true, |page| walk.fill(page))
@@ -98,7 +104,12 @@ mod tests {
     fn exactly_the_relations_with_rows_have_a_source() {
         for relation in relations::RELATIONS {
             let has_source = !matches!(rows(relation.name), Rows::None);
-            assert_eq!(has_source, relation.has_rows, "{}", relation.name);
+            assert_eq!(
+                has_source || relation.name == RECYCLE_BIN,
+                relation.has_rows,
+                "{}",
+                relation.name
+            );
         }
     }
 }
