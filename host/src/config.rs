@@ -24,6 +24,7 @@ mod names;
 pub mod networks;
 mod places;
 pub mod reader;
+mod starrocks;
 mod stop;
 mod tls;
 
@@ -46,6 +47,7 @@ pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;
 pub use members::MemberSettings;
+pub use starrocks::Foreign;
 pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
 

@@ -136,6 +136,8 @@ pub struct Scope {
     pub system_variables: Arc<BTreeMap<String, Value>>,
     /// The values of `@@global.x`, by lower-case name.
     pub global_variables: Arc<BTreeMap<String, Value>>,
+    /// Returns the value of a system variable that the two maps lack, if there is one.
+    pub unset_variable: fn(&str) -> Option<Value>,
     /// The values of `@x`, by lower-case name.
     pub user_variables: Arc<BTreeMap<String, Value>>,
     /// The value of `NOW()`, in microseconds since 1970.

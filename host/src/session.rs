@@ -85,7 +85,7 @@ pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
     incoming, incoming_within,
 };
-pub use sessions::{RESERVED_SESSIONS, Sessions, Settings};
+pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
 pub use steps::{FollowUp, Steps};
 pub use tally::Counted;
@@ -423,6 +423,7 @@ impl Session {
             database: self.database.clone(),
             system_variables: Arc::clone(values),
             global_variables: self.sessions.globals(),
+            unset_variable: variables::unset,
             user_variables: Arc::clone(user_values),
             now_us: wall_clock_us(),
             version: self.sessions.settings().version.clone(),

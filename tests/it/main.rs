@@ -75,6 +75,7 @@ mod start;
 mod strangers;
 mod subscribe;
 mod tls;
+mod tools;
 mod traps;
 mod trino;
 mod turns;

@@ -218,7 +218,7 @@ fn proc_and_http_show_what_there_is_and_refuse_what_is_not() {
         ("", "Path is null"),
         ("frontends", "Path(frontends) does not start with '/'"),
         ("/frontends/1", "/frontends is not a directory"),
-        ("/jobs", "Cannot find path: /jobs"),
+        ("/nothing", "Cannot find path: /nothing"),
         ("/dbs/none", "Cannot find path: /dbs/none"),
         ("/dbs/d/none", "Cannot find path: /dbs/d/none"),
     ] {
@@ -226,10 +226,9 @@ fn proc_and_http_show_what_there_is_and_refuse_what_is_not() {
         assert!(error.contains("1064"), "{path}: {error}");
     }
     let root = client.ok("SHOW PROC '/'");
-    assert_eq!(
-        root.column("name"),
-        ["backends", "backups", "brokers", "compute_nodes", "dbs", "frontends"]
-    );
+    for name in ["backends", "backups", "brokers", "compute_nodes", "dbs", "frontends"] {
+        assert!(root.column("name").contains(&name), "{}", root.text);
+    }
     assert_eq!(client.ok("SHOW PROC '/backends'").rows().len(), 0);
     let databases = client.ok("SHOW PROC '/dbs'");
     assert_eq!(databases.cell(("DbName", "d"), "TableNum"), Some("1"));

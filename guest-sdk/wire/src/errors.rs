@@ -274,6 +274,9 @@ table! {
     1222 "21000" DIFFERENT_COLUMN_COUNTS:
         "The SELECTs of a UNION have different numbers of columns.",
         "Select the same number of columns.";
+    1226 "42000" USER_LIMIT:
+        "The user has as many MySQL connections at this frontend as max_user_connections allows.",
+        "Close a connection, or raise the limit with SET PROPERTY FOR.";
     1228 "HY000" SESSION_VARIABLE:
         "SET GLOBAL names a variable that only sessions have.",
         "Use SET SESSION.";

@@ -59,7 +59,7 @@ pub(super) async fn show(
 
 /// Runs a statement of `caller` and returns its rows. Warnings, for example that the rows may be
 /// out of date, become `Warning` headers, because the JSON list has no place for them. An error
-/// becomes status 404 for an unknown path, and status 503 otherwise.
+/// becomes status 404 for an unknown path, 501 for one that is not supported, and else 503.
 pub(super) async fn listed(
     services: &Arc<dyn FrontendServices>,
     caller: Caller,
@@ -82,6 +82,7 @@ pub(super) async fn listed(
         Err(failure) => {
             let status = match failure.code {
                 1064 => StatusCode::NOT_FOUND,
+                1235 => StatusCode::NOT_IMPLEMENTED,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             };
             let answer = json!({"status": "FAILED", "msg": failure.message});

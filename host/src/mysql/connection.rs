@@ -165,7 +165,9 @@ impl Connection {
     /// database and the character set that the client has named.
     pub async fn authenticate(&mut self, credentials: Credentials) -> Result<(), End> {
         let Credentials { user, database, answer, collation, .. } = credentials;
-        let login = self.log_in(&user, answer).await;
+        let login = self.log_in(&user, answer).await.and_then(|login| {
+            self.session.count_for(&login).map(|()| login).map_err(End::Farewell)
+        });
         let audit = self.session.sessions().audit();
         match &login {
             Ok(login) => audit.login(self.peer, &user, Ok(login)),

@@ -207,6 +207,7 @@ fn scope() -> Scope {
             ("tx_isolation", "REPEATABLE-READ".into()),
             ("sql_mode", "ONLY_FULL_GROUP_BY".into()),
         ]),
+        unset_variable: |_| None,
         global_variables: variables(&[("autocommit", Value::Int(0))]),
         user_variables: variables(&[("u", "it's".into())]),
         // 2024-02-29 12:30:45

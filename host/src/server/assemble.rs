@@ -36,6 +36,9 @@ use crate::wasm::Runtime;
 
 /// The MySQL version that is reported to clients: the default of StarRocks.
 const MYSQL_VERSION: &str = "8.0.33";
+/// The release of StarRocks that `CURRENT_VERSION()` begins with. Its clients read three numbers
+/// before the first space, and choose their statements by them.
+const STARROCKS_VERSION: &str = "3.5.0";
 
 /// The parts from which a frontend is assembled.
 pub struct Parts {
@@ -213,19 +216,21 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         documents,
         Arc::clone(logins.providers()),
     )?;
+    let own_sessions = services.sessions();
     let backend = decorator.backend(services);
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
         memory,
         version: MYSQL_VERSION.to_owned(),
-        current_version: format!("{VERSION} quorate"),
+        current_version: format!("{STARROCKS_VERSION} quorate-{VERSION}"),
         last_connection,
         generation: identity.generation,
         audit: parts.audit,
     };
     let replicated = cluster.machine().clone();
     let sessions = Sessions::new(backend, logins, settings, move || replicated.view().settings());
+    own_sessions.get_or_init(|| Arc::downgrade(&sessions));
     let mut helpers = parts.helpers.clone();
     if cluster.machine().view().frontends().is_empty() {
         let others = parts.members.iter().filter(|(node, _)| *node != identity.node);

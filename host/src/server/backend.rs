@@ -25,7 +25,7 @@ mod show;
 
 pub(super) use folders::watch_folders;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -39,7 +39,7 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::{Answer, Backend, Request, Statement, StatementContext, keep_with};
+use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
 use crate::wasm::lower_priority;
 
 /// The priority of threads that run queries: 0 is the normal priority and 19 the lowest.
@@ -63,6 +63,8 @@ pub struct Services {
     /// The requests that wait for turns.
     queues: module::Queues,
     providers: Arc<Providers>,
+    /// The sessions of this frontend, which are created after their backend.
+    sessions: Arc<OnceLock<Weak<Sessions>>>,
 }
 
 impl Services {
@@ -98,7 +100,13 @@ impl Services {
             engine_keys,
             queues: module::Queues::default(),
             providers,
+            sessions: Arc::default(),
         })
+    }
+
+    /// Returns the place for the sessions whose statements `SHOW PROC` lists.
+    pub(super) fn sessions(&self) -> Arc<OnceLock<Weak<Sessions>>> {
+        Arc::clone(&self.sessions)
     }
 }
 

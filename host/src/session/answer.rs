@@ -9,7 +9,7 @@ use quorate_wire::{Column, ColumnType, Failure, Reply, errors};
 
 use crate::session::running::{Effect, Running};
 use crate::session::set::read_only_warning;
-use crate::session::{Session, Statement, show, signed, unsupported};
+use crate::session::{Session, Statement, show, signed};
 use crate::state_machine::Accounts;
 
 /// The transaction that the client has begun. It only affects warnings and the status that MySQL
@@ -72,7 +72,7 @@ impl Session {
             SessionStatement::ShowPlugins => Ok(show::plugins()),
             // Accepted without effect, as in StarRocks, because clients lock tables for a dump.
             SessionStatement::LockTables => Ok(Reply::done()),
-            SessionStatement::ShowPrivileges => Err(unsupported("SHOW PRIVILEGES")),
+            SessionStatement::ShowPrivileges => Ok(show::privileges()),
             SessionStatement::Kill { target, id } => self.kill(id, target, running).await,
         }
     }

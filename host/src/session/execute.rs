@@ -56,7 +56,9 @@ fn effect(statement: &Statement) -> Effect {
             | ModuleStatement::ExplainActivate(_)
             | ModuleStatement::ExplainRollback(_),
         )
-        | Statement::Account(AccountStatement::Show { .. })
+        | Statement::Account(
+            AccountStatement::Show { .. } | AccountStatement::ShowProperties { .. },
+        )
         | Statement::CheckChoice
         | Statement::Wait => Effect::None,
         Statement::Module(_)
@@ -138,7 +140,7 @@ impl Session {
             self.record(&result);
         }
         self.sessions.note(began, result.is_err());
-        self.last_query_id = query_id();
+        self.last_query_id = self.entry.take_query_id();
         self.audit(&Ended {
             began,
             error: result.as_ref().map_or_else(|failure| failure.code, |_| 0),
@@ -163,7 +165,7 @@ impl Session {
         let result = result.map_err(shortened);
         self.record(&result);
         self.sessions.note(began, result.is_err());
-        self.last_query_id = query_id();
+        self.last_query_id = self.entry.take_query_id();
         self.audit(&Ended {
             began,
             error: result.as_ref().map_or_else(|failure| failure.code, |_| 0),
@@ -339,11 +341,4 @@ fn rows(reply: &Reply) -> u64 {
         Body::Rows(rows) => rows.rows.len() as u64,
         Body::Done { .. } | Body::Bytes(_) | Body::Http(_) => 0,
     }
-}
-
-/// Returns a random id for a statement, in the form of a UUID.
-fn query_id() -> String {
-    let random: u128 = rand::random();
-    let hex = format!("{random:032x}");
-    format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
 }

@@ -78,6 +78,7 @@ impl Sessions {
             database: None,
             system_variables: Arc::clone(&variables),
             global_variables: variables,
+            unset_variable: super::variables::unset,
             user_variables: Arc::default(),
             now_us: wall_clock_us(),
             version: self.settings().version.clone(),

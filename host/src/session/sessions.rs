@@ -1,5 +1,8 @@
 //! The registry of one frontend's sessions: ids, the limit, `SHOW PROCESSLIST`, `KILL`.
 
+mod current;
+mod limit;
+
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,6 +22,8 @@ use crate::session::tally::{Counted, Tally};
 use crate::session::variables::{self, Values};
 use crate::session::{Audit, Backend, Session, signed};
 use crate::types::{Caller, ConnectionId, Generation};
+
+pub use current::CurrentQuery;
 
 /// Maximum number of bytes of a running statement that `SHOW FULL PROCESSLIST` shows.
 const INFO_BYTES_MAX: usize = 8 << 10;
@@ -45,7 +50,7 @@ pub struct Settings {
     pub memory: Arc<Memory>,
     /// The MySQL version that is reported to clients, in `@@version`.
     pub version: String,
-    /// The version and build of Quorate, such as `0.1.0 abcdef1`, for `current_version()`.
+    /// The value of `current_version()`, such as `3.5.0 quorate-0.2.3`.
     pub current_version: String,
     /// The first session gets the connection id that follows this one.
     pub last_connection: ConnectionId,
@@ -150,9 +155,11 @@ impl Sessions {
             killed: CancellationToken::new(),
             state: Mutex::new(State {
                 user: None,
+                counts_for: None,
                 database: None,
                 since: Instant::now(),
                 statement: None,
+                query: rand::random(),
             }),
         });
         entries.by_id.insert(id, Arc::clone(&entry));
@@ -360,11 +367,15 @@ pub(super) struct Entry {
 struct State {
     /// Number and name of the user. `None` until the client has authenticated.
     user: Option<(u64, String)>,
+    /// The user whose `max_user_connections` the session counts against. `EXECUTE AS` keeps it.
+    counts_for: Option<u64>,
     database: Option<String>,
     /// The time when the session was opened, or when its last statement began or ended.
     since: Instant,
     /// The text of the running statement, and the token with which `KILL` cancels it.
     statement: Option<(String, CancellationToken)>,
+    /// The id of the running statement, or else of the next one.
+    query: u128,
 }
 
 impl Entry {

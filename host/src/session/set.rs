@@ -9,7 +9,8 @@ use quorate_wire::{Body, ErrorCode, Failure, Reply, Value, Warning, errors};
 use crate::query;
 use crate::session::running::{Effect, Running};
 use crate::session::variables::{
-    Access, COLLATIONS, Charset, Values, Variable, charset, collation, setting, text, variable,
+    Access, COLLATIONS, Charset, Values, Variable, charset, collation, setting, text, unset,
+    variable,
 };
 use crate::session::{Session, Statement, StatementContext, unsupported};
 
@@ -239,7 +240,7 @@ impl Draft {
                 value
             }
             None if global => found.default(),
-            None => self.defaults.get(found.name).cloned().unwrap_or(Value::Null),
+            None => self.defaults.get(found.name).cloned().unwrap_or_else(|| found.default()),
         };
         let names = ALIASES.iter().find(|names| names.contains(&found.name));
         for name in names.map_or(&[found.name][..], |names| &names[..]) {
@@ -315,8 +316,8 @@ impl Draft {
 
     fn read(&mut self, scope: Scope, name: &str) -> Value {
         let values = if scope == Scope::Session { &self.values } else { &self.defaults };
-        match values.get(&name.to_ascii_lowercase()) {
-            Some(value) => value.clone(),
+        match values.get(&name.to_ascii_lowercase()).cloned().or_else(|| unset(name)) {
+            Some(value) => value,
             None => {
                 self.warn_unknown(name);
                 Value::Null

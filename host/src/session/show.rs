@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use quorate_sql::{Scope, ShowFilter, like_match};
+use quorate_sql::{GrantTarget, Scope, ShowFilter, SystemPrivilege, like_match};
 use quorate_wire::{Column, ColumnType, Failure, Reply, Value, errors};
 
-use crate::session::variables::{self, CHARSETS, COLLATIONS, VARIABLES, Values, charset, string};
+use crate::session::variables::{self, CHARSETS, COLLATIONS, Values, charset, string};
 
 type Rows = Vec<Vec<Value>>;
 
@@ -18,12 +18,12 @@ pub(super) fn variables(
 ) -> Result<Reply, Failure> {
     let values = if scope == Scope::Session { session } else { globals };
     let shown = |variable: &variables::Variable| {
-        let session_only = variable.access == variables::Access::Session;
-        let value =
-            values.get(variable.name).filter(|_| scope == Scope::Session || !session_only)?;
-        Some(vec![variable.name.into(), variable.shown(value).into()])
+        let value = values.get(variable.name).cloned().unwrap_or_else(|| variable.default());
+        vec![variable.name.into(), variable.shown(&value).into()]
     };
-    let rows = VARIABLES.iter().filter_map(shown).collect();
+    let mut all = variables::all();
+    all.retain(|variable| scope == Scope::Session || variable.access != variables::Access::Session);
+    let rows = all.into_iter().map(shown).collect();
     filtered(vec![Column::text("Variable_name"), Column::text("Value")], rows, filter)
 }
 
@@ -98,6 +98,36 @@ pub(super) fn plugins() -> Reply {
         names.into_iter().map(Column::text).collect(),
         vec![plugin("caching_sha2_password"), plugin("mysql_native_password")],
     )
+}
+
+/// Answers `SHOW PRIVILEGES`: each privilege with the type of its objects.
+pub(super) fn privileges() -> Reply {
+    let row = |privilege: &str, context: &str, comment: &str| {
+        vec![privilege.into(), context.into(), comment.into()]
+    };
+    let system = SystemPrivilege::ALL.map(|one| row(one.keyword(), "SYSTEM", purpose(one)));
+    let mut rows = system.to_vec();
+    rows.push(row("IMPERSONATE", "USER", "To continue a session as the user"));
+    rows.push(row("USE MODULE", "MODULE", "To use the module"));
+    let tables = |views| GrantTarget::AllTables { views, database: None };
+    for on in [GrantTarget::AllCatalogs, GrantTarget::AllDatabases, tables(false), tables(true)] {
+        rows.extend(on.privileges().iter().map(|one| row(one.keyword(), on.keyword(), "")));
+    }
+    Reply::rows(["Privilege", "Context", "Comment"].map(Column::text).to_vec(), rows)
+}
+
+fn purpose(privilege: SystemPrivilege) -> &'static str {
+    match privilege {
+        SystemPrivilege::Grant => "To manage users, roles and privileges",
+        SystemPrivilege::Node => "To add, drop and move frontends",
+        SystemPrivilege::Plugin => "To install, activate and retire modules",
+        SystemPrivilege::File => "To install modules from files of a frontend",
+        SystemPrivilege::Operate => "To see the cluster, change settings and end statements",
+        SystemPrivilege::Security => "To change the settings for signatures of modules",
+        SystemPrivilege::Repository => "To save backups and subscribe to all changes",
+        SystemPrivilege::CreateExternalCatalog => "To create catalogs",
+        SystemPrivilege::UseModule => "To use all modules without access control of their own",
+    }
 }
 
 /// Returns a `SHOW` answer with the rows that pass the filter. `LIKE` applies to the first column.

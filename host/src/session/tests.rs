@@ -62,7 +62,6 @@ async fn statements_that_cannot_be_answered_say_why() {
         (" ; ", 1065),
         ("SET", 1064),
         ("gibberish", 1064),
-        ("SHOW PRIVILEGES", 1235),
         ("SET PERSIST_ONLY autocommit = 1", 1235),
         ("SET last_lsn = 1", 1238),
         ("SET version = 'x'", 1238),

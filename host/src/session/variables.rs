@@ -1,13 +1,14 @@
 //! System variables, as used by `SET`, `SHOW VARIABLES` and `@@name`.
 //!
 //! The frontend has a map of the global values, and each session has a map of its own. A session
-//! starts with the global map and copies it on the first change. `table` defines the variables and
-//! the values that they accept. `replicated` stores global values for all frontends. An on-off
-//! variable is stored as 0 or 1 and shown as `ON` or `OFF`.
+//! starts with the global map and copies it on the first change. `table` and `starrocks` define the
+//! variables and the values that they accept. `replicated` stores global values for all frontends.
+//! An on-off variable is stored as 0 or 1.
 
 mod charset;
 mod mode;
 mod replicated;
+mod starrocks;
 mod table;
 
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ pub(super) use crate::query::string;
 use crate::types::LogPosition;
 pub(super) use charset::{CHARSETS, COLLATIONS, Charset, charset, collation};
 pub(super) use replicated::{replicated, setting};
-pub(super) use table::{Access, Kind, VARIABLES, Variable};
+use table::VARIABLES;
+pub(super) use table::{Access, Kind, Variable};
 
 /// Maximum memory of the value of a text variable, in bytes.
 const TEXT_BYTES_MAX: usize = 1 << 10;
@@ -31,10 +33,23 @@ pub(crate) type Values = Arc<BTreeMap<String, Value>>;
 /// Returns the variable with that name, in any case.
 pub(super) fn variable(name: &str) -> Option<&'static Variable> {
     let name = name.to_ascii_lowercase();
-    VARIABLES.binary_search_by(|variable| variable.name.cmp(&name)).ok().map(|at| &VARIABLES[at])
+    let found = VARIABLES.binary_search_by(|variable| variable.name.cmp(&name));
+    found.ok().map(|at| &VARIABLES[at]).or_else(|| starrocks::KEPT.get(name.as_str()))
 }
 
-/// Returns the default values of all variables.
+/// Returns all variables, sorted by name.
+pub(super) fn all() -> Vec<&'static Variable> {
+    let mut all: Vec<_> = VARIABLES.iter().chain(starrocks::KEPT.values()).collect();
+    all.sort_unstable_by_key(|variable| variable.name);
+    all
+}
+
+/// Returns the value of a variable that a map of values lacks, or `None` if the name is unknown.
+pub(super) fn unset(name: &str) -> Option<Value> {
+    variable(name).map(Variable::default)
+}
+
+/// Returns the default values of the variables that every map of values contains.
 pub(super) fn defaults() -> BTreeMap<String, Value> {
     VARIABLES.iter().map(|variable| (variable.name.to_owned(), variable.default())).collect()
 }
@@ -63,6 +78,7 @@ impl Variable {
         match (&self.kind, value) {
             (Kind::Flag, Value::Int(0)) => "OFF".to_owned(),
             (Kind::Flag, Value::Int(_)) => "ON".to_owned(),
+            (Kind::Boolean, Value::Int(value)) => (*value != 0).to_string(),
             _ => string(value),
         }
     }
@@ -73,9 +89,18 @@ impl Variable {
     /// # Errors
     /// 1231 for a value that the variable does not accept, 1232 for a wrong type, 1115 for an
     /// unknown character set, 1273 for an unknown collation, 1298 for an unknown time zone, 1235
-    /// for an SQL mode that is not implemented.
+    /// for an SQL mode or another value that is not implemented.
     pub fn accept(&self, value: &Value) -> Result<(Value, Option<Warning>), Failure> {
+        let (value, warning) = self.convert(value)?;
+        self.check_supported(&value)?;
+        Ok((value, warning))
+    }
+
+    fn convert(&self, value: &Value) -> Result<(Value, Option<Warning>), Failure> {
         match &self.kind {
+            Kind::Boolean | Kind::Signed | Kind::Fraction => {
+                self.parse(&string(value)).map(|value| (value, None))
+            }
             Kind::Flag => self.flag(value).map(|value| (value, None)),
             Kind::Integer { min, max } => self.integer(value, *min, *max),
             Kind::Choice(choices) => self.choice(value, choices).map(|value| (value, None)),
@@ -189,11 +214,31 @@ mod tests {
 
     #[test]
     fn every_default_is_accepted_by_its_own_variable() {
-        for variable in VARIABLES {
+        for variable in all() {
             let default = variable.default();
             if default != Value::Null {
                 assert_eq!(variable.accept(&default), Ok((default, None)), "{}", variable.name);
             }
+        }
+    }
+
+    #[test]
+    fn variables_of_starrocks_check_the_types_of_their_values() {
+        for (name, value, expected) in [
+            ("Pipeline_Dop", Value::from("4"), Ok(Value::Int(4))),
+            ("use_compute_nodes", Value::Int(-1), Ok(Value::Int(-1))),
+            ("pipeline_dop", Value::Double(1.5), Err(1232)),
+            ("pipeline_dop", Value::Null, Err(1232)),
+            ("enable_profile", Value::from("ON"), Ok(Value::Int(1))),
+            ("enable_profile", Value::Int(2), Err(1232)),
+            ("insert_max_filter_ratio", Value::Int(1), Ok(Value::Double(1.0))),
+            ("insert_max_filter_ratio", Value::from("NaN"), Err(1232)),
+            ("spill_mode", Value::from("force"), Ok(Value::from("force"))),
+            ("sql_dialect", Value::from("starrocks"), Ok(Value::from("starrocks"))),
+            ("sql_dialect", Value::from("trino"), Err(1235)),
+            ("activate_all_roles_on_login", Value::from("TRUE"), Err(1235)),
+        ] {
+            assert_eq!(accept(name, value), expected, "{name}");
         }
     }
 

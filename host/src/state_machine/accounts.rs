@@ -57,6 +57,8 @@ pub struct Accounts {
     integrations: BTreeMap<u64, Integration>,
     groups: BTreeMap<u64, Group>,
     group_names: BTreeMap<String, u64>,
+    /// The values of `max_user_connections`, for the users that have one.
+    connection_limits: BTreeMap<u64, u32>,
     /// The number that was given last. Numbers are never reused.
     newest: u64,
 }
@@ -75,6 +77,7 @@ impl Default for Accounts {
             integrations: BTreeMap::new(),
             groups: BTreeMap::new(),
             group_names: BTreeMap::new(),
+            connection_limits: BTreeMap::new(),
             newest: FIRST_NUMBER - 1,
         };
         accounts.put_user(ROOT_USER, builtin::root());
@@ -111,6 +114,7 @@ impl Accounts {
             accounts.put_token(id, token);
         }
         accounts.modules = rows::map(view, keys::MODULE_GRANTS, rows::number)?;
+        accounts.connection_limits = rows::map(view, keys::CONNECTION_LIMITS, rows::number)?;
         accounts.integrations = rows::map(view, keys::INTEGRATIONS, rows::number)?;
         for (id, group) in rows::map(view, keys::GROUPS, rows::number)? {
             accounts.set_group(id, group);
@@ -151,6 +155,11 @@ impl Accounts {
         let same = self.user_names.range(first..).take_while(|(user, _)| user.name == name);
         let fitting = same.filter_map(|(user, id)| Some((hosts::fit(&user.host, address)?, *id)));
         fitting.max_by_key(|(fit, _)| *fit).map(|(_, id)| id)
+    }
+
+    /// Returns the maximum number of MySQL connections of a user at each frontend, if it has one.
+    pub fn connection_limit(&self, user: u64) -> Option<u32> {
+        self.connection_limits.get(&user).copied()
     }
 
     /// Returns whether `root` has no password. Then every client that may connect may be `root`.
@@ -379,6 +388,13 @@ impl Accounts {
         if let Some(user) = self.users.remove(&id) {
             self.user_names.remove(&user.name);
         }
+    }
+
+    pub(super) fn set_connection_limit(&mut self, user: u64, limit: Option<u32>) {
+        match limit {
+            Some(limit) => self.connection_limits.insert(user, limit),
+            None => self.connection_limits.remove(&user),
+        };
     }
 
     /// Adds or replaces a role. The name of a role never changes.

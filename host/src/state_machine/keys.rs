@@ -42,6 +42,7 @@
 //! | `0b 04 id:8`                            | the modules that a user or role may use        |
 //! | `0b 05 id:8`                            | a security integration                         |
 //! | `0b 06 id:8`                            | an external group                              |
+//! | `0b 07 id:8`                            | the limit on the connections of a user         |
 //! | `0c 00`                                 | LSN from which the change feed has no gaps     |
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
@@ -96,6 +97,7 @@ pub const TOKENS: &[u8] = &[0x0b, 3];
 pub const MODULE_GRANTS: &[u8] = &[0x0b, 4];
 pub const INTEGRATIONS: &[u8] = &[0x0b, 5];
 pub const GROUPS: &[u8] = &[0x0b, 6];
+pub const CONNECTION_LIMITS: &[u8] = &[0x0b, 7];
 pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
@@ -240,6 +242,10 @@ pub fn group(id: u64) -> Bytes {
     join(GROUPS, &[&id.to_be_bytes()])
 }
 
+pub fn connection_limit(user: u64) -> Bytes {
+    join(CONNECTION_LIMITS, &[&user.to_be_bytes()])
+}
+
 pub fn changes(lsn: Lsn, part: u32) -> Bytes {
     join(CHANGES, &[&lsn.0.to_be_bytes(), &part.to_be_bytes()])
 }
@@ -296,6 +302,7 @@ pub fn name(key: &[u8]) -> String {
         [0x0b, 4, ..] => "grants on modules",
         [0x0b, 5, ..] => "security integration",
         [0x0b, 6, ..] => "external group",
+        [0x0b, 7, ..] => "limit on connections",
         [0x0e, ..] => "join token of a frontend",
         _ => "",
     };

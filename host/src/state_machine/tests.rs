@@ -19,6 +19,7 @@ mod jobs;
 mod join_token;
 mod levels;
 mod lifecycle;
+mod limits;
 mod membership;
 mod migration;
 mod purge;

@@ -272,6 +272,28 @@ pub enum AccountCommand {
     },
     /// Changes security integrations or external groups.
     External(ExternalCommand),
+    /// Works as [`CreateUser`](Self::CreateUser), and limits the connections of a new user.
+    CreateLimitedUser {
+        /// Does nothing if the user exists. Otherwise that is an error.
+        if_not_exists: bool,
+        /// The name.
+        name: AccountName,
+        /// The hashes by which the password is checked.
+        verifier: Verifier,
+        /// Roles that the user gets, and that are active after a login.
+        roles: Vec<String>,
+        /// The maximum number of MySQL connections at each frontend.
+        connections: u32,
+    },
+    /// Limits the connections of a user.
+    LimitConnections {
+        /// Does nothing if there is no such user. Otherwise that is an error.
+        if_exists: bool,
+        /// The user.
+        name: AccountName,
+        /// The maximum number of MySQL connections at each frontend. 0 removes the limit.
+        connections: u32,
+    },
 }
 codec!(enum AccountCommand {
     0 = CreateUser { if_not_exists, name, verifier, roles },
@@ -288,6 +310,8 @@ codec!(enum AccountCommand {
     11 = DropToken { id },
     12 = GrantModule { revoke, module, grantable, grantee },
     13 = External(command),
+    14 = CreateLimitedUser { if_not_exists, name, verifier, roles, connections },
+    15 = LimitConnections { if_exists, name, connections },
 });
 
 /// Hides passwords and leaves out the hashes of tokens.
@@ -296,6 +320,13 @@ impl fmt::Debug for AccountCommand {
         match self {
             Self::CreateUser { if_not_exists, name, verifier, roles } => {
                 write!(f, "CreateUser{:?}", (if_not_exists, name, verifier, roles))
+            }
+            Self::CreateLimitedUser { if_not_exists, name, verifier, roles, connections } => {
+                let fields = (if_not_exists, name, verifier, roles, connections);
+                write!(f, "CreateLimitedUser{fields:?}")
+            }
+            Self::LimitConnections { if_exists, name, connections } => {
+                write!(f, "LimitConnections{:?}", (if_exists, name, connections))
             }
             Self::SetVerifier { if_exists, name, verifier } => {
                 write!(f, "SetVerifier{:?}", (if_exists, name, verifier))
@@ -430,6 +461,20 @@ mod tests {
                     comment: "c".into(),
                 },
                 [b"\x0a\x04jack\x01%".as_slice(), &[7; 32], b"\x00\xac\x02\x01c"].concat(),
+            ),
+            (
+                AccountCommand::CreateLimitedUser {
+                    if_not_exists: false,
+                    name: jack(),
+                    verifier: Verifier::default(),
+                    roles: Vec::new(),
+                    connections: 300,
+                },
+                b"\x0e\x00\x04jack\x01%\x00\x00\x00\xac\x02".to_vec(),
+            ),
+            (
+                AccountCommand::LimitConnections { if_exists: true, name: jack(), connections: 7 },
+                b"\x0f\x01\x04jack\x01%\x07".to_vec(),
             ),
             (AccountCommand::DropToken { id: 300 }, b"\x0b\xac\x02".to_vec()),
         ] {

@@ -205,7 +205,11 @@ impl HostCommand {
             Self::Beside { .. }
             | Self::ModuleCommand(ModuleCommand::Deactivate { .. })
             | Self::Account(AccountCommand::GrantModule { .. }) => Level::FOURTH,
-            Self::Account(AccountCommand::External(_)) => Level::FIFTH,
+            Self::Account(
+                AccountCommand::External(_)
+                | AccountCommand::CreateLimitedUser { .. }
+                | AccountCommand::LimitConnections { .. },
+            ) => Level::FIFTH,
             _ => Level::FIRST,
         };
         if needed <= in_force {

@@ -14,7 +14,7 @@ pub struct Account {
 /// A statement about accounts, which the host runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AccountStatement {
-    /// `CREATE USER [IF NOT EXISTS] user [password] [DEFAULT ROLE role, ..]`.
+    /// `CREATE USER [IF NOT EXISTS] user [password] [DEFAULT ROLE role, ..] [PROPERTIES (..)]`.
     CreateUser {
         /// `IF NOT EXISTS`.
         if_not_exists: bool,
@@ -24,6 +24,8 @@ pub enum AccountStatement {
         password: Option<NewPassword>,
         /// Roles that the user gets, and that are active after a login.
         default_roles: Vec<String>,
+        /// The properties.
+        properties: Vec<super::Property>,
     },
     /// `ALTER USER [IF EXISTS] user password`.
     AlterUser {
@@ -33,6 +35,29 @@ pub enum AccountStatement {
         user: Account,
         /// The new password.
         password: NewPassword,
+    },
+    /// `ALTER USER [IF EXISTS] user SET PROPERTIES (..)`.
+    AlterProperties {
+        /// `IF EXISTS`.
+        if_exists: bool,
+        /// The user.
+        user: Account,
+        /// The properties that change.
+        properties: Vec<super::Property>,
+    },
+    /// `SET PROPERTY [FOR user] 'key' = 'value', ..`.
+    SetProperties {
+        /// The user; `None` means the session's own.
+        user: Option<Account>,
+        /// The properties that change.
+        properties: Vec<super::Property>,
+    },
+    /// `SHOW PROPERTY [FOR user] [LIKE ..]`.
+    ShowProperties {
+        /// The user; `None` means the session's own.
+        user: Option<Account>,
+        /// The condition on the rows.
+        filter: Option<super::ShowFilter>,
     },
     /// `DROP USER [IF EXISTS] user`.
     DropUser {
@@ -253,8 +278,6 @@ pub enum AccountList {
     Authentication,
     /// `ALL AUTHENTICATION`: the authentication methods of all accounts.
     AllAuthentication,
-    /// `PROPERTY`: the limits of an account.
-    Properties,
     /// `TOKENS`.
     Tokens,
 }

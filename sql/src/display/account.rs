@@ -6,16 +6,34 @@ use crate::ast::{
     Account, AccountList, AccountStatement, AuthMethod, GrantObject, GrantTarget, Grantee,
     NewPassword, ObjectPrivilege, RoleChoice, SystemPrivilege,
 };
-use crate::display::{clause, if_exists, if_not_exists, joined, word};
+use crate::display::{clause, if_exists, if_not_exists, joined, word, write_properties};
 use crate::quote::{plain_or_quoted, quote_double, quote_string};
 
 impl Display for AccountStatement {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Self::CreateUser { if_not_exists: is_optional, user, password, default_roles } => {
+            Self::CreateUser {
+                if_not_exists: is_optional,
+                user,
+                password,
+                default_roles,
+                properties,
+            } => {
                 write!(f, "CREATE USER {}{user}", if_not_exists(*is_optional))?;
                 f.write_str(&clause(" IDENTIFIED ", password.as_ref()))?;
-                f.write_str(&roles(" DEFAULT ROLE ", default_roles))
+                f.write_str(&roles(" DEFAULT ROLE ", default_roles))?;
+                write_properties(f, properties)
+            }
+            Self::AlterProperties { if_exists: is_optional, user, properties } => {
+                let (optional, properties) = (if_exists(*is_optional), joined(properties));
+                write!(f, "ALTER USER {optional}{user} SET PROPERTIES ({properties})")
+            }
+            Self::SetProperties { user, properties } => {
+                write!(f, "SET PROPERTY{} {}", clause(" FOR ", user.as_ref()), joined(properties))
+            }
+            Self::ShowProperties { user, filter } => {
+                write!(f, "SHOW PROPERTY{}", clause(" FOR ", user.as_ref()))?;
+                f.write_str(&clause(" ", filter.as_ref()))
             }
             Self::AlterUser { if_exists: is_optional, user, password } => {
                 write!(f, "ALTER USER {}{user} IDENTIFIED {password}", if_exists(*is_optional))
@@ -103,7 +121,6 @@ impl AccountList {
             Self::Roles => "ROLES",
             Self::Authentication => "AUTHENTICATION",
             Self::AllAuthentication => "ALL AUTHENTICATION",
-            Self::Properties => "PROPERTY",
             Self::Tokens => "TOKENS",
         }
     }

@@ -1,7 +1,7 @@
 //! Parses statements about users, roles and tokens, except `GRANT` and `REVOKE`.
 
 use crate::ast::{
-    Account, AccountList, AccountStatement, AuthMethod, Grantee, NewPassword, RoleChoice,
+    Account, AccountList, AccountStatement, AuthMethod, Grantee, NewPassword, Property, RoleChoice,
 };
 use crate::error::{ErrorKind, ParseError};
 use crate::parser::{Parser, Result};
@@ -55,10 +55,14 @@ impl Parser<'_> {
             true => self.roles()?,
             false => Vec::new(),
         };
-        if self.is_word(0, "PROPERTIES") {
-            return Err(self.unsupported("the clause PROPERTIES of CREATE USER"));
-        }
-        Ok(AccountStatement::CreateUser { if_not_exists, user, password, default_roles })
+        let properties = self.properties_clause()?;
+        Ok(AccountStatement::CreateUser {
+            if_not_exists,
+            user,
+            password,
+            default_roles,
+            properties,
+        })
     }
 
     fn alter_user(&mut self) -> Result<AccountStatement> {
@@ -71,8 +75,13 @@ impl Parser<'_> {
                 None => AccountStatement::SetPassword { user: None, password },
             });
         }
-        if self.is_word(0, "SET") {
-            return Err(self.unsupported("ALTER USER .. SET PROPERTIES"));
+        if self.accept("SET") {
+            self.expect("PROPERTIES")?;
+            let properties = self.properties()?;
+            return Ok(match user {
+                Some(user) => AccountStatement::AlterProperties { if_exists, user, properties },
+                None => AccountStatement::SetProperties { user: None, properties },
+            });
         }
         match user {
             Some(user) if self.accept_words(&["DEFAULT", "ROLE"]) => {
@@ -81,7 +90,7 @@ impl Parser<'_> {
                 }
                 Ok(AccountStatement::SetDefaultRoles { roles: self.default_roles()?, user })
             }
-            _ => Err(self.expected("IDENTIFIED or DEFAULT ROLE")),
+            _ => Err(self.expected("IDENTIFIED, DEFAULT ROLE or SET PROPERTIES")),
         }
     }
 
@@ -132,6 +141,15 @@ impl Parser<'_> {
         }
         if !self.is_assignment(1) && self.accept("ROLE") {
             return Ok(Some(AccountStatement::SetRoles(self.role_choice()?)));
+        }
+        if !self.is_assignment(1) && !self.is_symbol(1, ".") && self.accept("PROPERTY") {
+            let user = self.optional("FOR", Self::account_or_current)?.flatten();
+            let properties = self.list(|p| {
+                let key = p.string("a property name")?;
+                p.expect_symbol("=")?;
+                Ok(Property { key, value: p.string("a property value")? })
+            })?;
+            return Ok(Some(AccountStatement::SetProperties { user, properties }));
         }
         Ok(None)
     }
@@ -204,15 +222,20 @@ impl Parser<'_> {
         if let Some(statement) = self.show_integrations()? {
             return Ok(Some(AccountStatement::Integration(statement)));
         }
-        let lists: [(&[&str], AccountList); 9] = [
+        if self.accept_any(&["PROPERTY", "PROPERTIES"]).is_some() {
+            let user = self.optional("FOR", Self::account_or_current)?.flatten();
+            return Ok(Some(AccountStatement::ShowProperties {
+                user,
+                filter: self.show_filter()?,
+            }));
+        }
+        let lists: [(&[&str], AccountList); 7] = [
             (&["GRANTS"], AccountList::Grants),
             (&["USER"], AccountList::Users),
             (&["USERS"], AccountList::Users),
             (&["ROLES"], AccountList::Roles),
             (&["AUTHENTICATION"], AccountList::Authentication),
             (&["ALL", "AUTHENTICATION"], AccountList::AllAuthentication),
-            (&["PROPERTY"], AccountList::Properties),
-            (&["PROPERTIES"], AccountList::Properties),
             (&["TOKENS"], AccountList::Tokens),
         ];
         let Some((_, list)) = lists.into_iter().find(|(words, _)| self.accept_words(words)) else {
@@ -220,16 +243,12 @@ impl Parser<'_> {
         };
         let of = match list {
             AccountList::Grants => self.optional("FOR", Self::grantee_or_current)?.flatten(),
-            AccountList::Authentication | AccountList::Properties | AccountList::Tokens => {
+            AccountList::Authentication | AccountList::Tokens => {
                 let user = self.optional("FOR", Self::account_or_current)?.flatten();
                 user.map(Grantee::User)
             }
             AccountList::Users | AccountList::Roles | AccountList::AllAuthentication => None,
         };
-        if list == AccountList::Properties {
-            // The condition is ignored, because accounts have no properties.
-            self.show_filter()?;
-        }
         if self.peek(0).is_any(&["WHERE", "ORDER", "LIMIT"]) {
             return Err(self.unsupported("a condition on a list of accounts"));
         }

@@ -65,7 +65,6 @@ const MISSING: &[(&str, &str)] = &[
     ("CANCEL REFRESH|ALTER MATERIALIZED VIEW", MATERIALIZED),
     ("SHOW CREATE MATERIALIZED VIEW", MATERIALIZED),
     // Accounts.
-    ("SET PROPERTY", "users have no properties"),
     ("CREATE|DROP GROUP PROVIDER", DIRECTORIES),
     ("SHOW CREATE GROUP PROVIDER", DIRECTORIES),
     // External catalogs, resources and backups.

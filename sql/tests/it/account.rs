@@ -114,6 +114,7 @@ fn users() {
         user: jack(),
         password,
         default_roles: roles.iter().map(|role| (*role).to_owned()).collect(),
+        properties: Vec::new(),
     };
     let native = AuthMethod::MysqlNativePassword;
     let hash = || Some(NewPassword::Hash { method: native, hash: "*94BD".into() });
@@ -342,7 +343,6 @@ fn tokens_and_lists() {
         ("AUTHENTICATION", AccountList::Authentication, None),
         ("AUTHENTICATION FOR jack", AccountList::Authentication, jack()),
         ("ALL AUTHENTICATION", AccountList::AllAuthentication, None),
-        ("PROPERTY FOR 'jack' LIKE 'max%'", AccountList::Properties, jack()),
         ("TOKENS", AccountList::Tokens, None),
     ] {
         assert_eq!(account(&format!("SHOW {text}")), AccountStatement::Show { list, of }, "{text}");

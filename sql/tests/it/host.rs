@@ -120,6 +120,9 @@ fn texts_that_begin_like_the_hosts_must_go_on_like_them() {
         "ADMIN SET FRONTEND CONFIG",
         "ADMIN SET FRONTEND CONFIG ('a')",
         "SHOW PROC",
+        "SET PROPERTY FOR 'jack'",
+        "SET PROPERTY 'a' = 1",
+        "ALTER USER jack SET ('a' = 'b')",
         "INSTALL MODULE 'x'",
         "CHECK MODULE",
         "CHECK MODULE 'a@1' LIMIT",
@@ -139,7 +142,6 @@ fn what_is_not_offered_is_named_as_such() {
         "ALTER SYSTEM ADD BACKEND 'h:9050'",
         "ALTER SYSTEM DECOMMISSION BACKEND 'h:9050'",
         "ALTER SYSTEM CLEAN TABLET SCHEDULER QUEUE",
-        "SET PROPERTY 'a' = 'b'",
     ] {
         let error = host_statement(text).unwrap_err();
         assert_eq!((error.kind, error.errno()), (ErrorKind::Unsupported, 1235), "{text}: {error}");

@@ -81,11 +81,8 @@ DROP MATERIALIZED VIEW IF EXISTS per_day;
 SHOW CREATE MATERIALIZED VIEW per_day;
 
 -- Accounts
-CREATE USER jack IDENTIFIED BY 'secret' PROPERTIES ("max_user_connections" = "10");
 CREATE USER jack IDENTIFIED WITH authentication_ldap_simple AS 'uid=jack';
 CREATE USER jack@['example.com'];
-ALTER USER 'jack' SET PROPERTIES ("max_user_connections" = "10");
-SET PROPERTY FOR 'jack' 'max_user_connections' = '1000';
 GRANT CREATE RESOURCE GROUP ON SYSTEM TO ROLE boss;
 GRANT USAGE ON RESOURCE 'spark0' TO USER jack;
 GRANT ALTER ON RESOURCE GROUP reports TO USER jack;

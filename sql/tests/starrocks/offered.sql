@@ -242,6 +242,9 @@ SHOW ROLES;
 SHOW AUTHENTICATION;
 SHOW AUTHENTICATION FOR 'root'@'%';
 SHOW ALL AUTHENTICATION;
+CREATE USER jack IDENTIFIED BY 'secret' PROPERTIES ("max_user_connections" = "10");
+ALTER USER 'jack' SET PROPERTIES ("max_user_connections" = "10");
+SET PROPERTY FOR 'jack' 'max_user_connections' = '1000';
 SHOW PROPERTY;
 SHOW PROPERTY FOR 'jack' LIKE '%conn%';
 

@@ -31,5 +31,6 @@ pub(in crate::query) fn variable(expr: &Expr, scope: &Scope) -> Option<Value> {
         (None, [_]) => (&scope.user_variables, first.value.strip_prefix('@')?),
         _ => return None,
     };
-    Some(variables.get(&name.to_ascii_lowercase()).cloned().unwrap_or(Value::Null))
+    let unset = || (scope.unset_variable)(name).filter(|_| first.value.starts_with("@@"));
+    Some(variables.get(&name.to_ascii_lowercase()).cloned().or_else(unset).unwrap_or(Value::Null))
 }

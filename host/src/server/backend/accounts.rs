@@ -6,6 +6,7 @@
 
 mod grants;
 mod integrations;
+mod properties;
 pub mod relations;
 mod show;
 
@@ -41,19 +42,49 @@ impl Services {
             AccountStatement::Show { list, of } => {
                 return self.show_accounts(&context, list, of).await;
             }
+            AccountStatement::ShowProperties { user, filter } => {
+                let user = user.map(|user| self.named(&user));
+                return self.show_properties(&context, user, filter.as_ref());
+            }
             AccountStatement::CreateToken { user, roles, expires_seconds, comment } => {
                 let user = user.as_ref().map_or(own, AccountName::from);
                 let roles = Some(roles).filter(|roles| !roles.is_empty());
                 let valid_seconds = expires_seconds.unwrap_or(TOKEN_SECONDS_DEFAULT);
                 return self.create_token(&context, user, roles, valid_seconds, comment).await;
             }
-            AccountStatement::CreateUser { if_not_exists, user, password, default_roles } => {
+            AccountStatement::CreateUser {
+                if_not_exists,
+                user,
+                password,
+                default_roles: roles,
+                properties,
+            } => {
+                let connections = properties::connections(&properties)?;
                 let verifier = match password {
                     Some(password) => self.hash(password).await?,
                     None => Verifier::default(),
                 };
                 let name = AccountName::from(&user);
-                AccountCommand::CreateUser { if_not_exists, name, verifier, roles: default_roles }
+                match connections {
+                    0 => AccountCommand::CreateUser { if_not_exists, name, verifier, roles },
+                    _ => AccountCommand::CreateLimitedUser {
+                        if_not_exists,
+                        name,
+                        verifier,
+                        roles,
+                        connections,
+                    },
+                }
+            }
+            AccountStatement::AlterProperties { if_exists, user, properties } => {
+                let connections = properties::connections(&properties)?;
+                let name = AccountName::from(&user);
+                AccountCommand::LimitConnections { if_exists, name, connections }
+            }
+            AccountStatement::SetProperties { user, properties } => {
+                let connections = properties::connections(&properties)?;
+                let name = user.map_or(own, |user| AccountName::from(&self.named(&user)));
+                AccountCommand::LimitConnections { if_exists: false, name, connections }
             }
             AccountStatement::AlterUser { if_exists, user, password } => {
                 let (name, verifier) = (AccountName::from(&user), self.hash(password).await?);
@@ -130,7 +161,8 @@ impl Services {
 /// Returns none while `root` has no password either.
 fn no_password(command: &AccountCommand, accounts: &Accounts) -> Option<Warning> {
     let (name, verifier) = match command {
-        AccountCommand::CreateUser { if_not_exists, name, verifier, .. } => {
+        AccountCommand::CreateUser { if_not_exists, name, verifier, .. }
+        | AccountCommand::CreateLimitedUser { if_not_exists, name, verifier, .. } => {
             let is_kept = *if_not_exists && accounts.find_user(name).is_some();
             (!is_kept).then_some((name, verifier))?
         }
@@ -154,6 +186,8 @@ fn needs_grant(statement: &AccountStatement, own: &AccountName) -> bool {
     let is_other = |user: &Account| (&user.name, &user.host) != (&own.name, &own.host);
     match statement {
         AccountStatement::CreateUser { .. }
+        | AccountStatement::AlterProperties { .. }
+        | AccountStatement::SetProperties { .. }
         | AccountStatement::DropUser { .. }
         | AccountStatement::CreateRoles { .. }
         | AccountStatement::AlterRoles { .. }
@@ -170,6 +204,7 @@ fn needs_grant(statement: &AccountStatement, own: &AccountName) -> bool {
         | AccountStatement::DropToken(_)
         | AccountStatement::Integration(_)
         | AccountStatement::Show { .. }
+        | AccountStatement::ShowProperties { .. }
         | AccountStatement::SetRoles(_)
         | AccountStatement::ExecuteAs(_) => false,
     }
@@ -231,6 +266,9 @@ fn command(statement: AccountStatement) -> Result<AccountCommand, Failure> {
         | AccountStatement::CreateToken { .. }
         | AccountStatement::Integration(_)
         | AccountStatement::Show { .. }
+        | AccountStatement::AlterProperties { .. }
+        | AccountStatement::SetProperties { .. }
+        | AccountStatement::ShowProperties { .. }
         | AccountStatement::SetRoles(_)
         | AccountStatement::ExecuteAs(_) => {
             return Err(Failure::of(errors::UNSUPPORTED, "the statement needs a session"));
@@ -272,6 +310,7 @@ mod tests {
             ("SET DEFAULT ROLE ALL TO root", true),
             ("CREATE TOKEN", false),
             ("CREATE TOKEN FOR root", true),
+            ("SET PROPERTY 'max_user_connections' = '9'", true),
             ("CREATE USER jill", true),
             ("DROP USER jack", true),
             ("GRANT db_admin TO jack", true),

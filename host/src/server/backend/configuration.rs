@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use quorate_sql::{Property, ShowFilter, SystemPrivilege};
-use quorate_wire::{Column, Failure, Reply, Rows, Value, errors};
+use quorate_wire::{Column, Failure, Reply, Rows, Value, Warning, errors};
 use tokio::time::timeout_at;
 
 use super::Services;
-use crate::config::{Config, KEYS, Scope, SetError};
+use crate::config::{Config, Foreign, KEYS, Scope, SetError};
 use crate::server::{backups, tuning};
 use crate::session::{Answer, SAVE, StatementContext};
 use crate::state_machine::MachineView;
@@ -18,6 +18,10 @@ use crate::types::HostCommand;
 
 /// Maximum number of keys in one statement.
 const KEYS_MAX: usize = 64;
+
+/// The row of a key by which StarRocks' tools learn whether tables are in an object store.
+const RUN_MODE: [&str; 6] =
+    ["run_mode", "[]", "shared_nothing", "String", "false", "for StarRocks' tools; cannot be set"];
 
 impl Services {
     /// Returns the values in force on this frontend.
@@ -34,14 +38,19 @@ impl Services {
         Ok(Answer::new(reply, view.lsn().0))
     }
 
-    /// Sets keys on all frontends with one log entry, so either all keys are set or none.
+    /// Sets keys on all frontends with one log entry, so either all keys are set or none. Keys that
+    /// only StarRocks has get a warning.
     pub(super) async fn set_config(
         &self,
         context: &StatementContext,
-        properties: Vec<Property>,
+        mut properties: Vec<Property>,
     ) -> Result<Answer, Failure> {
         if properties.len() > KEYS_MAX {
             return Err(failed(format!("at most {KEYS_MAX} keys in one statement")));
+        }
+        let warnings = remove_foreign(&mut properties)?;
+        if !warnings.is_empty() {
+            self.check_privilege(context, &[SystemPrivilege::Operate]).await?;
         }
         let config = self.cluster.config().get();
         let check = |property: Property| {
@@ -54,7 +63,11 @@ impl Services {
             return Err(failed(format!("'{twice}' is set twice")));
         }
         self.check_backups(context, &checked).await?;
-        let set = self.set_settings(context.clone(), checked).await?;
+        let mut set = match checked.is_empty() {
+            true => self.wait(context.clone()).await?,
+            false => self.set_settings(context.clone(), checked).await?,
+        };
+        set.reply.warnings.extend(warnings);
         tuning::overlay(self.cluster.config(), &self.cluster.machine().view());
         Ok(set)
     }
@@ -94,6 +107,32 @@ impl Services {
     }
 }
 
+/// Removes the keys that only StarRocks has, and returns a warning for each.
+///
+/// # Errors
+/// 1235 for a value on which the operator would rely in vain.
+fn remove_foreign(properties: &mut Vec<Property>) -> Result<Vec<Warning>, Failure> {
+    let mut warnings = Vec::new();
+    for property in std::mem::take(properties) {
+        let key = &property.key;
+        match Foreign::of(key, &property.value) {
+            None => properties.push(property),
+            Some(Foreign::Ignored) => {
+                let message =
+                    format!("Config '{key}' of StarRocks has no effect here, and is not kept");
+                warnings.push(Warning { code: errors::UNSUPPORTED.number, message });
+            }
+            Some(Foreign::Always(value)) => {
+                let message = format!(
+                    "Config '{key}' of StarRocks is not supported, except with the value '{value}'"
+                );
+                return Err(Failure::of(errors::UNSUPPORTED, message));
+            }
+        }
+    }
+    Ok(warnings)
+}
+
 fn configuration(config: &Config, view: &MachineView) -> Rows {
     let names = ["Key", "AliasNames", "Value", "Type", "IsMutable", "Comment"];
     let rows = KEYS.iter().map(|key| {
@@ -105,6 +144,7 @@ fn configuration(config: &Config, view: &MachineView) -> Rows {
         let mutable = if key.is_mutable() { "true" } else { "false" };
         [key.name, &aliases, &value, key.kind.name(), mutable, key.help].map(Value::from).to_vec()
     });
+    let rows = rows.chain([RUN_MODE.map(Value::from).to_vec()]);
     Rows { columns: names.map(Column::text).to_vec(), rows: rows.collect() }
 }
 

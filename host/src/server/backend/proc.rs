@@ -5,42 +5,33 @@
 //! | `/` | the names of the entries below |
 //! | `/frontends` | the rows of `SHOW FRONTENDS` |
 //! | `/backups` | the scheduled backups, and the failure since the last one |
-//! | `/backends`, `/compute_nodes`, `/brokers` | an empty list with StarRocks' columns |
+//! | `/current_queries`, `/current_queries/<id>/sql` | the statements that this frontend runs |
+//! | `/backends` and others of [`absent`] | an empty list with StarRocks' columns, or error 1235 |
+//! | `/catalog` | the rows of `SHOW CATALOGS` |
+//! | `/statistic`, `/jobs`, `/transactions`, `/colocation_group` | an [`Overview`] |
 //! | `/dbs`, `/dbs/<db>`, `/dbs/<db>/<table>` and below | databases and tables of the module |
 //!
 //! Databases are listed if the active module provides information_schema. The ids of databases are
 //! unknown, so `DbId` is NULL. A path may name a table by its id. Tables have no separate indexes,
 //! so each one lists one index with the id -1, which means "no index" in StarRocks.
 
+mod absent;
 mod backups;
+mod queries;
 mod schema;
 
 use quorate_sql::quote_ident;
 use quorate_wire::{Column, Failure, Rows, Value, errors};
 
-use self::schema::Schema;
+use self::schema::{Overview, Schema};
 use super::relations::Snapshot;
 use super::{Services, blocking};
 use crate::server::backups::Record;
 use crate::session::{Answer, Request, StatementContext};
 
-/// Entries of the root that are always empty lists, with StarRocks' columns.
-const EMPTY: [(&str, &str); 3] = [
-    (
-        "backends",
-        "BackendId, IP, HeartbeatPort, BePort, HttpPort, BrpcPort, LastStartTime, LastHeartbeat, \
-         Alive, SystemDecommissioned, ClusterDecommissioned, TabletNum, DataUsedCapacity, \
-         AvailCapacity, TotalCapacity, UsedPct, MaxDiskUsedPct, ErrMsg, Version, Status, \
-         DataTotalCapacity, DataUsedPct, CpuCores, NumRunningQueries, MemUsedPct, CpuUsedPct",
-    ),
-    ("brokers", "Name, IP, Port, Alive, LastStartTime, LastUpdateTime, ErrMsg"),
-    (
-        "compute_nodes",
-        "ComputeNodeId, IP, HeartbeatPort, BePort, HttpPort, BrpcPort, LastStartTime, \
-         LastHeartbeat, Alive, SystemDecommissioned, ClusterDecommissioned, ErrMsg, Version, \
-         CpuCores, NumRunningQueries, MemUsedPct, CpuUsedPct",
-    ),
-];
+/// Entries of the root that exist if the module has databases.
+const OF_DATABASES: [&str; 6] =
+    ["catalog", "colocation_group", "dbs", "jobs", "statistic", "transactions"];
 
 /// The target of a path.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,6 +41,17 @@ enum Place<'a> {
     Backups,
     /// A list that is always empty.
     Empty(&'static str),
+    /// The running statements of this frontend, or of all.
+    Queries {
+        global: bool,
+    },
+    /// A running statement: its text, or else the entries below it.
+    Query {
+        id: &'a str,
+        text: bool,
+    },
+    Catalogs,
+    Overview(Overview),
     Databases,
     Database(&'a str),
     Table(&'a str, &'a str),
@@ -77,6 +79,13 @@ impl Services {
                 return Ok(self.here(backups::rows(&record, self.cluster.clock_us() / 1_000_000)));
             }
             Place::Empty(columns) => return Ok(self.here(rows(columns, Vec::new()))),
+            Place::Queries { global } => return Ok(self.here(self.queries(&context, global)?)),
+            Place::Query { id, text } => {
+                return self
+                    .query(id, text)
+                    .map(|rows| self.here(rows))
+                    .ok_or_else(|| cannot_find(path));
+            }
             _ => self.barrier.wait(&context).await?,
         }
         let snapshot = Snapshot::take(&self.health, &self.evaluator, &context, "").await?;
@@ -87,6 +96,16 @@ impl Services {
         // The database and the table that the path names.
         let (database, table) = match place {
             Place::Root => return Ok(self.here(root(schema.is_some()))),
+            Place::Catalogs => {
+                schema.ok_or_else(unknown)?;
+                return self.run_module(context, Request::Text("SHOW CATALOGS".to_owned())).await;
+            }
+            Place::Overview(overview) => {
+                let schema = schema.ok_or_else(unknown)?;
+                let lsn = schema.lsn();
+                let rows = blocking(&self.cluster, move || schema.overview(&overview)).await?;
+                return Ok(Answer { lsn, ..self.here(rows.ok_or_else(unknown)?) });
+            }
             Place::Databases => (None, None),
             Place::Database(database) => (Some(database.to_owned()), None),
             Place::Table(database, table)
@@ -95,7 +114,11 @@ impl Services {
             | Place::IndexSchema(database, table) => {
                 (Some(database.to_owned()), Some(table.to_owned()))
             }
-            Place::Frontends | Place::Backups | Place::Empty(_) => return Err(unknown()),
+            Place::Frontends
+            | Place::Backups
+            | Place::Empty(_)
+            | Place::Queries { .. }
+            | Place::Query { .. } => return Err(unknown()),
         };
         let schema = schema.ok_or_else(unknown)?;
         let lsn = schema.lsn();
@@ -159,6 +182,20 @@ fn find(path: &str) -> Result<Place<'_>, Failure> {
         [] => Ok(Place::Root),
         ["frontends", ..] => file(Place::Frontends, 1),
         ["backups", ..] => file(Place::Backups, 1),
+        [name @ ("current_queries" | "global_current_queries")] => {
+            Ok(Place::Queries { global: name != "current_queries" })
+        }
+        ["current_queries", id] => Ok(Place::Query { id, text: false }),
+        ["current_queries", id, "sql", ..] => file(Place::Query { id, text: true }, 3),
+        ["catalog"] => Ok(Place::Catalogs),
+        ["colocation_group"] => Ok(Place::Overview(Overview::ColocationGroups)),
+        ["jobs" | "transactions"] => Ok(Place::Overview(Overview::Names)),
+        ["statistic"] => Ok(Place::Overview(Overview::Statistic)),
+        ["statistic", name, ..] => file(Place::Overview(Overview::Tablets(name.to_owned())), 2),
+        ["transactions", name] => Ok(Place::Overview(Overview::States(name.to_owned()))),
+        ["transactions", name, "running" | "finished", ..] => {
+            file(Place::Overview(Overview::Transactions(name.to_owned())), 3)
+        }
         ["dbs"] => Ok(Place::Databases),
         ["dbs", database] => Ok(Place::Database(database)),
         ["dbs", database, table] => Ok(Place::Table(database, table)),
@@ -172,18 +209,22 @@ fn find(path: &str) -> Result<Place<'_>, Failure> {
             Ok(id) => Err(failed(format!("Index {id} does not exist"))),
             Err(_) => Err(failed(format!("Invalid index id format: {id}"))),
         },
-        [name, ..] => match EMPTY.iter().find(|(known, _)| *known == name) {
-            Some((_, columns)) => file(Place::Empty(columns), 1),
-            None => Err(cannot_find(path)),
-        },
+        [name, ..] => {
+            absent::check(&names)?;
+            let (_, columns) = absent::EMPTY
+                .iter()
+                .find(|(known, _)| *known == name)
+                .ok_or_else(|| cannot_find(path))?;
+            file(Place::Empty(columns), 1)
+        }
     }
 }
 
 fn root(has_databases: bool) -> Rows {
-    let mut names: Vec<_> = EMPTY.iter().map(|(name, _)| *name).collect();
-    names.extend(["backups", "frontends"]);
+    let mut names: Vec<_> = absent::EMPTY.iter().map(|(name, _)| *name).collect();
+    names.extend(["backups", "current_queries", "frontends", "global_current_queries"]);
     if has_databases {
-        names.push("dbs");
+        names.extend(OF_DATABASES);
     }
     names.sort_unstable();
     rows("name", names.into_iter().map(|name| vec![name.into()]).collect())

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use quorate_wire::{Body, Column, Failure, Listing, Reply};
+use quorate_wire::{Body, Column, Failure, Listing, Reply, Value};
 
 use super::relations::Snapshot;
 use super::{Services, blocking};
@@ -21,8 +21,13 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Answer, Failure> {
-        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
-        let limits = self.limits(&context);
+        let snapshot = self.snapshot(&context, &sql).await?;
+        let mut limits = self.limits(&context);
+        // The variable can only lower the limit of the configuration.
+        if let Some(Value::Int(own @ 1..)) = scope.system_variables.get("query_mem_limit") {
+            limits.memory_bytes =
+                limits.memory_bytes.min(usize::try_from(*own).unwrap_or(usize::MAX));
+        }
         let lsn = snapshot.lsn();
         let rows = blocking(&self.cluster, move || {
             query::select(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)

@@ -33,11 +33,11 @@ pub fn replicated(name: &str, text: &str) -> Option<(&'static str, Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::variables::{Access, VARIABLES};
+    use crate::session::variables::{Access, all};
 
     #[test]
     fn every_global_value_comes_back_from_its_setting() {
-        for variable in VARIABLES.iter().filter(|variable| variable.access != Access::Fixed) {
+        for variable in all().into_iter().filter(|variable| variable.access != Access::Fixed) {
             let (name, text) = setting(variable.name, &variable.default());
             assert_eq!(replicated(&name, &text), Some((variable.name, variable.default())));
         }

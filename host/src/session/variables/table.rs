@@ -1,4 +1,4 @@
-//! The table of all system variables.
+//! The table of the system variables that each session has a value of.
 //!
 //! It holds the variables of MySQL and StarRocks that their clients read or set when they connect,
 //! with the original defaults, and five variables of Quorate: `module`, `read_consistency`,
@@ -34,6 +34,12 @@ pub(in crate::session) enum Kind {
         /// The greatest valid number.
         max: u64,
     },
+    /// True or false, stored as 1 or 0.
+    Boolean,
+    /// A whole number, which may be negative.
+    Signed,
+    /// A finite number.
+    Fraction,
     /// One of these words.
     Choice(&'static [&'static str]),
     /// Any text.
@@ -64,8 +70,10 @@ pub(in crate::session) enum Access {
 }
 
 #[derive(Debug)]
-enum Initial {
+pub(super) enum Initial {
     Null,
+    /// The text of a value.
+    Parsed(&'static str),
     Number(u64),
     Word(&'static str),
 }
@@ -75,6 +83,7 @@ impl Variable {
     pub fn default(&self) -> Value {
         match self.default {
             Initial::Null => Value::Null,
+            Initial::Parsed(text) => self.parse(text).unwrap_or(Value::Null),
             Initial::Word(word) => word.into(),
             Initial::Number(number) => match i64::try_from(number) {
                 Ok(number) => Value::Int(number),
@@ -84,7 +93,12 @@ impl Variable {
     }
 }
 
-const fn of(name: &'static str, kind: Kind, access: Access, default: Initial) -> Variable {
+pub(super) const fn of(
+    name: &'static str,
+    kind: Kind,
+    access: Access,
+    default: Initial,
+) -> Variable {
     Variable { name, kind, access, default }
 }
 
@@ -134,7 +148,7 @@ const U32: u64 = u32::MAX as u64;
 
 use Access::{Both, Fixed, Global, Session};
 
-/// All variables, sorted by name.
+/// The variables, sorted by name.
 pub(in crate::session) const VARIABLES: &[Variable] = &[
     number("auto_increment_increment", Both, 1, 65535, 1),
     number("auto_increment_offset", Both, 1, 65535, 1),

@@ -9,6 +9,7 @@
 
 mod external;
 mod grants;
+mod limits;
 mod roles;
 mod tokens;
 
@@ -54,6 +55,23 @@ impl Host<'_> {
         match command {
             AccountCommand::CreateUser { if_not_exists, name, verifier, roles } => {
                 self.create_user(if_not_exists, name, verifier, &roles)
+            }
+            AccountCommand::CreateLimitedUser {
+                if_not_exists,
+                name,
+                verifier,
+                roles,
+                connections,
+            } => {
+                let id = self.registry.accounts.next_number();
+                let created = self.create_user(if_not_exists, name, verifier, &roles)?;
+                if created > 0 {
+                    self.set_connection_limit(id, connections);
+                }
+                Ok(created)
+            }
+            AccountCommand::LimitConnections { if_exists, name, connections } => {
+                self.limit_connections(if_exists, &name, connections)
             }
             AccountCommand::SetVerifier { if_exists, name, verifier } => {
                 self.set_verifier(if_exists, &name, verifier)
@@ -149,6 +167,7 @@ impl Host<'_> {
         tokens.for_each(|(token, _)| self.remove_token(*token));
         self.change_all(|granted| granted.impersonates.retain(|user| *user != id));
         self.set_module_grants(id, BTreeMap::new());
+        self.set_connection_limit(id, 0);
         self.overlay.delete(keys::user(id));
         self.accounts_mut().remove_user(id);
         Ok(1)

@@ -7,28 +7,37 @@ use quorate_wire::{Codec, errors};
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
 use crate::state_machine::signature;
+use crate::types::Level;
 
 /// The setting that allows several frontends on one host, if it is `true`.
 pub const ALLOW_COLOCATED: &str = "allow_colocated";
 
-/// Maximum number of settings. Further names are refused.
-pub const SETTINGS_MAX: usize = 256;
+/// Maximum number of settings. Further names are refused. All global variables and configuration
+/// keys fit.
+pub const SETTINGS_MAX: usize = 2048;
+const NAME_BYTES_MAX: usize = 128;
 
-const NAME_BYTES_MAX: usize = 64;
+/// The same two limits below level 5.
+const EARLIER_LIMITS: (usize, usize) = (256, 64);
+
 const VALUE_BYTES_MAX: usize = 4 << 10;
 
 impl Host<'_> {
     /// Changes all given settings or none. If a name occurs twice, the last value counts.
     pub fn set_all(&mut self, settings: Vec<(String, String)>) -> Result<u64, Halt> {
+        let (settings_max, name_bytes_max) = match self.registry.level >= Level::FIFTH {
+            true => (SETTINGS_MAX, NAME_BYTES_MAX),
+            false => EARLIER_LIMITS,
+        };
         let mut added = BTreeSet::new();
         for (name, value) in &settings {
-            check(name, value)?;
+            check(name, value, name_bytes_max)?;
             if !self.registry.settings.contains_key(name) {
                 added.insert(name);
             }
         }
-        if !added.is_empty() && self.registry.settings.len() + added.len() > SETTINGS_MAX {
-            let message = format!("a cluster can have at most {SETTINGS_MAX} settings");
+        if !added.is_empty() && self.registry.settings.len() + added.len() > settings_max {
+            let message = format!("a cluster can have at most {settings_max} settings");
             return Err(refuse(message));
         }
         let mut changed = 0;
@@ -44,9 +53,9 @@ impl Host<'_> {
 }
 
 /// Checks the name and the value of a setting.
-fn check(name: &str, value: &str) -> Result<(), Halt> {
+fn check(name: &str, value: &str, name_bytes_max: usize) -> Result<(), Halt> {
     let letters = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
-    if name.is_empty() || name.len() > NAME_BYTES_MAX || !name.bytes().all(letters) {
+    if name.is_empty() || name.len() > name_bytes_max || !name.bytes().all(letters) {
         return Err(refuse_with(errors::UNKNOWN_VARIABLE, format!("unknown setting '{name}'")));
     }
     let is_flag = value == "true" || value == "false";

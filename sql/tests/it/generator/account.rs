@@ -14,12 +14,13 @@ impl Generator {
     /// Returns a statement of the host about accounts.
     pub fn account_statement(&mut self) -> AccountStatement {
         let (user, is_optional, revoke) = (self.account(), self.flag(), self.flag());
-        match self.below(14) {
+        match self.below(17) {
             0 => AccountStatement::CreateUser {
                 if_not_exists: is_optional,
                 user,
                 password: self.maybe(Self::password),
                 default_roles: self.many(0, Self::name),
+                properties: self.properties(0),
             },
             1 => AccountStatement::AlterUser {
                 if_exists: is_optional,
@@ -62,6 +63,19 @@ impl Generator {
                 roles: self.many(0, Self::name),
                 expires_seconds: self.maybe(|g| 60 + 60 * g.below(10_000)),
                 comment: self.text(),
+            },
+            13 => AccountStatement::AlterProperties {
+                if_exists: is_optional,
+                user,
+                properties: self.properties(1),
+            },
+            14 => AccountStatement::SetProperties {
+                user: self.maybe(Self::account),
+                properties: self.properties(1),
+            },
+            15 => AccountStatement::ShowProperties {
+                user: self.maybe(Self::account),
+                filter: self.show_filter(),
             },
             _ => self.show_accounts(),
         }
@@ -141,13 +155,12 @@ impl Generator {
 
     fn show_accounts(&mut self) -> AccountStatement {
         let user = self.maybe(Self::account).map(Grantee::User);
-        let (list, of) = match self.below(7) {
+        let (list, of) = match self.below(6) {
             0 => (AccountList::Grants, self.maybe(Self::grantee)),
             1 => (AccountList::Users, None),
             2 => (AccountList::Roles, None),
             3 => (AccountList::Authentication, user),
             4 => (AccountList::AllAuthentication, None),
-            5 => (AccountList::Properties, user),
             _ => (AccountList::Tokens, user),
         };
         AccountStatement::Show { list, of }

@@ -58,7 +58,7 @@ impl Generator {
         })
     }
 
-    fn show_filter(&mut self) -> Option<ShowFilter> {
+    pub(super) fn show_filter(&mut self) -> Option<ShowFilter> {
         match self.below(3) {
             0 => None,
             1 => Some(ShowFilter::Like(self.text())),

@@ -1,5 +1,5 @@
-//! Answers `SHOW GRANTS`, `SHOW USERS`, `SHOW ROLES`, `SHOW AUTHENTICATION`, `SHOW PROPERTY` and
-//! `SHOW TOKENS`, with the columns of StarRocks.
+//! Answers `SHOW GRANTS`, `SHOW USERS`, `SHOW ROLES`, `SHOW AUTHENTICATION` and `SHOW TOKENS`, with
+//! the columns of StarRocks.
 //!
 //! Everybody sees their own account, roles and tokens. Those of others need the privilege `GRANT`.
 //! Lists leave out what the caller may not see, as in `SHOW TABLES`. A statement that names it
@@ -56,16 +56,27 @@ impl Services {
                 viewer.authentication(|id| of == Found::User(id))
             }
             (AccountList::AllAuthentication, _) => viewer.authentication(|_| true),
-            // StarRocks lists limits of a user here. There are none.
-            (AccountList::Properties, _) => {
-                (vec![Column::text("Key"), Column::text("Value")], Vec::new())
-            }
             (AccountList::Tokens, of) => {
                 viewer.tokens(|token| of.as_ref().is_none_or(|of| *of == Found::User(token.user)))
             }
         };
         Ok(Answer::new(Reply::rows(columns, rows), lsn))
     }
+}
+
+/// Returns the number of a user whom the caller may see, or else that of the caller.
+///
+/// # Errors
+/// 5203 if the caller may not see the user, 1141 if there is none.
+pub(super) fn visible_user(
+    accounts: &Accounts,
+    caller: &Caller,
+    user: Option<Account>,
+) -> Result<u64, Failure> {
+    let viewer = Viewer::new(accounts, caller)?;
+    let Some(user) = user else { return Ok(viewer.caller.id) };
+    let (Found::User(id) | Found::Role(id)) = viewer.find(Grantee::User(user))?;
+    Ok(id)
 }
 
 /// The number of an account that a statement names.

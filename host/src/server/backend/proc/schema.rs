@@ -1,5 +1,7 @@
 //! Reads databases and tables from the active module's information_schema.
 
+mod overview;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -10,6 +12,8 @@ use super::super::relations::Snapshot;
 use super::rows;
 use crate::query::{Held, Limits, Memory, Relations, size};
 use crate::types::Cancel;
+
+pub(super) use overview::Overview;
 
 const INFORMATION_SCHEMA: &str = "information_schema";
 /// Relations that a module must provide for its databases to be shown.
@@ -24,9 +28,6 @@ const INDEXES: &str = "IndexId, IndexName, SchemaVersion, SchemaHash, ShortKeyCo
                        StorageType, Keys";
 /// StarRocks' index id for a table without separate indexes.
 pub(super) const NO_INDEX: i64 = -1;
-/// The value that StarRocks shows for a database without a quota. Quorate has no quotas.
-const QUOTA: &str = "8388608.000 TB";
-const REPLICA_QUOTA: i64 = i64::MAX;
 
 /// One consistent view of information_schema. Its methods block.
 pub(super) struct Schema {
@@ -63,6 +64,11 @@ impl Named<'_> {
             Value::Int(number) => *number,
             _ => 0,
         }
+    }
+
+    /// Returns a quota of a database. Without one, StarRocks shows the greatest number.
+    fn quota(&self, name: &str) -> i64 {
+        if *self.get(name) == Value::Null { i64::MAX } else { self.number(name) }
     }
 }
 
@@ -116,9 +122,9 @@ impl Schema {
                 Value::Null,
                 name.into(),
                 count.to_string().into(),
-                QUOTA.into(),
+                with_unit(database.quota("DATA_QUOTA")).into(),
                 Value::Null,
-                REPLICA_QUOTA.to_string().into(),
+                database.quota("REPLICA_QUOTA").to_string().into(),
             ];
             self.keep(found.len(), bytes(&row))?;
             found.push(row);
@@ -241,16 +247,25 @@ impl Schema {
         Ok(has)
     }
 
-    /// Passes the rows of a relation to `visit`, page by page. `narrow` restricts them to one value
-    /// of each of these columns. There are no rows if the module does not provide the relation.
+    /// Works as [`each_of`](Self::each_of), for a relation of information_schema.
     fn each(
         &self,
         name: &str,
         narrow: &[(&str, &str)],
+        visit: impl FnMut(Named<'_>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        self.each_of(&RelationName::new(INFORMATION_SCHEMA, name), narrow, visit)
+    }
+
+    /// Passes the rows of a relation to `visit`, page by page. `narrow` restricts them to one value
+    /// of each of these columns. There are no rows if the module does not provide the relation.
+    fn each_of(
+        &self,
+        name: &RelationName,
+        narrow: &[(&str, &str)],
         mut visit: impl FnMut(Named<'_>) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let relation = self.snapshot.find(&RelationName::new(INFORMATION_SCHEMA, name))?;
-        let Some(relation) = relation else { return Ok(()) };
+        let Some(relation) = self.snapshot.find(name)? else { return Ok(()) };
         let columns = &relation.columns;
         let names: Vec<_> = columns.iter().map(|column| column.name.to_ascii_uppercase()).collect();
         let constraint = |(column, value): &(&str, &str)| {
@@ -288,6 +303,13 @@ impl Schema {
         }
         self.memory.take(bytes)
     }
+}
+
+/// Returns a number of bytes as StarRocks prints it, such as `1.500 GB`.
+fn with_unit(bytes: i64) -> String {
+    let units = [(40, "TB"), (30, "GB"), (20, "MB"), (10, "KB")];
+    let (shift, unit) = units.into_iter().find(|(shift, _)| bytes > 1 << shift).unwrap_or((0, "B"));
+    format!("{:.3} {unit}", bytes as f64 / f64::from(shift).exp2())
 }
 
 /// Returns the approximate memory of a row.

@@ -13,6 +13,14 @@ pub fn describe(command: &AccountCommand) -> (&'static str, Value) {
         AccountCommand::CreateUser { name, roles, .. } => {
             ("create_user", json!({ "user": name.to_string(), "roles": roles }))
         }
+        AccountCommand::CreateLimitedUser { name, roles, connections, .. } => (
+            "create_user",
+            json!({ "user": name.to_string(), "roles": roles, "max_connections": connections }),
+        ),
+        AccountCommand::LimitConnections { name, connections, .. } => (
+            "limit_connections",
+            json!({ "user": name.to_string(), "max_connections": connections }),
+        ),
         AccountCommand::SetVerifier { name, .. } => {
             ("set_password", json!({ "user": name.to_string() }))
         }
