@@ -45,6 +45,7 @@ mod module;
 mod moment;
 mod name;
 mod partition;
+mod partition_change;
 mod rule;
 mod session;
 mod show;
@@ -76,6 +77,7 @@ pub use partition::{
     Every, Partition, PartitionBy, PartitionItem, PartitionMethod, PartitionTerm, PartitionValue,
     PartitionValues, TimeUnit,
 };
+pub use partition_change::{PartitionChange, PartitionChoice, RelativeTime};
 pub use rule::{RuleStatement, RuleTarget, RuleUse};
 pub use session::{
     Assignment, Completion, KillTarget, Scope, SessionStatement, SetValue, TransactionMode,

@@ -11,6 +11,8 @@
 //! The parser limits the nesting of types and partition expressions to 64 levels. This bounds the
 //! recursion of the decoders for all bytes that came from the parser.
 
+mod partition_change;
+
 use quorate_wire::codec;
 
 use crate::{
@@ -123,6 +125,7 @@ codec!(enum AlterAction {
     12 = AddPartition { temporary, partition, distribution, properties },
     13 = DropPartition { temporary, if_exists, name, force },
     14 = RenamePartition { from, to },
+    24 = Partitions(change),
     15 = AddIndex(index),
     16 = DropIndex(name),
     17 = AddRollup(rollup),

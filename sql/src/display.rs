@@ -11,6 +11,7 @@ mod iceberg;
 mod integration;
 mod moment;
 mod partition;
+mod partition_change;
 mod rule;
 mod show;
 mod table;

@@ -104,7 +104,7 @@ impl Operand {
     fn column(&self) -> Option<&str> {
         match self {
             Operand::Column(name) => Some(name),
-            Operand::Literal(_) => None,
+            Operand::Literal(_) | Operand::Time(_) => None,
         }
     }
 
@@ -115,6 +115,7 @@ impl Operand {
         match self {
             Operand::Column(name) => column(name).map(|text| Value { text, number: false }),
             Operand::Literal(literal) => literal_value(literal),
+            Operand::Time(_) => None,
         }
     }
 }

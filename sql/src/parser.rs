@@ -23,6 +23,7 @@ mod module;
 mod moment;
 mod name;
 mod partition;
+mod partition_change;
 mod rule;
 mod session;
 mod set;
@@ -62,14 +63,24 @@ pub(crate) struct Parser<'a> {
     catalog: Option<&'a str>,
     /// True if the statement defines or changes a table in that grammar.
     iceberg: bool,
+    /// True if conditions may use the current time, as that of `DROP PARTITIONS` does.
+    times: bool,
 }
 
 impl<'a> Parser<'a> {
     /// Parses a text that holds one statement. Fails if anything but semicolons follows it.
     fn whole<T>(text: &'a str, statement: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let parsed = Lexer::tokens(text).and_then(|(tokens, executables)| {
-            let mut parser =
-                Self { text, tokens, at: 0, depth: 0, executables, catalog: None, iceberg: false };
+            let mut parser = Self {
+                text,
+                tokens,
+                at: 0,
+                depth: 0,
+                executables,
+                catalog: None,
+                iceberg: false,
+                times: false,
+            };
             statement(&mut parser)
                 .and_then(|statement| parser.finish("the end of the statement").map(|()| statement))
                 .map_err(|error| parser.explained(error))

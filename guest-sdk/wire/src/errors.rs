@@ -423,6 +423,21 @@ table! {
     4031 "HY000" IDLE_TOO_LONG:
         "The connection was idle for longer than wait_timeout.",
         "Connect again, or raise wait_timeout.";
+    5065 "42000" INVALID_TIME_UNIT:
+        "dynamic_partition.time_unit is not a unit in which partitions are created.",
+        "Write HOUR, DAY, WEEK, MONTH or YEAR.";
+    5066 "42000" INVALID_PARTITION_OFFSET:
+        "dynamic_partition.start or dynamic_partition.end is out of range.",
+        "Give start a negative whole number, and end a positive one.";
+    5067 "42000" INVALID_PARTITION_BUCKETS:
+        "dynamic_partition.buckets is not a number.",
+        "Give a whole number, or 0 for the buckets of the table.";
+    5068 "42000" INVALID_PARTITION_SWITCH:
+        "dynamic_partition.enable is not a truth value.",
+        "Write true or false.";
+    5069 "42000" INVALID_PARTITION_PREFIX:
+        "dynamic_partition.prefix cannot begin the name of a partition.",
+        "Begin with a letter, and go on with letters, digits and underscores.";
     5101 "F0000" INVALID_CONFIGURATION_VALUE:
         "ADMIN SET FRONTEND CONFIG has a value that the key does not accept, or names a key twice.",
         "ADMIN SHOW FRONTEND CONFIG shows the type of each key.";
@@ -435,6 +450,12 @@ table! {
     5502 "42602" UNKNOWN_TABLE:
         "SELECT names a table that does not exist.",
         "Check the name with SHOW TABLES.";
+    5701 "42000" OTHER_PARTITION_STEP:
+        "The step after EVERY differs from that of the partition expression of the table.",
+        "Use the step that SHOW CREATE TABLE shows.";
+    5703 "42000" NO_PARTITION_STEP:
+        "The step after EVERY is 0.",
+        "Give a positive step.";
 }
 
 /// The errors after which the same request may succeed, because the cluster was only busy or away.

@@ -85,7 +85,8 @@ pub fn run_job(
         return Ok(());
     }
     match payload {
-        [] => starrocks::run_job(store, key),
+        [] => starrocks::run_schedule(context, store, key)
+            .unwrap_or_else(|| starrocks::run_job(store, key)),
         payload => iceberg::run_job(store, Stamp::of(context), payload),
     }
 }

@@ -23,7 +23,7 @@
 mod apply;
 mod bin;
 mod check;
-pub mod colocation;
+mod clock;
 mod command;
 mod define;
 mod keys;
@@ -31,12 +31,13 @@ mod model;
 mod projection;
 mod removal;
 mod scalar;
+mod schedule;
 mod sql;
 #[cfg(test)]
 mod tests;
 
 pub use apply::run as apply;
-pub use bin::run_job as empty_bin;
+pub use apply::run_schedule;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
 pub use keys::names_of;

@@ -1,7 +1,7 @@
 //! `ALTER TABLE` and its actions.
 
 use crate::ast::{
-    ColumnDef, DataType, Distribution, IndexDef, ObjectName, PartitionItem, Property, Rollup,
+    ColumnDef, Distribution, IndexDef, ObjectName, PartitionChange, PartitionItem, Property, Rollup,
 };
 
 /// `ALTER TABLE name action [, action ..]`.
@@ -100,6 +100,8 @@ pub enum AlterAction {
         /// The new name.
         to: String,
     },
+    /// A change of several partitions.
+    Partitions(Box<PartitionChange>),
     /// `ADD INDEX ..`.
     AddIndex(IndexDef),
     /// `DROP INDEX name`.

@@ -1,6 +1,6 @@
 //! The condition of `SHOW .. WHERE`. [`Filter::matches`] evaluates it.
 
-use crate::ast::Literal;
+use crate::ast::{Literal, RelativeTime};
 
 /// A condition on one row of a `SHOW`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +54,8 @@ pub enum Operand {
     Column(String),
     /// A constant.
     Literal(Literal),
+    /// A time that depends on the clock. Only the condition of `DROP PARTITIONS` has one.
+    Time(RelativeTime),
 }
 
 keywords! {

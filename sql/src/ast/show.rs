@@ -48,6 +48,8 @@ pub enum Show {
         /// The condition on the rows, their order and limit.
         tail: Tail,
     },
+    /// `SHOW DYNAMIC PARTITION TABLES [FROM database]`. `None` means the current database.
+    DynamicPartitions(Option<DatabaseName>),
     /// `SHOW ALTER TABLE kind`.
     Alter {
         /// The kind of job.

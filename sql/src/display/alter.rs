@@ -47,6 +47,7 @@ impl Display for AlterAction {
             AlterAction::RenamePartition { from, to } => {
                 write!(f, "RENAME PARTITION {} {}", quote_ident(from), quote_ident(to))
             }
+            AlterAction::Partitions(change) => change.fmt(f),
             AlterAction::AddIndex(index) => write!(f, "ADD INDEX {index}"),
             AlterAction::DropIndex(name) => write!(f, "DROP INDEX {}", quote_ident(name)),
             AlterAction::AddRollup(rollup) => write!(f, "ADD ROLLUP {rollup}"),

@@ -44,6 +44,9 @@ impl Display for Show {
             Show::Partitions { temporary, table, tail } => {
                 write!(f, "SHOW {}PARTITIONS FROM {table}{tail}", word(*temporary, "TEMPORARY "))
             }
+            Show::DynamicPartitions(database) => {
+                write!(f, "SHOW DYNAMIC PARTITION TABLES{}", clause(" FROM ", database.as_ref()))
+            }
             Show::Alter { job, database, tail } => {
                 let database = clause(" FROM ", database.as_ref());
                 write!(f, "SHOW ALTER TABLE {}{database}{tail}", job.keyword())
@@ -133,6 +136,7 @@ impl Display for Operand {
         match self {
             Operand::Column(name) => f.write_str(&quote_ident(name)),
             Operand::Literal(literal) => literal.fmt(f),
+            Operand::Time(time) => time.fmt(f),
         }
     }
 }

@@ -45,7 +45,9 @@ impl Parser<'_> {
     }
 
     fn alter_action(&mut self) -> Result<AlterAction> {
-        if self.accept("ADD") {
+        if let Some(change) = self.partition_change()? {
+            Ok(AlterAction::Partitions(Box::new(change)))
+        } else if self.accept("ADD") {
             self.alter_add()
         } else if self.accept("DROP") {
             self.alter_drop()

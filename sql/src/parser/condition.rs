@@ -149,6 +149,9 @@ impl Parser<'_> {
     }
 
     fn operand(&mut self) -> Result<Operand> {
+        if self.times {
+            return self.partition_operand();
+        }
         if let Some(literal) = self.accept_literal()? {
             return Ok(Operand::Literal(literal));
         }

@@ -21,7 +21,6 @@ const PARTITION_COLUMNS: &str = "engines such as Spark change the partitioning o
 const PLANS: &str = "there are no backends, and so no query plans to manage";
 const PREPARED: &str = "statements are prepared through the client's protocol only";
 const RESOURCES: &str = "there are no backends whose resources could be limited";
-const SCHEDULE: &str = "partitions are not created and dropped by time";
 const TEMPORARY: &str = "there are no temporary tables";
 
 /// Marks a statement that is supported, but begins like one that is not.
@@ -102,18 +101,13 @@ const MISSING: &[(&str, &str)] = &[
     // Tables.
     ("CREATE|DROP|CLEAN TEMPORARY TABLE", TEMPORARY),
     ("CANCEL ALTER TABLE", DONE_AT_ONCE),
-    ("SHOW DYNAMIC PARTITION TABLES", SCHEDULE),
     ("ALTER TABLE * [BASE|CUMULATIVE] COMPACT", DATA),
     ("ALTER TABLE * SPLIT|AUTO_INCREMENT", DATA),
     ("ALTER TABLE * DROP PERSISTENT INDEX", DATA),
     ("ALTER TABLE * CREATE|DROP|REPLACE BRANCH|TAG", BRANCHES),
     ("ALTER TABLE * CREATE OR REPLACE BRANCH|TAG", BRANCHES),
     ("ALTER TABLE * ADD|DROP|REPLACE PARTITION COLUMN", PARTITION_COLUMNS),
-    ("ALTER TABLE * REPLACE [TEMPORARY] PARTITION|PARTITIONS", "drop and add partitions instead"),
     ("ALTER TABLE * TRUNCATE PARTITION|PARTITIONS", "use TRUNCATE TABLE .. PARTITION"),
-    ("ALTER TABLE * DROP [ALL] [TEMPORARY] PARTITIONS", "drop one PARTITION after the other"),
-    ("ALTER TABLE * MODIFY PARTITION|PARTITIONS", "partitions keep their properties"),
-    ("ALTER TABLE * PARTITION|PARTITIONS", "a table keeps its partitioning"),
     ("ALTER TABLE * PRIMARY|DUPLICATE|UNIQUE|AGGREGATE KEY", "a table keeps its key"),
     ("ALTER VIEW * SET|RENAME|ADD|MODIFY", "use ALTER VIEW .. AS, or drop and create the view"),
     // Other statements.

@@ -23,7 +23,7 @@ impl Parser<'_> {
     }
 
     /// Parses a column or an expression. A constant alone is refused.
-    fn partition_key(&mut self) -> Result<PartitionTerm> {
+    pub(super) fn partition_key(&mut self) -> Result<PartitionTerm> {
         let at = self.at;
         let key = self.partition_term()?;
         if matches!(self.peek(0).text, "+" | "-" | "*" | "/" | "%") {
@@ -104,7 +104,7 @@ impl Parser<'_> {
     }
 
     /// Parses `INTERVAL amount unit`.
-    fn interval(&mut self) -> Result<Every> {
+    pub(super) fn interval(&mut self) -> Result<Every> {
         self.expect("INTERVAL")?;
         let at = self.at;
         let amount = match self.accept_string() {

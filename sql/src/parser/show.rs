@@ -30,6 +30,8 @@ impl Parser<'_> {
             Show::Index { table: self.of_table()?, filter: self.show_filter()? }
         } else if self.accept("PARTITIONS") {
             self.show_partitions(false)?
+        } else if self.accept_words(&["DYNAMIC", "PARTITION", "TABLES"]) {
+            Show::DynamicPartitions(self.in_database()?)
         } else if self.accept_words(&["TEMPORARY", "PARTITIONS"]) {
             self.show_partitions(true)?
         } else if self.accept_words(&["TEMPORARY", "TABLES"]) {

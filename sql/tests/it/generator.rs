@@ -1,6 +1,7 @@
 //! Generates random statements. Equal seeds give equal statements.
 
 mod account;
+mod partition_change;
 mod show;
 mod table;
 

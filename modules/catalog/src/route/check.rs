@@ -50,8 +50,9 @@ pub fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, 
             Some(tag @ (tag::NEXT_ID | tag::CHANGES | tag::GRANTS | tag::GRANTS_OF)) => {
                 audit.row(tag, &key, &value)
             }
-            Some(tag @ tag::DATABASES..=tag::REMOVALS) => internal.row(tag, &key, &value),
-            Some(tag @ tag::BIN..=tag::BIN_JOB) => internal.bin_row(tag, &key, &value),
+            Some(tag @ (tag::DATABASES..=tag::REMOVALS | tag::SCHEDULES)) => {
+                internal.row(tag, &key, &value)
+            }
             Some(tag) => lake.row(tag, &key, &value),
         };
         audit.report(key, verdict);

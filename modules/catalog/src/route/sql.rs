@@ -160,7 +160,7 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::Databases { catalog, .. } => catalog.as_deref(),
         Show::Tables(ShowTables { database, .. })
         | Show::TableStatus { database, .. }
-        | Show::Data(database)
+        | Show::DynamicPartitions(database)
         | Show::Alter { database, .. } => {
             database.as_ref().and_then(|name| name.catalog.as_deref())
         }

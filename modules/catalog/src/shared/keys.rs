@@ -32,6 +32,7 @@ pub mod tag {
     pub const SPANS: u8 = 7;
     pub const ROWS: u8 = 8;
     pub const REMOVALS: u8 = 9;
+    pub const SCHEDULES: u8 = 78;
 
     // The tables in `starrocks/bin.rs`.
     pub const BIN: u8 = 70;

@@ -18,8 +18,9 @@ use super::define::properties::Owner;
 use super::define::{Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
 use super::model::{Database, Entry, Object, Partition, Table};
+use crate::shared::check::decoded_key;
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
-use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
 use crate::shared::model::{Kind, Ref, Stamp};
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -28,9 +29,9 @@ mod alter;
 mod bin;
 mod columns;
 mod database;
-mod fields;
-mod properties;
+mod partitions;
 mod record;
+mod schedule;
 mod table;
 mod view;
 
@@ -67,12 +68,34 @@ pub fn run(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Failure> {
+    let details = record::details(&command);
+    change(context, store, details, |change| change.run(command))
+}
+
+/// Runs the job that creates and drops the partitions of a table. Returns `None` if the key is that
+/// of another job.
+pub fn run_schedule(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    key: &[u8],
+) -> Option<Result<(), Failure>> {
+    let place = decoded_key(key.strip_prefix(&[tag::SCHEDULES])?).ok()?;
+    let run = |change: &mut Change<'_>| change.run_schedule(place).map(|()| Reply::done());
+    Some(change(context, store, String::new(), run).map(drop))
+}
+
+/// Runs a command or job, and stores the counter of ids.
+fn change(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    details: String,
+    run: impl FnOnce(&mut Change<'_>) -> Result<Reply, Failure>,
+) -> Result<Reply, Failure> {
     let first_id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
     let stamp = Stamp::of(context);
-    let details = record::details(&command);
     let origin = Origin { next_id: first_id, stamp };
     let mut change = Change { context, store, origin, details, warnings: Vec::new() };
-    let mut reply = change.run(command)?;
+    let mut reply = run(&mut change)?;
     reply.warnings.append(&mut change.warnings);
     if change.origin.next_id != first_id {
         NEXT_ID.put(change.store, &ID_COUNTER, &change.origin.next_id);

@@ -104,7 +104,7 @@ impl<'a> Check<'a> {
 
     fn is_being_removed(&mut self, key: &[u8]) -> bool {
         let Some((&tag, mut rest)) = key.split_first() else { return false };
-        if !(tag::OBJECTS..=tag::ROWS).contains(&tag) {
+        if !matches!(tag, tag::OBJECTS..=tag::ROWS | tag::SCHEDULES) {
             return false;
         }
         let Ok(database) = u64::decode_key(&mut rest) else { return false };
@@ -127,6 +127,7 @@ impl<'a> Check<'a> {
                 self.partition(key, value)
             }
             tag::SPANS => self.span(decoded_key(rest)?, decoded(value)?),
+            tag::SCHEDULES => self.schedule(decoded_key(rest)?, &decoded(value)?),
             tag::ROWS => self.values(decoded_key(rest)?, decoded(value)?),
             tag::REMOVALS => decoded(value).map(|Removal { .. }| ()),
             _ => unknown_tag(tag),

@@ -20,17 +20,19 @@ use crate::starrocks::colocation;
 use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 
 mod columns;
+mod condition;
 mod every;
-pub mod generated;
-mod indexes;
-pub mod listed;
+mod expressions;
 mod partitions;
 pub mod properties;
 pub mod rollups;
 #[cfg(test)]
 mod tests;
 
-pub use columns::{check_fields, column};
+pub use columns::column;
+pub use condition::chosen;
+pub use every::period_name;
+pub use expressions::{automatic_step, range_type, step};
 pub use partitions::{Extents, Places, key_type};
 
 /// The maximum number of indexes of a table, and of its rollups. StarRocks has no fixed limit. Here
@@ -210,6 +212,7 @@ fn check_placing<'n>(
 fn partitioning(table: &Table, by: &PartitionBy) -> Result<Partitioning, Failure> {
     let columns = by.keys.iter().flat_map(PartitionTerm::columns);
     check_placing(table, columns, "Partition")?;
+    expressions::check(table, by)?;
     let mut keys = by.keys.clone();
     for key in &mut keys {
         // Gives the columns in the key the spelling of their definitions.

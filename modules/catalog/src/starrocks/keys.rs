@@ -9,6 +9,7 @@
 //! | 6 | database id, table id, temporary, lower-case name | [`Partition`] |
 //! | 7 | database id, table id, temporary, lower bound | [`Span`]: upper bound and name |
 //! | 8 | database id, table id, temporary, row of values | lower-case name of the partition |
+//! | 78 | database id, table id | [`Schedule`]: the properties in force by which partitions come and go |
 //! | 9 | database id, table id or 0 | [`Removal`]: progress of removing a dropped object's rows |
 //! | 94 | database id, table id | [`Group`]: the colocation group of the table |
 //! | 95 | database id, name of a group, table id | id of the group |
@@ -27,6 +28,8 @@ use quorate_sql::limits::IDENTIFIER_CHARS_MAX;
 use super::colocation::Group;
 use super::model::{Database, Entry, Object, Partition, Span};
 use super::removal::Removal;
+use super::scalar::{Scalar, packed};
+use super::schedule::Schedule;
 use crate::shared::grants::{Names, Securable};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::names::{CATALOG, fold};
@@ -47,10 +50,13 @@ pub const SPANS: Table<(u64, u64, u8, Tail), Span> = Table::new(tag::SPANS);
 /// The names of partitions by the rows of values in their lists.
 pub const ROWS: Table<(u64, u64, u8, Tail), String> = Table::new(tag::ROWS);
 
-/// The colocation groups of tables, by database and table.
-pub const MEMBERS: Table<(u64, u64), Group> = Table::new(tag::MEMBERS);
-/// The ids of colocation groups by database, name and member.
-pub const GROUPS: Table<(u64, String, u64), u64> = Table::new(tag::GROUPS);
+/// The schedules of tables by database and table. A stored key is also that of the table's job.
+pub const SCHEDULES: Table<(u64, u64), Schedule> = Table::new(tag::SCHEDULES);
+
+/// Returns the position for [`partitions_from`] at which the ranges from a lower bound on begin.
+pub fn span_position((database, table): (u64, u64), lower: &Scalar) -> Vec<u8> {
+    SPANS.stored_key(&(database, table, 0, Tail(packed(lower))))
+}
 
 /// Returns the range of a table's partitions with the highest lower bound below `upper`.
 pub fn span_before(

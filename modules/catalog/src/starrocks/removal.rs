@@ -11,7 +11,7 @@ use quorate_guest::{Failure, Job, Key, WriteStore, versioned};
 
 use crate::shared::grants::{self, INTERNAL, Securable};
 use crate::shared::refusal;
-use crate::starrocks::keys::{OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SPANS};
+use crate::starrocks::keys::{OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SCHEDULES, SPANS};
 
 /// The number of rows that one step removes. Other commands wait while a step runs.
 const STEP_ROWS: u32 = 128;
@@ -81,10 +81,16 @@ fn prefixes((database, table): (u64, u64)) -> Vec<Vec<u8>> {
             PARTITIONS.prefix(&database),
             SPANS.prefix(&database),
             ROWS.prefix(&database),
+            SCHEDULES.prefix(&database),
         ],
         _ => {
             let table = (database, table);
-            vec![PARTITIONS.prefix(&table), SPANS.prefix(&table), ROWS.prefix(&table)]
+            vec![
+                PARTITIONS.prefix(&table),
+                SPANS.prefix(&table),
+                ROWS.prefix(&table),
+                SCHEDULES.prefix(&table),
+            ]
         }
     }
 }

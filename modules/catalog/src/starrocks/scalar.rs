@@ -121,6 +121,13 @@ pub fn pack_value(value: Option<&Scalar>, out: &mut Vec<u8>) {
     }
 }
 
+/// Returns the encoding of a value: see [`pack_value`].
+pub fn packed(value: &Scalar) -> Vec<u8> {
+    let mut out = Vec::new();
+    pack_value(Some(value), &mut out);
+    out
+}
+
 /// Returns the least and the greatest value of an integer type.
 pub fn integer_range(data_type: &DataType) -> Option<(i128, i128)> {
     Some(match data_type {

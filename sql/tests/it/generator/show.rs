@@ -46,6 +46,7 @@ impl Generator {
                 _ => CreateOf::Database(self.database()),
             }),
             6 => Show::Index { table: self.object(), filter: self.show_filter() },
+            7 if self.flag() => Show::DynamicPartitions(self.maybe(Self::database)),
             7 => {
                 Show::Partitions { temporary: self.flag(), table: self.object(), tail: self.tail() }
             }
@@ -81,7 +82,7 @@ impl Generator {
         }
     }
 
-    fn filter(&mut self, depth: u64) -> Filter {
+    pub(super) fn filter(&mut self, depth: u64) -> Filter {
         match self.below(if depth == 0 { 4 } else { 7 }) {
             0 => Filter::Compare {
                 left: self.operand(),

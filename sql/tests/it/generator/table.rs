@@ -44,6 +44,7 @@ const ACTIONS: &[fn(&mut Generator) -> AlterAction] = &[
         force: g.flag(),
     },
     |g| AlterAction::RenamePartition { from: g.name(), to: g.name() },
+    |g| AlterAction::Partitions(Box::new(g.partition_change())),
     |g| AlterAction::AddIndex(g.index()),
     |g| AlterAction::DropIndex(g.name()),
     |g| AlterAction::AddRollup(g.rollup()),
@@ -172,7 +173,7 @@ impl Generator {
         }
     }
 
-    fn distribution(&mut self) -> Distribution {
+    pub(super) fn distribution(&mut self) -> Distribution {
         Distribution {
             method: match self.flag() {
                 true => DistributionMethod::Hash(self.names()),

@@ -27,7 +27,7 @@ impl Change<'_> {
         let (database, mut table) = self.table(ObjectPrivilege::Alter, target)?;
         let faults = define::faults(&table);
         for action in actions {
-            self.check_action((database.id, table.id), action)?;
+            self.mind_schedule(database.id, &table, action)?;
             self.alter(&database, &mut table, action)?;
         }
         define::check_faults(&table, &faults)?;
@@ -66,7 +66,11 @@ impl Change<'_> {
             AlterAction::Rename(to) => self.rename_table(database, table, to)?,
             AlterAction::SwapWith(other) => self.swap_tables(database, table, other)?,
             AlterAction::SetProperties(properties) => {
-                self.set_table_properties(database.id, table, properties)?;
+                model::set_properties(
+                    &mut table.properties,
+                    &self.checked(Owner::Table, properties)?,
+                );
+                self.set_schedule(database.id, table, properties)?;
             }
             AlterAction::SetComment(comment) => table.comment.clone_from(comment),
             AlterAction::SetDistribution(distribution) => {
@@ -86,6 +90,9 @@ impl Change<'_> {
             }
             AlterAction::RenamePartition { from, to } => {
                 self.rename_partition((database.id, table.id), table, from, to)?;
+            }
+            AlterAction::Partitions(change) => {
+                self.change_partitions((database.id, table.id), table, change)?;
             }
             AlterAction::AddIndex(index) => {
                 let index = define::index(table, index)?;
@@ -174,7 +181,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    fn add_partition(
+    pub(super) fn add_partition(
         &mut self,
         place: (u64, u64),
         table: &mut Table,
@@ -201,7 +208,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    fn drop_partition(
+    pub(super) fn drop_partition(
         &mut self,
         place: (u64, u64),
         table: &mut Table,

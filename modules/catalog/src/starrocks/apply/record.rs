@@ -61,6 +61,6 @@ pub(super) fn details(command: &Command) -> String {
     details.to_string()
 }
 
-fn cut(items: impl Iterator<Item = String>) -> Vec<String> {
+pub(super) fn cut(items: impl Iterator<Item = String>) -> Vec<String> {
     items.take(ITEMS_MAX).map(|item| item.chars().take(ITEM_CHARS_MAX).collect()).collect()
 }

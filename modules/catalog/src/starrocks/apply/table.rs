@@ -14,6 +14,7 @@ use crate::starrocks::define::{self, Extents, Places};
 use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
 use crate::starrocks::model::{self, Database, Object, Partition, Table};
 use crate::starrocks::removal;
+use crate::starrocks::schedule;
 
 /// The maximum number of partitions that `CREATE TABLE LIKE` copies, or that `TRUNCATE TABLE`
 /// without a list of partitions changes. With more, other statements would wait too long.
@@ -59,7 +60,7 @@ impl Change<'_> {
             return Err(refusal::invalid(message));
         }
         let mut partitions = keys::partitions(self.store, (source_database.id, table.id), false);
-        let is_member = MEMBERS.contains(self.store, &(source_database.id, table.id));
+        schedule::mark_idle(self.store, source_database.id, &mut table);
         table.id = self.origin.id();
         define::rollups::name_table(&mut table, &name)?;
         if is_member {
@@ -85,7 +86,7 @@ impl Change<'_> {
     fn insert_table(
         &mut self,
         database: &Database,
-        table: Table,
+        mut table: Table,
         partitions: &[Partition],
         places: Places,
     ) -> Result<Reply, Failure> {
@@ -93,6 +94,7 @@ impl Change<'_> {
             self.put_partition((database.id, table.id), false, partition)?;
         }
         self.put_places((database.id, table.id, 0), places);
+        self.begin_schedule(database.id, &mut table)?;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;
         self.emit_object(Event::Created, database, &object);

@@ -16,6 +16,7 @@ use crate::starrocks::bin::Kept;
 use crate::starrocks::define::{Extents, Places};
 use crate::starrocks::keys::{OBJECTS, PARTITIONS, ROWS, SPANS};
 use crate::starrocks::model::{Extent, Object, Partition, Span, Table};
+use crate::starrocks::schedule::{self, Plan, Schedule};
 
 /// The number of partitions of one table that were checked so far.
 pub(super) struct Counted {
@@ -102,6 +103,18 @@ impl Check<'_> {
         let places = self.places((database, table, temporary), &name)?;
         let known = places.is_some_and(|places| places.rows.contains_key(&row));
         ensure(known, || format!("the index has a value that partition '{name}' does not have"))
+    }
+
+    /// Checks that the properties in force belong to a table, and fit it.
+    pub(super) fn schedule(&mut self, (database, id): (u64, u64), schedule: &Schedule) -> Verdict {
+        let Some(table) = self.owner(database, id)? else {
+            return Err(format!("there is a schedule of partitions, but no table {id}"));
+        };
+        let (name, own) = (&table.name, schedule::names(&table.properties));
+        let known = schedule.active.iter().all(|active| own.contains(&active.as_str()));
+        ensure(known, || format!("table '{name}' lacks a property of its schedule"))?;
+        let plan = Plan::of(&table, schedule);
+        plan.map(drop).map_err(|failure| format!("table '{name}': {}", failure.message))
     }
 
     /// Returns the ranges and values of the partition with this lower-case name.

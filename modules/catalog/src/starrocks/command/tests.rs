@@ -131,6 +131,30 @@ fn actions_are_logged_in_these_bytes() {
         ),
         ("DROP PARTITION IF EXISTS p FORCE", b"\x0d\x00\x01\x01p\x01".to_vec()),
         ("RENAME PARTITION p q", b"\x0e\x01p\x01q".to_vec()),
+        (
+            "REPLACE PARTITION p WITH TEMPORARY PARTITION q PROPERTIES ('a' = 'b')",
+            b"\x18\x00\x01\x01p\x01\x01q\x01\x01a\x01b".to_vec(),
+        ),
+        ("MODIFY PARTITION (*) SET ('a' = 'b')", b"\x18\x01\x00\x01\x01a\x01b".to_vec()),
+        ("PARTITIONS (p) DISTRIBUTED BY RANDOM", b"\x18\x02\x01\x01p\x01\x00".to_vec()),
+        ("DROP PARTITIONS (p) FORCE", b"\x18\x03\x00\x00\x00\x01\x01p\x01".to_vec()),
+        (
+            "DROP TEMPORARY PARTITIONS START ('1') END ('3') EVERY (1)",
+            b"\x18\x03\x01\x00\x01\x00\x011\x00\x013\x01\x00\x00".to_vec(),
+        ),
+        (
+            "DROP PARTITIONS WHERE c < now() - INTERVAL 2 DAY AND NOT (c IS NULL OR c IN (1))",
+            [
+                &b"\x18\x03\x00\x00\x02\x04\x02\x00\x00\x01c\x02\x02\x00\x01\x01\x02\x01\x04"[..],
+                b"\x06\x05\x02\x03\x00\x01c\x00\x02\x00\x01c\x00\x01\x01\x011\x00",
+            ]
+            .concat(),
+        ),
+        ("DROP ALL TEMPORARY PARTITIONS", b"\x18\x04".to_vec()),
+        (
+            "PARTITION BY date_trunc(c) BETWEEN 'a' AND 'b'",
+            b"\x18\x05\x03\x0adate_trunc\x01\x00\x01c\x01\x01a\x01b".to_vec(),
+        ),
         ("ADD INDEX i (c)", b"\x0f\x01i\x01\x01c\x00\x00\x00".to_vec()),
         ("DROP INDEX i", b"\x10\x01i".to_vec()),
         ("ADD ROLLUP r (c)", b"\x11\x01r\x01\x01c\x00\x00\x00".to_vec()),

@@ -10,7 +10,7 @@ use quorate_sql::{
 };
 
 use super::Origin;
-use super::every::step;
+use super::every;
 use crate::shared::keys::Tail;
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -20,9 +20,6 @@ use crate::starrocks::scalar::{Edge, Scalar, pack_edge, pack_value};
 
 /// The maximum number of partitions of a table, as in StarRocks (`max_partition_number_per_table`).
 const PARTITIONS_MAX: usize = 100_000;
-/// The maximum number of partitions that one `EVERY` creates, as in StarRocks
-/// (`max_partitions_in_one_batch`).
-const BATCH_MAX: usize = 4_096;
 
 /// The ranges and values of partitions. The encoded bytes sort in the same order as the values.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -205,6 +202,20 @@ impl<'a> Extents<'a> {
         Ok(made)
     }
 
+    /// Adds the name and extent of a partition that exists already.
+    ///
+    /// # Errors
+    /// Fails if the name is in use, or if the extent overlaps another one.
+    pub fn admit(&mut self, partition: &Partition) -> Result<(), Failure> {
+        let values = match partition.extent.clone() {
+            Extent::All => return Err(refusal::duplicate_partition(&partition.name)),
+            Extent::Range { lower, upper } => PartitionValues::Range { lower, upper },
+            Extent::In(rows) => PartitionValues::In(rows),
+        };
+        self.claim(&partition.name)?;
+        self.extent(&partition.name, &values).map(drop)
+    }
+
     /// Returns whether the stored table has a partition with this lower-case name.
     fn is_stored(&self, folded: &str) -> bool {
         self.stored.is_some_and(|(store, (database, table, temporary))| {
@@ -340,7 +351,7 @@ impl<'a> Extents<'a> {
                 None => None,
                 Some(text) => match Scalar::parse(text, data_type) {
                     Some(scalar) => Some(scalar),
-                    None => return Err(self.wrong_value(text, data_type)),
+                    None => return Err(wrong_value(text, data_type)),
                 },
             };
             pack_value(value.as_ref(), &mut bytes);
@@ -363,7 +374,7 @@ impl<'a> Extents<'a> {
                     Some(edge) => edge,
                     None => {
                         let PartitionValue::Literal(literal) = value else { continue };
-                        return Err(self.wrong_value(literal.text().unwrap_or("NULL"), data_type));
+                        return Err(wrong_value(literal.text().unwrap_or("NULL"), data_type));
                     }
                 },
             });
@@ -380,46 +391,37 @@ impl<'a> Extents<'a> {
         refusal::invalid(message)
     }
 
-    fn wrong_value(&self, text: &str, data_type: &DataType) -> Failure {
-        refusal::invalid(format!("Invalid partition value '{text}' for type {data_type}"))
-    }
-
     /// Returns the start of a `START .. END .. EVERY` batch, and the names and upper bounds of its
-    /// ranges. The names follow StarRocks' rules.
+    /// ranges.
     fn batch(
         &self,
         start: &Literal,
         end: &Literal,
         every: Every,
     ) -> Result<(Bound, Vec<(String, Bound)>), Failure> {
-        let [data_type] = &self.types[..] else {
-            return Err(refusal::invalid("EVERY needs exactly one partition column"));
-        };
-        let scalar = |literal: &Literal| {
-            let text = literal.text().unwrap_or("NULL");
-            Scalar::parse(text, data_type).ok_or_else(|| self.wrong_value(text, data_type))
-        };
-        let bound = |scalar: &Scalar| Bound::new(&[Edge::Value(scalar.clone())]);
-        let (mut at, end) = (scalar(start)?, scalar(end)?);
-        if at >= end {
-            return Err(refusal::invalid("START must be less than END"));
-        }
-        let start = bound(&at);
-        let mut batch = Vec::new();
-        while at < end {
-            if batch.len() >= BATCH_MAX {
-                let message =
-                    format!("The number of batch partitions should not exceed:{BATCH_MAX}");
-                return Err(refusal::invalid(message));
-            }
-            let (name, next) = step(&at, every).ok_or_else(|| {
-                refusal::invalid(format!("EVERY ({every}) does not fit type {data_type}"))
-            })?;
-            at = next.min(end.clone());
-            batch.push((name, bound(&at)));
-        }
-        Ok((start, batch))
+        let (start, ranges) = every::batch(self.table, &self.types, [start, end], every)?;
+        let bound = |scalar: Scalar| Bound::new(&[Edge::Value(scalar)]);
+        Ok((bound(start), ranges.into_iter().map(|(name, upper)| (name, bound(upper))).collect()))
     }
+
+    /// Returns the names that a batch gives to its partitions.
+    ///
+    /// # Errors
+    /// Fails if the batch does not fit the table.
+    pub fn batch_names(
+        &self,
+        start: &Literal,
+        end: &Literal,
+        every: Every,
+    ) -> Result<Vec<String>, Failure> {
+        let (_, ranges) = every::batch(self.table, &self.types, [start, end], every)?;
+        Ok(ranges.into_iter().map(|(name, _)| name).collect())
+    }
+}
+
+/// Returns the error for a text that is no value of a partition key.
+pub(super) fn wrong_value(text: &str, data_type: &DataType) -> Failure {
+    refusal::invalid(format!("Invalid partition value '{text}' for type {data_type}"))
 }
 
 /// Creates the only partition of an unpartitioned table. It has the name of the table.

@@ -8,7 +8,7 @@ use quorate_sql::{
 };
 
 use super::walk::{Named, Rows, Walk};
-use super::{Found, Internal, data, database, find, partitions};
+use super::{Found, Internal, database, find, partitions, schedules};
 use crate::shared::grants::Access;
 use crate::shared::model::Kind;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
@@ -52,8 +52,8 @@ impl Internal<'_> {
     fn complete(&self, mut show: Show) -> Result<Show, Failure> {
         match &mut show {
             Show::Tables(ShowTables { database, .. })
-            | Show::TableStatus { database, .. }
-            | Show::Data(database) => {
+            | Show::DynamicPartitions(database)
+            | Show::TableStatus { database, .. } => {
                 let name = self.database_name(database.as_ref())?;
                 *database = Some(DatabaseName { catalog: None, name });
             }
@@ -119,9 +119,9 @@ impl List {
                 table: beginning(filter.as_ref()),
                 filter: filter.clone(),
             }),
-            Show::Data(Some(database)) => Ok(Self {
-                columns: Columns::new(data::COLUMNS),
-                rows: Rows::Names(data::row),
+            Show::DynamicPartitions(Some(database)) => Ok(Self {
+                columns: schedules::columns(),
+                rows: Rows::Objects(schedules::rows),
                 schema: existing(store, &database.name)?,
                 table: Name::Any,
                 filter: None,

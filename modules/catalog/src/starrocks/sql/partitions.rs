@@ -11,7 +11,7 @@ use crate::starrocks::define::key_type;
 use crate::starrocks::model::{Extent, Partition, Table};
 
 /// The value that StarRocks shows for partitions without a cooldown time.
-pub(super) const NO_COOLDOWN: &str = "9999-12-31 23:59:59";
+const NO_COOLDOWN: &str = "9999-12-31 23:59:59";
 
 /// Returns the columns of `SHOW PARTITIONS`. `listed` is true if the partitions hold lists of
 /// values.
@@ -30,7 +30,6 @@ pub(super) fn columns(listed: bool) -> Columns {
 pub(super) fn row(part: &Part<'_>) -> Row {
     let Part { table, partition, .. } = *part;
     let created = timestamp_text(partition.created.time_us);
-    let medium = partition.properties.iter().find(|p| p.key == "storage_medium");
     vec![
         partition.id.cast_signed().into(),
         partition.name.as_str().into(),
@@ -43,8 +42,8 @@ pub(super) fn row(part: &Part<'_>) -> Row {
         distribution_key(table).into(),
         buckets(table, partition).into(),
         replication_num(table, partition).into(),
-        medium.map_or("HDD", |property| property.value.as_str()).into(),
-        NO_COOLDOWN.into(),
+        medium(partition).into(),
+        cooldown(partition).into(),
         Value::Null,
         "0B".into(),
         "0B".into(),
@@ -82,9 +81,21 @@ pub(super) fn buckets(table: &Table, partition: &Partition) -> i64 {
 }
 
 pub(super) fn replication_num(table: &Table, partition: &Partition) -> String {
-    let own = partition.properties.iter().find(|property| property.key == "replication_num");
-    let own = own.map(|property| property.value.as_str());
+    let own = property(partition, "replication_num");
     own.or_else(|| table.property("replication_num")).unwrap_or_default().to_owned()
+}
+
+pub(super) fn medium(partition: &Partition) -> &str {
+    property(partition, "storage_medium").unwrap_or("HDD")
+}
+
+pub(super) fn cooldown(partition: &Partition) -> &str {
+    property(partition, "storage_cooldown_time").unwrap_or(NO_COOLDOWN)
+}
+
+fn property<'p>(partition: &'p Partition, key: &str) -> Option<&'p str> {
+    let found = partition.properties.iter().find(|property| property.key == key);
+    found.map(|property| property.value.as_str())
 }
 
 /// Returns the extent of a partition as StarRocks prints it.

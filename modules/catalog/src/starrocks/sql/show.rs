@@ -13,6 +13,7 @@ use crate::shared::refusal;
 use crate::shared::sql::show::{self, Gaps};
 use crate::starrocks::keys;
 use crate::starrocks::model::{Column, Extent, Object, Partition, Table, View};
+use crate::starrocks::schedule;
 
 impl Internal<'_> {
     /// Answers `SHOW CREATE` for a database, table or view.
@@ -34,7 +35,10 @@ impl Internal<'_> {
                 let text = view_statement(&view, &mut gaps).to_string();
                 show::view(of, &view.name, text, gaps)
             }
-            Found::Object(database, Object::Table(table)) if matches!(of, CreateOf::Table(_)) => {
+            Found::Object(database, Object::Table(mut table))
+                if matches!(of, CreateOf::Table(_)) =>
+            {
+                schedule::mark_idle(self.scope.store, database.id, &mut table);
                 let place = (database.id, table.id, 0);
                 let partitions = keys::partitions_from(self.scope.store, place, &[]);
                 let partitions = partitions.map(|(_, partition)| partition);

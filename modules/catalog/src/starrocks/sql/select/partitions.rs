@@ -7,14 +7,13 @@ use crate::shared::calendar::timestamp_text;
 use crate::shared::sql::page::Row;
 use crate::starrocks::model::Extent;
 use crate::starrocks::sql::partitions::{
-    NO_COOLDOWN, buckets, distribution_key, extent_text, partition_key, replication_num,
+    buckets, cooldown, distribution_key, extent_text, medium, partition_key, replication_num,
 };
 use crate::starrocks::sql::walk::Part;
 
 pub(super) fn partitions_meta(part: &Part<'_>) -> Row {
     let Part { schema, table, partition, temporary } = *part;
     let replicas = replication_num(table, partition).parse::<i64>().ok();
-    let medium = partition.properties.iter().find(|p| p.key == "storage_medium");
     vec![
         schema.into(),
         table.name.as_str().into(),
@@ -29,8 +28,8 @@ pub(super) fn partitions_meta(part: &Part<'_>) -> Row {
         distribution_key(table).into(),
         buckets(table, partition).into(),
         replicas.into(),
-        medium.map_or("HDD", |property| property.value.as_str()).into(),
-        NO_COOLDOWN.into(),
+        medium(partition).into(),
+        cooldown(partition).into(),
         Value::Null,
         Value::Int(0),
         temporary.into(),
