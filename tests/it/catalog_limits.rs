@@ -150,7 +150,10 @@ fn a_table_takes_ten_years_of_days_and_more_up_to_starrocks_limits() {
     assert!(rows == 100_000 && pages >= 100, "{rows} rows in {pages} pages");
     println!("a page of the check takes at most {} fuel", catalog.check());
     catalog.run("ALTER TABLE n DROP PARTITION last");
+    catalog.run("RECOVER PARTITION last FROM n");
     catalog.run("DROP TABLE n");
+    catalog.run("RECOVER TABLE n");
+    catalog.run("DROP TABLE n FORCE");
 }
 
 #[test]

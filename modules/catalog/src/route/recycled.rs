@@ -3,11 +3,12 @@
 use quorate_guest::{Failure, Listing, RelationName, RelationPage};
 use quorate_sql::{Show, ShowFilter};
 
+use crate::iceberg;
 use crate::shared::grants::Access;
 use crate::shared::keys::tag;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::list::SHOW;
-use crate::{iceberg, starrocks};
+use crate::starrocks;
 
 fn columns() -> Columns {
     let names = "Name, Type, Catalog, Database, DropTime, RecoverableUntil, User, PurgesFiles";

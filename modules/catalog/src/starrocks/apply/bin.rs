@@ -18,7 +18,7 @@ use crate::starrocks::define::{Extents, Origin, Places};
 use crate::starrocks::keys;
 use crate::starrocks::model::{Extent, Object, Partition, Table};
 
-/// What becomes of a dropped object.
+/// The effect of a drop on the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fate {
     /// It can be recovered for a day.
