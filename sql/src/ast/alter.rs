@@ -1,7 +1,8 @@
 //! `ALTER TABLE` and its actions.
 
 use crate::ast::{
-    ColumnDef, Distribution, IndexDef, ObjectName, PartitionChange, PartitionItem, Property, Rollup,
+    ColumnDef, DataType, Distribution, IndexDef, ObjectName, PartitionChange, PartitionItem,
+    Property, Rollup,
 };
 
 /// `ALTER TABLE name action [, action ..]`.

@@ -9,8 +9,8 @@
 //! | 6 | database id, table id, temporary, lower-case name | [`Partition`] |
 //! | 7 | database id, table id, temporary, lower bound | [`Span`]: upper bound and name |
 //! | 8 | database id, table id, temporary, row of values | lower-case name of the partition |
-//! | 78 | database id, table id | [`Schedule`]: the properties in force by which partitions come and go |
 //! | 9 | database id, table id or 0 | [`Removal`]: progress of removing a dropped object's rows |
+//! | 78 | database id, table id | [`Schedule`]: the properties by which partitions come and go |
 //! | 94 | database id, table id | [`Group`]: the colocation group of the table |
 //! | 95 | database id, name of a group, table id | id of the group |
 //!

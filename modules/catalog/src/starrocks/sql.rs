@@ -28,6 +28,7 @@ mod columns;
 mod data;
 mod list;
 mod partitions;
+pub mod recycled;
 mod schedules;
 pub mod select;
 mod show;

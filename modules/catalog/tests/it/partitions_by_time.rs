@@ -261,3 +261,64 @@ fn a_dropped_table_leaves_neither_rows_nor_a_job() {
         assert!(client.harness.store.pairs().all(|(key, _)| key[0] != 78), "{drop}");
     }
 }
+
+#[test]
+fn partitions_that_went_by_time_or_by_a_condition_can_be_recovered() {
+    let mut client =
+        with("DATE", &days("2025-12-29", "2026-01-02"), "'partition_live_number' = '3'");
+    pass(&mut client, 0);
+    client.run("RECOVER PARTITION p20251229 FROM t");
+    assert_eq!(pass(&mut client, 0), 0, "there is time to change the property");
+    pass(&mut client, 1);
+    assert_eq!(names(&mut client, "t"), "p20251230 p20251231 p20260101");
+    client.run("ALTER TABLE t SET ('partition_live_number' = '-1')");
+    client.run("ALTER TABLE t DROP PARTITIONS WHERE d < '2025-12-31'");
+    client.run("ALTER TABLE t DROP PARTITIONS (p20251231) FORCE");
+    client.run("RECOVER PARTITION p20251229 FROM t");
+    client.run("RECOVER PARTITION p20251230 FROM t");
+    assert_eq!(client.code("RECOVER PARTITION p20251231 FROM t"), 1064);
+    pass(&mut client, 1);
+    assert_eq!(names(&mut client, "t"), "p20251229 p20251230 p20260101");
+}
+
+#[test]
+fn the_partitions_of_a_recovered_table_go_on() {
+    for object in ["TABLE t", "DATABASE d"] {
+        let mut client = with("DATE", "", &dynamic("time_unit=DAY end=1"));
+        client.run(&format!("DROP {object}"));
+        pass(&mut client, 13);
+        client.run(&format!("RECOVER {object}"));
+        pass(&mut client, 1);
+        assert_eq!(names(&mut client, "d.t"), "p20260101 p20260102 p20260103");
+    }
+}
+
+#[test]
+fn partitions_keep_the_numbers_of_a_colocation_group() {
+    let mut client = Client::new();
+    client.run(&format!(
+        "CREATE TABLE t (d DATE) PARTITION BY RANGE(d) () DISTRIBUTED BY HASH(d) BUCKETS 4 \
+         PROPERTIES ('colocate_with' = 'g', {})",
+        dynamic("time_unit=DAY end=1 buckets=4")
+    ));
+    for action in [
+        &format!("SET ({})", dynamic("buckets=5")),
+        "MODIFY PARTITION (*) SET ('replication_num' = '1')",
+        "PARTITIONS (p20260101) DISTRIBUTED BY HASH(d) BUCKETS 5",
+    ] {
+        let failure = client.fail(&format!("ALTER TABLE t {action}"));
+        assert!(failure.message.to_lowercase().contains("colocat"), "{action}: {failure}");
+    }
+    assert_eq!(names(&mut client, "t"), "p20260101 p20260102");
+}
+
+#[test]
+fn only_users_who_may_alter_a_table_change_its_partitions() {
+    let mut client = with("DATE", "", &dynamic("time_unit=DAY end=1"));
+    let ann = client.harness.accounts.create_user("ann");
+    client.log_in(ann, &[]);
+    for action in ["SET ('partition_ttl' = '1 DAY')", "DROP ALL TEMPORARY PARTITIONS"] {
+        assert_eq!(client.code(&format!("ALTER TABLE t {action}")), 5203);
+    }
+    assert!(client.rows("SHOW DYNAMIC PARTITION TABLES").is_empty());
+}

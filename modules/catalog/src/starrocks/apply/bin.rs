@@ -5,7 +5,7 @@
 
 use quorate_guest::errors::{self, ErrorCode};
 use quorate_guest::{Failure, Reply};
-use quorate_sql::{AlterAction, ObjectPrivilege, PartitionItem, PartitionValues};
+use quorate_sql::{AlterAction, ObjectPrivilege};
 
 use super::{Change, Event, full_name};
 use crate::shared::grants::{INTERNAL, Securable};
@@ -14,9 +14,9 @@ use crate::shared::names::CATALOG;
 use crate::shared::refusal;
 use crate::starrocks::bin::{self, Kept, Parent, TOP};
 use crate::starrocks::command::Target;
-use crate::starrocks::define::{Extents, Origin, Places};
+use crate::starrocks::define::Extents;
 use crate::starrocks::keys;
-use crate::starrocks::model::{Extent, Object, Partition, Table};
+use crate::starrocks::model::{Object, Partition, Table};
 
 /// The effect of a drop on the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,6 +94,7 @@ impl Change<'_> {
             return Err(not_kept(errors::NO_TABLE_TO_DROP, &unknown));
         };
         self.put_object(database.id, &object)?;
+        self.wake_schedule((database.id, object.id()));
         self.emit_object(Event::Recovered, &database, &object);
         Ok(Reply::done())
     }
@@ -114,38 +115,18 @@ impl Change<'_> {
             let unknown = format!("No partition named '{name}' in table '{}'", full_name(target));
             return Err(not_kept(errors::SYNTAX, &unknown));
         };
-        let places = self.room(place, &table, &partition).map_err(|failure| {
-            let message = format!("Can not recover partition '{name}': {}", failure.message);
-            Failure { message, ..failure }
-        })?;
-        self.put_partition(place, false, &partition)?;
-        self.put_places((place.0, place.1, 0), places);
-        table.partitions += 1;
+        colocation::check_partition(self.store, place, partition.buckets, &partition.properties)
+            .and_then(|()| self.put_in(place, &mut table, &[partition]))
+            .map_err(|failure| {
+                let message = format!("Can not recover partition '{name}': {}", failure.message);
+                Failure { message, ..failure }
+            })?;
+        self.wake_schedule(place);
         table.changed = self.origin.stamp;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;
         self.emit_object(Event::Altered, &database, &object);
         Ok(Reply::done())
-    }
-
-    /// Returns the range or values of a dropped partition. Fails if `ADD PARTITION` would refuse
-    /// them or the name.
-    fn room(&self, place: Parent, table: &Table, partition: &Partition) -> Result<Places, Failure> {
-        let values = match partition.extent.clone() {
-            Extent::Range { lower, upper } => PartitionValues::Range { lower, upper },
-            Extent::In(rows) => PartitionValues::In(rows),
-            Extent::All => return Err(refusal::not_partitioned(&table.name)),
-        };
-        let item = PartitionItem::One(quorate_sql::Partition {
-            name: partition.name.clone(),
-            if_not_exists: false,
-            values,
-            properties: Vec::new(),
-        });
-        let mut extents = Extents::stored(table, self.store, (place.0, place.1, 0))?;
-        // The partition has its id already.
-        extents.add(&item, None, &mut Origin { ..self.origin })?;
-        Ok(extents.into_added())
     }
 }
 

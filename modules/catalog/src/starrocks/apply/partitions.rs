@@ -8,11 +8,12 @@ use quorate_sql::{
     PartitionValue, Property, TimeUnit,
 };
 
-use super::{Change, Owner};
+use super::{Change, Fate, Owner};
 use crate::shared::calendar::parse_datetime;
 use crate::shared::names::fold;
 use crate::shared::refusal;
 use crate::starrocks::clock::{floor, shift};
+use crate::starrocks::colocation;
 use crate::starrocks::define::{self, Extents, Places};
 use crate::starrocks::keys::{self, PARTITIONS};
 use crate::starrocks::model::{self, Extent, Partition, Table};
@@ -35,6 +36,7 @@ impl Change<'_> {
         match change {
             PartitionChange::Modify { names, properties } => {
                 let properties = self.checked(Owner::Partition, properties)?;
+                colocation::check_partition(self.store, place, None, &properties)?;
                 for mut partition in self.named(place, table, false, names)? {
                     model::set_properties(&mut partition.properties, &properties);
                     self.put_partition(place, false, &partition)?;
@@ -46,6 +48,7 @@ impl Change<'_> {
                 {
                     return Err(refusal::invalid("Cannot assign different distribution columns"));
                 }
+                colocation::check_partition(self.store, place, distribution.buckets, &[])?;
                 for mut partition in self.named(place, table, false, names)? {
                     partition.buckets = distribution.buckets;
                     self.put_partition(place, false, &partition)?;
@@ -60,7 +63,7 @@ impl Change<'_> {
                 let new = self.named(place, table, true, temporary)?;
                 self.replace(place, table, old, new, properties)?;
             }
-            PartitionChange::Drop { temporary, if_exists, choice, force: _ } => {
+            PartitionChange::Drop { temporary, if_exists, choice, force } => {
                 let own = (place.0, place.1, u8::from(*temporary));
                 let names = match choice {
                     PartitionChoice::Named(names) => names.clone(),
@@ -73,7 +76,14 @@ impl Change<'_> {
                 };
                 check_number(table, names.len())?;
                 for name in &names {
-                    self.drop_partition(place, table, *temporary, name, *if_exists)?;
+                    self.drop_partition(
+                        place,
+                        table,
+                        *temporary,
+                        name,
+                        *if_exists,
+                        Fate::of(*force),
+                    )?;
                 }
             }
             PartitionChange::DropTemporary => {
@@ -166,7 +176,7 @@ impl Change<'_> {
     }
 
     /// Stores partitions in a table. Fails if their names or extents are taken.
-    fn put_in(
+    pub(super) fn put_in(
         &mut self,
         place: Place,
         table: &mut Table,

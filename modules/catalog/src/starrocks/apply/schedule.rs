@@ -11,10 +11,11 @@ use quorate_sql::{
 };
 use serde_json::json;
 
-use super::{Change, Event, record};
+use super::{Change, Event, Fate, record};
 use crate::shared::keys::Tail;
 use crate::shared::refusal;
 use crate::starrocks::clock::DAY_SECONDS;
+use crate::starrocks::colocation;
 use crate::starrocks::define::period_name;
 use crate::starrocks::keys::{self, DATABASES, OBJECTS, PARTITIONS, ROWS, SCHEDULES, SPANS};
 use crate::starrocks::model::{Object, Table};
@@ -91,6 +92,9 @@ impl Change<'_> {
             return Ok(());
         }
         let (plan, now_us) = (Plan::of(table, &state)?, self.origin.stamp.time_us);
+        if let Some(dynamic) = &plan.dynamic {
+            colocation::check_partition(self.store, place, dynamic.buckets, &dynamic.properties)?;
+        }
         (state.set_us, state.filled, state.trouble) = (now_us, None, None);
         self.fill(place, table, &plan, &mut state)?;
         self.put_schedule(place, state, (!plan.is_off()).then_some(now_us));
@@ -151,7 +155,7 @@ impl Change<'_> {
         let created = self.fill(place, &mut table, &plan, &mut state)?;
         let (dropped, next) = self.expired(place, &table, &plan, now);
         for name in &dropped {
-            self.drop_partition(place, &mut table, false, name, false)?;
+            self.drop_partition(place, &mut table, false, name, false, Fate::Kept)?;
         }
         let due_us = match dropped.is_empty() {
             true => next.map(|next| plan.zone.time_us(next, now_us)),
@@ -201,6 +205,12 @@ impl Change<'_> {
             return Ok(created);
         }
         (state.filled, state.ran_us, state.trouble) = (current, Some(now_us), None);
+        let fits =
+            colocation::check_partition(self.store, place, dynamic.buckets, &dynamic.properties);
+        if let Err(failure) = fits {
+            state.trouble = Some(failure.message);
+            return Ok(created);
+        }
         // Past partitions that would be dropped at once are not created.
         let first = dynamic.first.max(plan.live.map_or(i64::MIN, |live| 1 - i64::from(live)));
         let too_old = plan.with_ttl(now, -1).unwrap_or(i64::MIN);

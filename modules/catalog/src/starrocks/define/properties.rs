@@ -9,7 +9,7 @@ use quorate_sql::Property;
 use self::Owner::{Database, Index, MaterializedView, Partition, Rollup, Table};
 use self::values::Values::{self, Boolean, Fraction, Integer, Limit, Text, Words};
 use crate::shared::refusal;
-use crate::starrocks::model;
+use crate::starrocks::{model, schedule};
 
 mod values;
 
@@ -99,7 +99,6 @@ const KNOWN: &[(&[Owner], &[Known])] = &[
             ("compaction_strategy", Words("DEFAULT, REAL_TIME")),
             ("default.replication_num", Integer(1, 32_767)),
             ("default.storage_medium", Words("HDD, SSD")),
-            ("dynamic_partition.", Text),
             ("enable_load_profile", Boolean),
             ("enable_persistent_index", Boolean),
             ("enable_statistic_collect_on_first_load", Boolean),
@@ -110,7 +109,6 @@ const KNOWN: &[(&[Owner], &[Known])] = &[
             ("flat_json.sparsity.factor", Fraction(0.0, 1.0)),
             ("light_schema_change", Boolean),
             ("mutable_bucket_num", AMOUNT),
-            ("partition_live_number", Text),
             ("persistent_index_type", Words("LOCAL, CLOUD_NATIVE")),
             ("primary_index_cache_expire_sec", Integer(0, i32::MAX as i64)),
             ("storage_format", Text),
@@ -216,6 +214,9 @@ impl model::Database {
 }
 
 fn values_of(owner: Owner, key: &str) -> Option<Values> {
+    if owner == Table && schedule::knows(key) {
+        return Some(Text);
+    }
     let is = |known: &str| {
         known == key
             || owner == Index && known.eq_ignore_ascii_case(key)
