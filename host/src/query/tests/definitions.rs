@@ -15,6 +15,14 @@ fn a_plain_query_has_the_columns_and_no_rows() {
     assert_eq!(code("SELECT nope FROM defined"), 1054);
 }
 
+/// The scan of a view fails, like that of this relation.
+#[test]
+fn a_query_that_wants_no_rows_reads_none() {
+    for end in ["LIMIT 0", "WHERE 1 = 0", "WHERE FALSE LIMIT 0"] {
+        assert_eq!(labels(&format!("SELECT * FROM (SELECT * FROM test.broken) q {end}")), ["x"]);
+    }
+}
+
 #[test]
 fn any_other_query_gets_the_error_of_its_table() {
     for sql in [
