@@ -315,8 +315,8 @@ fn partitions_keep_the_numbers_of_a_colocation_group() {
 #[test]
 fn only_users_who_may_alter_a_table_change_its_partitions() {
     let mut client = with("DATE", "", &dynamic("time_unit=DAY end=1"));
-    let ann = client.harness.accounts.create_user("ann");
-    client.log_in(ann, &[]);
+    client.harness.accounts.add_user(100, "ann");
+    client.log_in(100, &[]);
     for action in ["SET ('partition_ttl' = '1 DAY')", "DROP ALL TEMPORARY PARTITIONS"] {
         assert_eq!(client.code(&format!("ALTER TABLE t {action}")), 5203);
     }
