@@ -271,7 +271,7 @@ fn cover(places: Places) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     (ends, places.rows.into_keys().collect())
 }
 
-/// Returns the unit into which `key` merges the partitions of a table, and the type of their bounds.
+/// Returns the unit into which `key` merges partitions, and the type of their bounds.
 fn longer_unit(table: &Table, key: &PartitionTerm) -> Result<(TimeUnit, DataType), Failure> {
     let own = table.partitioning.iter().flat_map(|by| &by.keys).flat_map(PartitionTerm::columns);
     let is_same = own.map(fold).eq(key.columns().into_iter().map(fold));

@@ -129,7 +129,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Lets the job of a table run within [`GRACE_US`]. Returns the table's schedule, if it has one.
+    /// Lets the job of a table run within [`GRACE_US`]. Returns its schedule, if it has one.
     pub(super) fn wake_schedule(&mut self, place: Place) -> Option<Schedule> {
         let state = SCHEDULES.get(self.store, &place)?;
         let soon = self.origin.stamp.time_us + GRACE_US;

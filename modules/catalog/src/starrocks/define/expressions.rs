@@ -74,6 +74,7 @@ fn check_call(table: &Table, term: &PartitionTerm) -> Result<(), Failure> {
         other => matches!(other, Call { .. }),
     };
     let is_text = |own: &DataType| matches!(own, DataType::Char(_) | DataType::Varchar(_));
+    let is_datetime = |own: &DataType| *own == DataType::Datetime;
     let is_number = |own: &DataType| matches!(own, DataType::Int | DataType::BigInt);
     let (fits, wanted) = match (function.to_ascii_lowercase().as_str(), &arguments[..]) {
         ("date_trunc", arguments) => (
@@ -88,7 +89,7 @@ fn check_call(table: &Table, term: &PartitionTerm) -> Result<(), Failure> {
         ),
         ("time_slice", arguments) => (
             matches!(arguments, [time, Interval(every), rest @ ..]
-                if every.amount > 0 && is_floor(rest) && has(time, &|own| *own == DataType::Datetime)),
+                if every.amount > 0 && is_floor(rest) && has(time, &is_datetime)),
             "a DATETIME, a positive INTERVAL, and at most the word floor",
         ),
         ("str2date", arguments) => (
