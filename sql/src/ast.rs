@@ -41,6 +41,7 @@ mod external;
 mod filter;
 mod iceberg;
 mod integration;
+mod materialized;
 mod module;
 mod moment;
 mod name;
@@ -67,6 +68,7 @@ pub use iceberg::{
     IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
 };
 pub use integration::{IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES};
+pub use materialized::{MaterializedAction, MaterializedLayout, MaterializedStatement, Refresh};
 pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,
     RollbackModule,
@@ -152,6 +154,8 @@ pub enum CatalogStatement {
     AlterView(AlterView),
     /// `DROP VIEW`.
     DropView(DropView),
+    /// `CREATE`, `ALTER`, `DROP` or `SHOW CREATE` of a materialized view.
+    Materialized(Box<MaterializedStatement>),
     /// `USE [catalog.]database`.
     Use(DatabaseName),
     /// `SET CATALOG name`.

@@ -17,11 +17,11 @@ use quorate_wire::codec;
 
 use crate::{
     Account, AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView,
-    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, FieldPath,
-    GrantObject, GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, NestedType,
-    ObjectName, ObjectPrivilege, Partition, PartitionBy, PartitionItem, PartitionMethod,
-    PartitionTerm, PartitionValue, PartitionValues, Property, Rollup, StructField, TableKey,
-    TimeUnit, ViewColumn,
+    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, GrantObject,
+    GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, MaterializedAction,
+    MaterializedLayout, NestedType, ObjectName, ObjectPrivilege, Partition, PartitionBy,
+    PartitionItem, PartitionMethod, PartitionTerm, PartitionValue, PartitionValues, Property,
+    Refresh, Rollup, StructField, TableKey, TimeUnit, ViewColumn,
 };
 
 codec!(enum Literal { 0 = String(text), 1 = Number(text), 2 = Boolean(value), 3 = Null });
@@ -104,6 +104,14 @@ codec!(struct CreateTable {
 });
 codec!(struct ViewColumn { name, comment });
 codec!(struct CreateView { name, or_replace, if_not_exists, columns, comment, query });
+codec!(struct Refresh { deferred, automatic, start, every });
+codec!(struct MaterializedLayout {
+    indexes, partition, distribution, order_by, refresh, properties,
+});
+codec!(enum MaterializedAction {
+    0 = Rename(name), 1 = SwapWith(name), 2 = SetActive(active), 3 = SetRefresh(refresh),
+    4 = SetProperties(properties),
+});
 
 codec!(enum ColumnPosition { 0 = First, 1 = After(column) });
 codec!(struct FieldPath { column, parents, name });
@@ -136,6 +144,7 @@ codec!(enum AlterAction {
 codec!(enum ObjectPrivilege {
     0 = Usage, 1 = CreateDatabase, 2 = CreateTable, 3 = CreateView, 4 = Select, 5 = Insert,
     6 = Update, 7 = Delete, 8 = Alter, 9 = Drop, 10 = Export, 11 = Refresh,
+    12 = CreateMaterializedView,
 });
 codec!(struct Account { name, host });
 codec!(enum Grantee { 0 = User(account), 1 = Role(name) });
@@ -146,5 +155,7 @@ codec!(enum GrantTarget {
     3 = AllDatabases,
     4 = Tables { views, names },
     5 = AllTables { views, database },
+    6 = Materialized(names),
+    7 = AllMaterialized(database),
 });
 codec!(struct GrantObject { revoke, privileges, objects, grantee, grantable });

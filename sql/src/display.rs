@@ -9,6 +9,7 @@ mod alter;
 mod external;
 mod iceberg;
 mod integration;
+mod materialized;
 mod moment;
 mod partition;
 mod partition_change;
@@ -49,6 +50,7 @@ impl Display for CatalogStatement {
             CatalogStatement::CreateView(statement) => statement.fmt(f),
             CatalogStatement::AlterView(statement) => statement.fmt(f),
             CatalogStatement::DropView(statement) => statement.fmt(f),
+            CatalogStatement::Materialized(statement) => statement.fmt(f),
             CatalogStatement::Use(name) => write!(f, "USE {name}"),
             CatalogStatement::SetCatalog(name) => write!(f, "SET CATALOG {}", quote_ident(name)),
             CatalogStatement::Grant(statement) => statement.fmt(f),

@@ -18,6 +18,7 @@ mod grant;
 mod host;
 mod iceberg;
 mod integration;
+mod materialized;
 mod missing;
 mod module;
 mod moment;

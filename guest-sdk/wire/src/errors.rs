@@ -176,6 +176,9 @@ table! {
     1065 "42000" EMPTY_QUERY:
         "The statement is empty or only a comment.",
         "Send a statement.";
+    1066 "42000" DUPLICATE_ALIAS:
+        "Two tables in the query of a view have the same name.",
+        "Give one of them an alias.";
     1067 "42000" INVALID_DEFAULT:
         "The default value does not fit the type of the column.",
         "Correct the value or the type.";
@@ -337,6 +340,9 @@ table! {
     1347 "HY000" WRONG_OBJECT:
         "The object is a view where a table is expected, or the reverse.",
         "Use the statement for the other kind.";
+    1353 "HY000" WRONG_VIEW_COLUMNS:
+        "A view names more or fewer columns than its query has.",
+        "Give one name for each column, or none.";
     1372 "HY000" MALFORMED_NATIVE_HASH:
         "The hash of a password for mysql_native_password is not '*' and 40 hexadecimal digits.",
         "Copy the whole hash. To set a password by its text, write IDENTIFIED BY '..'.";

@@ -30,6 +30,7 @@ mod grants;
 mod recycled;
 pub mod relations;
 mod sql;
+mod views;
 
 pub use check::check;
 pub use command::Command;

@@ -7,8 +7,8 @@
 //! 2. The host logs the command. [`apply`](mod@apply) runs it on every frontend, checks everything
 //!    again and writes [`model`] records under the [`keys`]. [`define`] contains StarRocks' rules
 //!    for tables.
-//! 3. [`bin`] keeps dropped objects for a day. Then, or at once after `FORCE`, [`removal`] removes
-//!    their rows in steps.
+//!    [`query`] analyses the query of a view before, and [`views`] reads what is stored of it.
+//! 3. [`removal`] removes the rows of dropped objects in steps.
 //!
 //! # Invariants
 //!
@@ -17,8 +17,7 @@
 //!
 //! # Limits
 //!
-//! The query of a view is stored as text, and only simple column lists are derived from it: see
-//! [`projection`].
+//! A dropped object cannot be recovered, with or without `FORCE`.
 
 mod apply;
 mod bin;
@@ -28,13 +27,14 @@ mod command;
 mod define;
 mod keys;
 mod model;
-mod projection;
+mod query;
 mod removal;
 mod scalar;
 mod schedule;
 mod sql;
 #[cfg(test)]
 mod tests;
+mod views;
 
 pub use apply::run as apply;
 pub use apply::run_schedule;
@@ -43,5 +43,6 @@ pub use command::{Command, Target};
 pub use keys::names_of;
 pub use removal::run_job;
 pub use sql::Internal;
-pub use sql::recycled::scan as recycled;
+pub use sql::materialized::columns as materialized_columns;
 pub use sql::select::{relation, scan};
+pub use sql::view::Definer;

@@ -314,6 +314,8 @@ keywords! {
         Drop = "DROP",
         Export = "EXPORT",
         Refresh = "REFRESH",
+        /// Create materialized views in a database.
+        CreateMaterializedView = "CREATE MATERIALIZED VIEW",
     }
 }
 
@@ -343,18 +345,25 @@ pub enum GrantTarget {
         /// The database; `None` for all databases of the current catalog.
         database: Option<super::DatabaseName>,
     },
+    /// `MATERIALIZED VIEW name, ..`.
+    Materialized(Vec<super::ObjectName>),
+    /// `ALL MATERIALIZED VIEWS IN DATABASE name`, or `IN ALL DATABASES` for `None`.
+    AllMaterialized(Option<super::DatabaseName>),
 }
 
 impl GrantTarget {
     /// Returns the privileges that can be granted on objects of this type. `ALL` means all of them.
     pub fn privileges(&self) -> &'static [ObjectPrivilege] {
         use ObjectPrivilege::{
-            Alter, CreateDatabase, CreateTable, CreateView, Delete, Drop, Export, Insert, Refresh,
-            Select, Update, Usage,
+            Alter, CreateDatabase, CreateMaterializedView, CreateTable, CreateView, Delete, Drop,
+            Export, Insert, Refresh, Select, Update, Usage,
         };
         match self {
             Self::Catalogs(_) | Self::AllCatalogs => &[Usage, CreateDatabase, Alter, Drop],
-            Self::Databases(_) | Self::AllDatabases => &[CreateTable, CreateView, Alter, Drop],
+            Self::Databases(_) | Self::AllDatabases => {
+                &[CreateTable, CreateView, Alter, Drop, CreateMaterializedView]
+            }
+            Self::Materialized(_) | Self::AllMaterialized(_) => &[Select, Alter, Drop, Refresh],
             Self::Tables { views: true, .. } | Self::AllTables { views: true, .. } => {
                 &[Select, Alter, Drop]
             }
@@ -369,6 +378,7 @@ impl GrantTarget {
         match self {
             Self::Catalogs(_) | Self::AllCatalogs => "CATALOG",
             Self::Databases(_) | Self::AllDatabases => "DATABASE",
+            Self::Materialized(_) | Self::AllMaterialized(_) => "MATERIALIZED VIEW",
             Self::Tables { views: true, .. } | Self::AllTables { views: true, .. } => "VIEW",
             Self::Tables { views: false, .. } | Self::AllTables { views: false, .. } => "TABLE",
         }

@@ -182,12 +182,15 @@ impl Display for GrantTarget {
                 write!(f, "{object_type} {}", names.join(", "))
             }
             Self::Databases(databases) => write!(f, "{object_type} {}", joined(databases)),
-            Self::Tables { names, .. } => write!(f, "{object_type} {}", joined(names)),
+            Self::Tables { names, .. } | Self::Materialized(names) => {
+                write!(f, "{object_type} {}", joined(names))
+            }
             Self::AllCatalogs | Self::AllDatabases => write!(f, "ALL {object_type}S"),
-            Self::AllTables { database: Some(database), .. } => {
+            Self::AllTables { database: Some(database), .. }
+            | Self::AllMaterialized(Some(database)) => {
                 write!(f, "ALL {object_type}S IN DATABASE {database}")
             }
-            Self::AllTables { database: None, .. } => {
+            Self::AllTables { database: None, .. } | Self::AllMaterialized(None) => {
                 write!(f, "ALL {object_type}S IN ALL DATABASES")
             }
         }

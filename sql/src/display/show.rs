@@ -23,8 +23,9 @@ impl Display for Show {
                 let database = clause(" FROM ", database.as_ref());
                 write!(f, "SHOW TABLE STATUS{database}{}", clause(" ", filter.as_ref()))
             }
-            Show::Data(database) => write!(f, "SHOW DATA{}", clause(" IN ", database.as_ref())),
-            Show::DataOf(table) => write!(f, "SHOW DATA FROM {table}"),
+            Show::Materialized { database, tail } => {
+                write!(f, "SHOW MATERIALIZED VIEWS{}{tail}", clause(" FROM ", database.as_ref()))
+            }
             Show::Columns(show) => {
                 let (full, filter) = (word(show.full, "FULL "), clause(" ", show.filter.as_ref()));
                 write!(f, "SHOW {full}COLUMNS FROM {}{filter}", show.table)

@@ -48,6 +48,8 @@ impl Parser<'_> {
             Ok(CatalogStatement::Task(statement))
         } else if let Some(statement) = self.rule_statement()? {
             Ok(CatalogStatement::Rule(Box::new(statement)))
+        } else if let Some(statement) = self.materialized_statement()? {
+            Ok(CatalogStatement::Materialized(Box::new(statement)))
         } else if self.accept("CREATE") {
             self.create()
         } else if self.accept("DROP") {
@@ -85,9 +87,10 @@ impl Parser<'_> {
     }
 
     fn create(&mut self) -> Result<CatalogStatement> {
-        if self.accept_words(&["OR", "REPLACE"]) {
+        let or_replace = self.accept_words(&["OR", "REPLACE"]);
+        if self.view_attributes()? || or_replace {
             self.expect("VIEW")?;
-            return self.create_view(true);
+            return self.create_view(or_replace);
         }
         if self.accept("EXTERNAL") {
             return match self.expect_any(&["TABLE", "CATALOG"])? {

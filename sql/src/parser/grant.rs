@@ -26,7 +26,6 @@ const MISSING_PRIVILEGES: &[&str] = &[
     "CREATE CNGROUP",
     "CREATE FUNCTION",
     "CREATE GLOBAL FUNCTION",
-    "CREATE MATERIALIZED VIEW",
     "CREATE PIPE",
     "CREATE RESOURCE",
     "CREATE RESOURCE GROUP",
@@ -37,7 +36,6 @@ const MISSING_PRIVILEGES: &[&str] = &[
 /// Types of StarRocks' objects that cannot exist here, as patterns like those in
 /// [`missing`](super::missing).
 const MISSING_TYPES: &[&str] = &[
-    "MATERIALIZED VIEW|VIEWS",
     "GLOBAL FUNCTION|FUNCTIONS",
     "FUNCTION|FUNCTIONS",
     "RESOURCE GROUP|GROUPS",
@@ -234,8 +232,14 @@ impl Parser<'_> {
 
     /// Parses the objects of `GRANT`, with or without their type.
     fn grant_target(&mut self) -> Result<GrantTarget> {
+        if self.accept_words(&["ALL", "MATERIALIZED", "VIEWS"]) {
+            return self.all_tables(true).map(materialized);
+        }
         if self.accept("ALL") {
             return self.all_objects();
+        }
+        if self.accept_words(&["MATERIALIZED", "VIEW"]) {
+            return self.granted_tables(true).map(materialized);
         }
         if self.is_type() {
             self.check_type()?;
@@ -274,11 +278,15 @@ impl Parser<'_> {
     /// Parses `CATALOGS | DATABASES | TABLES IN .. | VIEWS IN ..`.
     fn all_objects(&mut self) -> Result<GrantTarget> {
         self.check_type()?;
-        let views = match self.expect_any(&["CATALOGS", "DATABASES", "TABLES", "VIEWS"])? {
-            "CATALOGS" => return Ok(GrantTarget::AllCatalogs),
-            "DATABASES" => return Ok(GrantTarget::AllDatabases),
-            objects => objects == "VIEWS",
-        };
+        match self.expect_any(&["CATALOGS", "DATABASES", "TABLES", "VIEWS"])? {
+            "CATALOGS" => Ok(GrantTarget::AllCatalogs),
+            "DATABASES" => Ok(GrantTarget::AllDatabases),
+            objects => self.all_tables(objects == "VIEWS"),
+        }
+    }
+
+    /// Parses `IN ALL DATABASES | IN DATABASE name`.
+    fn all_tables(&mut self, views: bool) -> Result<GrantTarget> {
         self.expect("IN")?;
         if self.accept_words(&["ALL", "DATABASES"]) {
             return Ok(GrantTarget::AllTables { views, database: None });
@@ -363,6 +371,15 @@ impl Parser<'_> {
             _ => self.identifier_of(what, OBJECT_CHARS_MAX),
         };
         name.map(Some)
+    }
+}
+
+/// Returns the materialized views with the names of these views.
+fn materialized(views: GrantTarget) -> GrantTarget {
+    match views {
+        GrantTarget::Tables { names, .. } => GrantTarget::Materialized(names),
+        GrantTarget::AllTables { database, .. } => GrantTarget::AllMaterialized(database),
+        other => other,
     }
 }
 

@@ -15,7 +15,7 @@ const DATA: &str = "Quorate stores definitions of tables, but no rows";
 const DIRECTORIES: &str = "groups come from tokens: see CREATE SECURITY INTEGRATION";
 const DONE_AT_ONCE: &str = "changes are done at once, so there is nothing to cancel";
 const FUNCTIONS: &str = "there are no backends that could run functions of users";
-const MATERIALIZED: &str = "materialized views need backends, and there are none";
+const MATERIALIZED: &str = "materialized views are definitions here, and have no rows";
 const NODES: &str = "there are no backends, the cluster consists of frontends only";
 const PARTITION_COLUMNS: &str = "engines such as Spark change the partitioning of Iceberg tables";
 const PLANS: &str = "there are no backends, and so no query plans to manage";
@@ -60,9 +60,8 @@ const MISSING: &[(&str, &str)] = &[
     ("CLEAR DATACACHE RULES", DATA),
     ("CACHE SELECT", DATA),
     // Materialized views.
-    ("CREATE|ALTER|DROP|REFRESH MATERIALIZED VIEW", MATERIALIZED),
+    ("REFRESH MATERIALIZED VIEW", MATERIALIZED),
     ("CANCEL REFRESH|ALTER MATERIALIZED VIEW", MATERIALIZED),
-    ("SHOW CREATE MATERIALIZED VIEW", MATERIALIZED),
     // Accounts.
     ("CREATE|DROP GROUP PROVIDER", DIRECTORIES),
     ("SHOW CREATE GROUP PROVIDER", DIRECTORIES),

@@ -112,7 +112,7 @@ impl Parser<'_> {
     }
 
     /// Parses `name [ASC] [NULLS FIRST]`. Tables can only be sorted in this order.
-    fn sort_column(&mut self) -> Result<String> {
+    pub(super) fn sort_column(&mut self) -> Result<String> {
         let name = self.identifier("a column name")?;
         self.accept("ASC");
         self.accept_words(&["NULLS", "FIRST"]);

@@ -1,7 +1,7 @@
 //! Generates random statements. Equal seeds give equal statements.
 
 mod account;
-mod partition_change;
+mod materialized;
 mod show;
 mod table;
 
@@ -161,7 +161,8 @@ impl Generator {
             }),
             3 => CatalogStatement::Use(self.database()),
             4 => CatalogStatement::SetCatalog(self.name()),
-            5..=6 => self.view(),
+            5 => self.view(),
+            6 => self.materialized_statement(),
             7..=12 => self.table_statement(),
             13 => self.catalog_statement(),
             14 => match self.below(3) {

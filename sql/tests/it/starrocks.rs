@@ -42,11 +42,11 @@ fn what_is_not_offered_is_refused_with_what_is_missing() {
 
 #[test]
 fn the_answer_names_the_statement_and_the_reason() {
-    let error = parsed("create materialized view v as select 1").unwrap_err();
+    let error = parsed("refresh materialized view v").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "CREATE MATERIALIZED VIEW is not supported: materialized views need backends, and there \
-         are none; near 'create materialized view v as select 1' at line 1"
+        "REFRESH MATERIALIZED VIEW is not supported: materialized views are definitions here, and \
+         have no rows; near 'refresh materialized view v' at line 1"
     );
 }
 

@@ -50,9 +50,8 @@ pub fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, 
             Some(tag @ (tag::NEXT_ID | tag::CHANGES | tag::GRANTS | tag::GRANTS_OF)) => {
                 audit.row(tag, &key, &value)
             }
-            Some(tag @ (tag::DATABASES..=tag::REMOVALS | tag::SCHEDULES)) => {
-                internal.row(tag, &key, &value)
-            }
+            Some(tag @ tag::DATABASES..=tag::REMOVALS) => internal.row(tag, &key, &value),
+            Some(tag @ tag::SYNCHRONOUS) => internal.row(tag, &key, &value),
             Some(tag) => lake.row(tag, &key, &value),
         };
         audit.report(key, verdict);

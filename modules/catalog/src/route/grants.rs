@@ -3,10 +3,11 @@
 //! [`names`] finds the objects, and [`relation`] is the source of `SHOW GRANTS`. The meaning of
 //! privileges is in [`crate::shared::grants`].
 
-use quorate_guest::{Context, Failure, Reply, WriteStore, codec};
-use quorate_sql::{Account, GrantObject, Grantee};
+use quorate_guest::{Context, Evaluation, Failure, Reply, WriteStore, codec, errors};
+use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, SystemPrivilege};
 
-use crate::shared::grants::{ALL, Access, Grant, Privileges, Securable};
+use super::{Command, views};
+use crate::shared::grants::{ALL, Access, Grant, INTERNAL, ObjectType, Privileges, Securable};
 use crate::shared::keys::GRANTS;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
@@ -20,6 +21,9 @@ const OBJECTS_MAX: usize = 1000;
 /// table can move to another database in one command: see
 /// [`relocate`](crate::shared::grants::relocate).
 const GRANTEES_MAX: usize = 1000;
+/// The warning about a privilege on information_schema.
+const PUBLIC: &str = "Nothing was changed: every user may read information_schema, and sees there \
+                      the objects on which it has a privilege";
 /// The built-in roles except `public`. Their privileges are fixed.
 const FIXED_ROLES: std::ops::RangeInclusive<u64> = 1..=5;
 
@@ -43,9 +47,16 @@ codec!(struct Change { revoke, privileges, grantable, grantee, objects });
 ///
 /// # Errors
 /// Fails if a name does not exist, or if the caller may not grant the privileges.
-pub fn evaluate(scope: &Scope<'_>, statement: &GrantObject) -> Result<Change, Failure> {
-    let GrantObject { revoke, privileges, objects, grantee, grantable } = statement;
-    let objects = names::objects(scope, objects)?;
+pub fn evaluate(scope: &Scope<'_>, statement: GrantObject) -> Result<Evaluation<Command>, Failure> {
+    let GrantObject { revoke, privileges, mut objects, grantee, grantable } = statement;
+    let access = scope.access();
+    if names::remove_public(scope, &mut objects, &privileges)? {
+        access.check_system(SystemPrivilege::Grant)?;
+        find(scope.context, &grantee)?;
+        let reply = Reply::done().with_warning(errors::UNSUPPORTED.number, PUBLIC);
+        return Ok(Evaluation::Reply(reply));
+    }
+    let objects = names::objects(scope, &objects)?;
     if objects.len() > OBJECTS_MAX {
         let message = format!("one statement can name at most {OBJECTS_MAX} objects");
         return Err(refusal::invalid(message));
@@ -53,17 +64,28 @@ pub fn evaluate(scope: &Scope<'_>, statement: &GrantObject) -> Result<Change, Fa
     let Some((on, _)) = objects.first() else {
         return Err(refusal::invalid("the statement names no object"));
     };
+    let may_grant = |wanted| objects.iter().try_for_each(|(on, _)| access.check_grant(wanted, *on));
+    let materialized = Privileges::from(ObjectPrivilege::CreateMaterializedView);
+    let is_external = !revoke && objects.iter().any(|(on, _)| on.catalog != INTERNAL);
     // The parser accepts only privileges that exist for this type.
-    let privileges = match privileges.is_empty() {
+    let privileges: Privileges = match privileges.is_empty() {
+        // Who got `ALL` with the grant option before this privilege existed can still pass it on.
+        true if is_external || may_grant(materialized).is_err() => {
+            on.object_type.privileges().without(materialized)
+        }
         true => on.object_type.privileges(),
-        false => privileges.iter().copied().collect(),
+        false => privileges.into_iter().collect(),
     };
+    if is_external
+        && (privileges.contains(materialized) || on.object_type == ObjectType::Materialized)
+    {
+        return Err(views::not_external());
+    }
     // Only those who may grant learn which users and roles exist.
-    let access = scope.access();
-    objects.iter().try_for_each(|(on, _)| access.check_grant(privileges, *on))?;
-    let grantee = find(scope.context, grantee)?;
-    let (revoke, grantable) = (*revoke, *grantable);
-    Ok(Change { revoke, privileges, grantable, grantee, objects })
+    may_grant(privileges)?;
+    let grantee = find(scope.context, &grantee)?;
+    let change = Change { revoke, privileges, grantable, grantee, objects };
+    Ok(Evaluation::Command(Command::Grant(change)))
 }
 
 /// Returns the number of a user or role that can get privileges.

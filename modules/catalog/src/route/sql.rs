@@ -9,8 +9,8 @@ use quorate_sql::{
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants, recycled};
-use crate::iceberg::sql::catalogs;
+use super::{apply, grants, views};
+use crate::iceberg::sql::{catalogs, recycled};
 use crate::iceberg::{maintenance, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
@@ -19,6 +19,7 @@ use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::shared::sql::columns::Described;
+use crate::starrocks::materialized_columns;
 
 /// The comment of the internal catalog in `SHOW CATALOGS`.
 const COMMENT: &str = "An internal catalog contains this cluster's self-managed tables.";
@@ -61,9 +62,7 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         CatalogStatement::SetCatalog(name) => {
             return set_catalog(scope, &name).map(Evaluation::Reply);
         }
-        CatalogStatement::Grant(grant) => {
-            return Ok(Evaluation::Command(Command::Grant(grants::evaluate(scope, &grant)?)));
-        }
+        CatalogStatement::Grant(grant) => return grants::evaluate(scope, *grant),
         CatalogStatement::CreateCatalog(create) => {
             return catalogs::create(scope, create).map(wrap);
         }
@@ -94,8 +93,15 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         CatalogStatement::RecoverDatabase(ref name) => name.catalog.as_deref(),
         CatalogStatement::RecoverPartition { ref table, .. } => table.catalog.as_deref(),
         CatalogStatement::TruncateTable(ref truncate) => truncate.name.catalog.as_deref(),
-        CatalogStatement::CreateView(ref view) => view.name.catalog.as_deref(),
-        CatalogStatement::AlterView(ref alter) => alter.name.catalog.as_deref(),
+        CatalogStatement::CreateView(ref view) => {
+            return views::evaluate(scope, view.name.catalog.clone().as_deref(), statement);
+        }
+        CatalogStatement::AlterView(ref alter) => {
+            return views::evaluate(scope, alter.name.catalog.clone().as_deref(), statement);
+        }
+        CatalogStatement::Materialized(ref view) => {
+            return views::evaluate(scope, view.name().catalog.clone().as_deref(), statement);
+        }
         CatalogStatement::DropView(ref drop) => drop.name.catalog.as_deref(),
     };
     choose(scope, catalog)?.write(statement)
@@ -156,6 +162,13 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
                 .describe(table)?
                 .show_index(&table.name, filter.as_ref())
                 .map(Evaluation::Reply);
+        }
+        Show::Materialized { database, .. } => {
+            let catalog = database.as_ref().and_then(|name| name.catalog.as_deref());
+            if external_name(&choose(scope, catalog)?).is_some() {
+                return Answer::from(materialized_columns()).reply(None).map(Evaluation::Reply);
+            }
+            catalog
         }
         Show::Databases { catalog, .. } => catalog.as_deref(),
         Show::Tables(ShowTables { database, .. })
@@ -287,6 +300,9 @@ pub fn statements() -> Vec<StatementKind> {
         "CREATE VIEW ..",
         "ALTER VIEW ..",
         "DROP VIEW ..",
+        "CREATE MATERIALIZED VIEW ..",
+        "ALTER MATERIALIZED VIEW ..",
+        "DROP MATERIALIZED VIEW ..",
         "GRANT .. ON .. TO ..",
         "REVOKE .. ON .. FROM ..",
     ];

@@ -17,11 +17,10 @@ use super::command::{Command, Target};
 use super::define::properties::Owner;
 use super::define::{Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
-use super::model::{Database, Entry, Object, Partition, Table};
-use crate::shared::check::decoded_key;
+use super::model::{Database, Entry, Kind, Object, Partition, Table};
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
-use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
-use crate::shared::model::{Kind, Ref, Stamp};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail};
+use crate::shared::model::{Ref, Stamp};
 use crate::shared::names::fold;
 use crate::shared::refusal;
 
@@ -29,9 +28,7 @@ mod alter;
 mod bin;
 mod columns;
 mod database;
-mod fields;
-mod partitions;
-mod properties;
+mod materialized;
 mod record;
 mod schedule;
 mod table;
@@ -59,6 +56,7 @@ enum Subject {
     Database = 0,
     Table = 1,
     View = 2,
+    Materialized = 3,
 }
 
 /// Runs one command.
@@ -148,13 +146,26 @@ impl Change<'_> {
             Command::DropTable { target, if_exists } => {
                 self.drop_object(&target, Kind::Table, if_exists, Fate::Removed)
             }
-            Command::RecycleTable { target, if_exists } => {
-                self.drop_object(&target, Kind::Table, if_exists, Fate::Kept)
+            Command::CreateView { .. } | Command::AlterView { .. } => {
+                Err(refusal::stale("catalog"))
             }
-            Command::RecoverTable { database, name } => self.recover_table(&database, &name),
-            Command::CreateView { database, view } => self.create_view(&database, *view),
-            Command::AlterView { target, columns, query } => {
-                self.alter_view(&target, columns, query)
+            Command::DefineView { database, view, analysis } => {
+                self.define_view(&database, *view, analysis)
+            }
+            Command::RedefineView { target, columns, query, analysis } => {
+                self.redefine_view(&target, columns, query, analysis)
+            }
+            Command::CreateMaterialized { database, view, layout, analysis } => {
+                self.create_materialized(&database, *view, *layout, analysis)
+            }
+            Command::AlterMaterialized { target, action } => {
+                self.alter_materialized(&target, action)
+            }
+            Command::DropMaterialized { target, if_exists } => {
+                self.drop_object(&target, Kind::Materialized, if_exists)
+            }
+            Command::DropSynchronous { table, name, if_exists } => {
+                self.drop_synchronous(&table, name, if_exists)
             }
             Command::DropView { target, if_exists } => {
                 self.drop_object(&target, Kind::View, if_exists, Fate::Removed)
@@ -211,6 +222,9 @@ impl Change<'_> {
     ) -> Result<(Database, Table), Failure> {
         match self.find(needed, target)? {
             Some((database, Object::Table(table))) => Ok((database, *table)),
+            Some((_, object)) if object.kind() == Kind::Materialized => {
+                Err(refusal::unsupported("statements for tables on a materialized view"))
+            }
             Some((_, Object::View(_))) => {
                 Err(refusal::wrong_object(&full_name(target), "BASE TABLE"))
             }
@@ -291,6 +305,7 @@ impl Change<'_> {
         let (subject, id) = match on.object_type {
             ObjectType::Table => (Subject::Table, on.object),
             ObjectType::View => (Subject::View, on.object),
+            ObjectType::Materialized => (Subject::Materialized, on.object),
             ObjectType::Catalog | ObjectType::Database => (Subject::Database, on.database),
         };
         let body = ([1, event as u8, subject as u8], id).pack();

@@ -25,6 +25,7 @@ use crate::shared::names::fold;
 mod balance;
 mod bin;
 mod partitions;
+mod views;
 
 /// The knowledge that the check keeps from one page to the next.
 #[derive(Default)]
@@ -104,7 +105,7 @@ impl<'a> Check<'a> {
 
     fn is_being_removed(&mut self, key: &[u8]) -> bool {
         let Some((&tag, mut rest)) = key.split_first() else { return false };
-        if !matches!(tag, tag::OBJECTS..=tag::ROWS | tag::SCHEDULES) {
+        if !(tag::OBJECTS..=tag::ROWS).contains(&tag) && tag != tag::SYNCHRONOUS {
             return false;
         }
         let Ok(database) = u64::decode_key(&mut rest) else { return false };
@@ -129,6 +130,7 @@ impl<'a> Check<'a> {
             tag::SPANS => self.span(decoded_key(rest)?, decoded(value)?),
             tag::SCHEDULES => self.schedule(decoded_key(rest)?, &decoded(value)?),
             tag::ROWS => self.values(decoded_key(rest)?, decoded(value)?),
+            tag::SYNCHRONOUS => self.synchronous(decoded_key(rest)?, &decoded(value)?),
             tag::REMOVALS => decoded(value).map(|Removal { .. }| ()),
             _ => unknown_tag(tag),
         }
@@ -178,7 +180,7 @@ impl<'a> Check<'a> {
         })?;
         match object {
             Object::Table(table) => sound(table),
-            Object::View(_) => Ok(()),
+            Object::View(view) => views::sound(view, false),
         }
     }
 

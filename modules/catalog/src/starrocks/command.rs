@@ -8,8 +8,12 @@
 //! Never change or reuse a tag. The golden tests fix the bytes.
 
 use quorate_guest::codec;
-use quorate_sql::{AlterAction, CreateTable, CreateView, Property, ViewColumn};
+use quorate_sql::{
+    AlterAction, CreateTable, CreateView, MaterializedAction, MaterializedLayout, Property,
+    ViewColumn,
+};
 
+use super::model::Analysis;
 use crate::shared::model::Ref;
 
 /// A table or view that existed when the statement was evaluated.
@@ -134,14 +138,14 @@ pub enum Command {
         /// True if a missing table is no error.
         if_exists: bool,
     },
-    /// `CREATE VIEW`. Only the last part of the name in `view` is used.
+    /// `CREATE VIEW` of a catalog before schema 5. It has no analysis, and is refused.
     CreateView {
         /// The database of the new view.
         database: Ref,
         /// The definition of the new view.
         view: Box<CreateView>,
     },
-    /// `ALTER VIEW`.
+    /// `ALTER VIEW` of a catalog before schema 5. It has no analysis, and is refused.
     AlterView {
         /// The view.
         target: Target,
@@ -149,6 +153,60 @@ pub enum Command {
         columns: Vec<ViewColumn>,
         /// The new query.
         query: String,
+    },
+    /// `CREATE VIEW`. Only the last part of the name in `view` is used.
+    DefineView {
+        /// The database of the new view.
+        database: Ref,
+        /// The definition of the new view.
+        view: Box<CreateView>,
+        /// The analysis of its query.
+        analysis: Analysis,
+    },
+    /// `ALTER VIEW`.
+    RedefineView {
+        /// The view.
+        target: Target,
+        /// The new names of its columns.
+        columns: Vec<ViewColumn>,
+        /// The new query.
+        query: String,
+        /// The analysis of the query.
+        analysis: Analysis,
+    },
+    /// `CREATE MATERIALIZED VIEW`. Only the last part of the name in `view` is used.
+    CreateMaterialized {
+        /// The database of the new view.
+        database: Ref,
+        /// The parts of the definition that a view has too.
+        view: Box<CreateView>,
+        /// The other parts.
+        layout: Box<MaterializedLayout>,
+        /// The analysis of the query.
+        analysis: Analysis,
+    },
+    /// `ALTER MATERIALIZED VIEW`.
+    AlterMaterialized {
+        /// The materialized view.
+        target: Target,
+        /// The change.
+        action: MaterializedAction,
+    },
+    /// `DROP MATERIALIZED VIEW` of an asynchronous view.
+    DropMaterialized {
+        /// The materialized view.
+        target: Target,
+        /// True if a missing view is no error.
+        if_exists: bool,
+    },
+    /// `DROP MATERIALIZED VIEW` of a synchronous view.
+    DropSynchronous {
+        /// The table of the view.
+        table: Target,
+        /// The name of the view.
+        name: String,
+        /// True if a missing view is no error.
+        if_exists: bool,
     },
     /// `DROP VIEW`.
     DropView {
@@ -170,6 +228,12 @@ codec!(enum Command {
     8 = DropTable { target, if_exists },
     9 = CreateView { database, view },
     10 = AlterView { target, columns, query },
+    40 = DefineView { database, view, analysis },
+    41 = RedefineView { target, columns, query, analysis },
+    42 = CreateMaterialized { database, view, layout, analysis },
+    43 = AlterMaterialized { target, action },
+    44 = DropMaterialized { target, if_exists },
+    45 = DropSynchronous { table, name, if_exists },
     11 = DropView { target, if_exists },
     // Tags 12 and 13 are taken: see `route/command.rs`.
     20 = RecycleDatabase { database, if_exists },

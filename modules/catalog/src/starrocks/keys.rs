@@ -10,9 +10,7 @@
 //! | 7 | database id, table id, temporary, lower bound | [`Span`]: upper bound and name |
 //! | 8 | database id, table id, temporary, row of values | lower-case name of the partition |
 //! | 9 | database id, table id or 0 | [`Removal`]: progress of removing a dropped object's rows |
-//! | 78 | database id, table id | [`Schedule`]: the properties by which partitions come and go |
-//! | 94 | database id, table id | [`Group`]: the colocation group of the table |
-//! | 95 | database id, name of a group, table id | id of the group |
+//! | 86 | database id, table id, name | [`View`]: a synchronous materialized view |
 //!
 //! Names of databases, tables and views are case-sensitive, as in StarRocks, but conditions on
 //! information_schema are not. So the indexes sort by lower-case name first. To find an exact name
@@ -25,8 +23,7 @@
 use quorate_guest::{Codec, ReadStore, Table, store};
 use quorate_sql::limits::IDENTIFIER_CHARS_MAX;
 
-use super::colocation::Group;
-use super::model::{Database, Entry, Object, Partition, Span};
+use super::model::{Database, Entry, Object, Partition, Span, View};
 use super::removal::Removal;
 use super::scalar::{Scalar, packed};
 use super::schedule::Schedule;
@@ -42,6 +39,8 @@ pub const DATABASE_NAMES: Table<(String, String), u64> = Table::new(tag::DATABAS
 pub const OBJECTS: Table<(u64, u64), Object> = Table::new(tag::OBJECTS);
 /// Ids and kinds of tables and views by database, lower-case name and name.
 pub const OBJECT_NAMES: Table<(u64, String, String), Entry> = Table::new(tag::OBJECT_NAMES);
+/// Synchronous materialized views by database, table and name.
+pub const SYNCHRONOUS: Table<(u64, u64, String), View> = Table::new(tag::SYNCHRONOUS);
 /// Partitions by database, table, whether they are temporary (1) or not (0), and lower-case name.
 pub const PARTITIONS: Table<(u64, u64, u8, String), Partition> = Table::new(tag::PARTITIONS);
 

@@ -10,10 +10,15 @@
 use quorate_guest::{codec, versioned};
 use quorate_sql::{
     AggregateType, DataType, DefaultValue, Distribution, IndexDef, KeyKind, Literal,
-    PartitionMethod, PartitionTerm, PartitionValue, Property, Rollup, ViewColumn,
+    ObjectPrivilege, PartitionMethod, PartitionTerm, PartitionValue, Property, Rollup,
 };
 
-use crate::shared::model::{Kind, Stamp};
+use crate::shared::grants::ObjectType;
+use crate::shared::model::Stamp;
+
+mod view;
+
+pub use view::{Analysis, Materialized, Source, View};
 
 /// A database.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +39,7 @@ versioned!(struct Database { 1 = { id, name, properties, created } });
 pub enum Object {
     /// A table.
     Table(Box<Table>),
-    /// A view.
+    /// A view or an asynchronous materialized view.
     View(Box<View>),
 }
 codec!(enum Object { 0 = Table(table), 1 = View(view) });
@@ -180,25 +185,51 @@ pub struct Span {
 }
 versioned!(struct Span { 1 = { upper, name } });
 
-/// A view. Its query is stored as text and not analysed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct View {
-    /// The id. It is never reused, even after a drop.
-    pub id: u64,
-    /// The name as written when the view was created.
-    pub name: String,
-    /// The time of creation.
-    pub created: Stamp,
-    /// The time of the last change.
-    pub changed: Stamp,
-    /// The names of the columns; empty if the query names them.
-    pub columns: Vec<ViewColumn>,
-    /// The comment; empty if there is none.
-    pub comment: String,
-    /// The query as written.
-    pub query: String,
+/// The kind of an [`Object`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A table.
+    Table,
+    /// A view.
+    View,
+    /// An asynchronous materialized view.
+    Materialized,
 }
-versioned!(struct View { 1 = { id, name, created, changed, columns, comment, query } });
+codec!(enum Kind { 0 = Table, 1 = View, 2 = Materialized });
+
+impl Kind {
+    /// Returns the privilege on a database with which objects of this kind are created there.
+    pub fn creation(self) -> ObjectPrivilege {
+        match self {
+            Kind::Table => ObjectPrivilege::CreateTable,
+            Kind::View => ObjectPrivilege::CreateView,
+            Kind::Materialized => ObjectPrivilege::CreateMaterializedView,
+        }
+    }
+
+    /// Returns the `TABLE_TYPE` of `information_schema.tables`.
+    pub fn table_type(self) -> &'static str {
+        if self == Kind::Materialized { "VIEW" } else { self.keyword() }
+    }
+
+    /// Returns the name of the kind in errors.
+    pub fn keyword(self) -> &'static str {
+        match self {
+            Kind::Table => "BASE TABLE",
+            other => ObjectType::from(other).keyword(),
+        }
+    }
+}
+
+impl From<Kind> for ObjectType {
+    fn from(kind: Kind) -> Self {
+        match kind {
+            Kind::Table => Self::Table,
+            Kind::View => Self::View,
+            Kind::Materialized => Self::Materialized,
+        }
+    }
+}
 
 /// An entry of the name index. It repeats the fields that lists of tables show, so that such a list
 /// reads no records.
@@ -252,6 +283,7 @@ impl Object {
     pub fn kind(&self) -> Kind {
         match self {
             Object::Table(_) => Kind::Table,
+            Object::View(view) if view.materialized.is_some() => Kind::Materialized,
             Object::View(_) => Kind::View,
         }
     }

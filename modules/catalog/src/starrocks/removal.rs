@@ -11,7 +11,9 @@ use quorate_guest::{Failure, Job, Key, WriteStore, versioned};
 
 use crate::shared::grants::{self, INTERNAL, Securable};
 use crate::shared::refusal;
-use crate::starrocks::keys::{OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SCHEDULES, SPANS};
+use crate::starrocks::keys::{
+    OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SPANS, SYNCHRONOUS,
+};
 
 /// The number of rows that one step removes. Other commands wait while a step runs.
 const STEP_ROWS: u32 = 128;
@@ -81,7 +83,7 @@ fn prefixes((database, table): (u64, u64)) -> Vec<Vec<u8>> {
             PARTITIONS.prefix(&database),
             SPANS.prefix(&database),
             ROWS.prefix(&database),
-            SCHEDULES.prefix(&database),
+            SYNCHRONOUS.prefix(&database),
         ],
         _ => {
             let table = (database, table);
@@ -89,7 +91,7 @@ fn prefixes((database, table): (u64, u64)) -> Vec<Vec<u8>> {
                 PARTITIONS.prefix(&table),
                 SPANS.prefix(&table),
                 ROWS.prefix(&table),
-                SCHEDULES.prefix(&table),
+                SYNCHRONOUS.prefix(&table),
             ]
         }
     }

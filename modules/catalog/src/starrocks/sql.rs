@@ -1,6 +1,7 @@
 //! SQL on the internal catalog.
 //!
 //! - [`write`](mod@write): statements that change databases, tables and views
+//! - [`view`] and [`materialized`]: statements with a query, and materialized views
 //! - [`list`], [`show`] and [`columns`]: `SHOW` and `DESC`
 //! - [`recycled`]: the rows of `SHOW CATALOG RECYCLE BIN`
 //! - [`select`]: information_schema, for `SELECT`
@@ -27,11 +28,13 @@ use crate::shared::sql::{Catalog, Scope};
 mod columns;
 mod data;
 mod list;
+pub mod materialized;
 mod partitions;
 pub mod recycled;
 mod schedules;
 pub mod select;
 mod show;
+pub mod view;
 mod walk;
 mod write;
 
@@ -73,7 +76,9 @@ impl Catalog for Internal<'_> {
     fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
         Ok(match self.find(name)? {
             Found::Object(database, object) => {
-                columns::describe(self.scope.store, &database, &object)
+                let mut described = columns::describe(self.scope.store, &database, &object);
+                described.rollups.extend(columns::rollups(self.scope.store, &database, &object));
+                described
             }
             Found::Relation(relation) => relation.described(),
         })

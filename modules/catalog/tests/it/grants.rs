@@ -316,6 +316,42 @@ fn a_view_shows_no_columns_that_its_author_may_not_read() {
     allow(&mut client, "GRANT SELECT ON TABLE d.t TO USER jack");
     client.run(replace);
     assert_eq!(client.column("DESC d.x", 0), ["a"]);
+    let nested = "ALTER VIEW d.x AS SELECT a FROM d.t WHERE a IN (SELECT nothing FROM secret.u)";
+    denied(&mut client, nested, "SELECT privilege(s) on TABLE u");
+    let Ok(Evaluation::Command(late)) = client.harness.evaluate(Request::Text(replace)) else {
+        panic!("no command")
+    };
+    allow(&mut client, "REVOKE SELECT ON TABLE d.t FROM USER jack");
+    assert_eq!(client.harness.apply(&late).unwrap_err().code, 5203);
+}
+
+#[test]
+fn a_grant_to_read_information_schema_is_accepted_and_needless() {
+    let mut client = client();
+    for objects in ["ALL TABLES IN DATABASE information_schema", "information_schema.tables"] {
+        for statement in [
+            format!("GRANT SELECT ON {objects} TO USER jack"),
+            format!("REVOKE SELECT ON {objects} FROM USER jack"),
+        ] {
+            assert!(client.run(&statement).warnings[0].message.contains("every user may read"));
+        }
+        assert_eq!(client.code(&format!("GRANT SELECT ON {objects} TO USER nobody")), 1064);
+    }
+    assert_eq!(client.code("GRANT SELECT ON information_schema.nothing TO USER jack"), 1146);
+    assert_eq!(client.code("GRANT INSERT ON information_schema.* TO USER jack"), 1044);
+    assert_eq!(client.code("GRANT SELECT ON sys.* TO USER jack"), 1235);
+    client.run("GRANT SELECT ON information_schema.tables, d.t TO USER jack");
+    assert_eq!(client.harness.rows("quorate.object_grants", &[]).unwrap().len(), 1);
+}
+
+#[test]
+fn all_means_what_the_granter_had_before_there_were_materialized_views() {
+    let mut client = client();
+    let earlier = "CREATE TABLE, CREATE VIEW, ALTER, DROP";
+    allow(&mut client, &format!("GRANT {earlier} ON DATABASE d TO USER jack WITH GRANT OPTION"));
+    client.run("GRANT ALL ON DATABASE d TO USER jill");
+    client.log_in(JILL, &[]);
+    assert_eq!(client.harness.rows("quorate.object_grants", &[]).unwrap().len(), 4);
 }
 
 #[test]

@@ -11,6 +11,7 @@ mod script;
 mod seams;
 mod shown;
 mod tables;
+mod views;
 
 use quorate_guest::{Body, HttpRequest};
 use serde_json::{Value, json};

@@ -20,6 +20,7 @@ fn views_that_clash_are_refused() {
 #[test]
 fn views_are_made_replaced_altered_and_dropped() {
     let mut client = Client::new();
+    client.run("CREATE TABLE t (a INT)");
     client.run("CREATE VIEW v (a COMMENT 'x', b) COMMENT 'c' AS SELECT 1,   2 FROM t");
     let shown = client.rows("SHOW CREATE VIEW v");
     assert_eq!(shown[0][0], "v");
@@ -33,7 +34,7 @@ fn views_are_made_replaced_altered_and_dropped() {
     client.run("CREATE OR REPLACE VIEW v AS SELECT 3");
     client.run("ALTER VIEW v (z) AS SELECT 4");
     assert_eq!(client.rows("SHOW CREATE VIEW v")[0][1], "CREATE VIEW `v` (`z`)\nAS SELECT 4;");
-    assert_eq!(client.rows("SHOW FULL TABLES"), [["v", "VIEW"]]);
+    assert_eq!(client.rows("SHOW FULL TABLES LIKE 'v'"), [["v", "VIEW"]]);
     client.check();
     client.run("DROP VIEW v");
     assert_eq!(client.run("DROP VIEW IF EXISTS v").warnings[0].code, 1051);
@@ -51,51 +52,62 @@ fn a_printed_view_makes_the_same_view_again() {
 }
 
 #[test]
-fn columns_of_a_view_are_read_off_its_query() {
+fn the_columns_of_a_view_outlast_changes_of_its_sources() {
     let mut client = Client::new();
     client.run("CREATE TABLE t (a INT, b VARCHAR(9))");
-    client.run("CREATE TABLE u (a DATE, c JSON)");
-    client.run("CREATE DATABASE e");
-    client.run("CREATE TABLE e.t (z BIGINT)");
-    client.run("CREATE VIEW w AS SELECT c, a FROM u");
-    for (query, expected) in [
-        ("SELECT a, t.b AS x FROM t", "a int(11), x varchar(9)"),
-        ("SELECT DISTINCT `a` `y z`, b n FROM d.t WHERE a > 1", "y z int(11), n varchar(9)"),
-        ("SELECT * FROM t", "a int(11), b varchar(9)"),
-        (
-            "SELECT y.*, x.a FROM t AS x LEFT JOIN u y ON x.a = f(y.c, 1), e.t",
-            "a date, c json, a int(11)",
-        ),
-        (
-            "SELECT z, count(*), a + 1 k, 'x, y' FROM t JOIN e.t q USING (a)",
-            "z bigint(20), count(*) unknown, k unknown, 'x, y' unknown",
-        ),
-        ("SELECT * FROM w", "c json, a date"),
-        ("SELECT a FROM t UNION SELECT a FROM u", "a unknown"),
-        ("SELECT a FROM (SELECT 1 AS a) s", "a unknown"),
-        (
-            "SELECT NOT a, a IS NULL, CASE a WHEN 1 THEN b END, a + INTERVAL 1 DAY FROM t",
-            "NOT a unknown, a IS NULL unknown, CASE a WHEN 1 THEN b END unknown, a + INTERVAL 1 DAY unknown",
-        ),
-        ("SELECT /* a, b */ a -- c\n, b FROM t", "a int(11), b varchar(9)"),
-        ("SELECT * FROM (SELECT 1) s", ""),
-        ("SELECT * FROM nothing", ""),
-        ("WITH x AS (SELECT 1) SELECT * FROM x", ""),
-        ("SELECT * FROM v", ""),
-    ] {
-        client.run(&format!("CREATE OR REPLACE VIEW v AS {query}"));
-        let lines = client.rows("DESC v");
-        let lines: Vec<String> = lines.iter().map(|line| line[..2].join(" ")).collect();
-        assert_eq!(lines.join(", "), expected, "{query}");
-        let columns = client.select("columns", &[(1, "d"), (2, "v")]);
-        let columns: Vec<String> =
-            columns.iter().map(|row| format!("{} {}", row[3], row[15])).collect();
-        assert_eq!(columns.join(", "), expected, "{query}");
-    }
-    client.run("CREATE OR REPLACE VIEW v AS SELECT * FROM v, v, v, w, w, w, w");
-    assert!(client.rows("DESC v").is_empty(), "a view of itself ends");
-    client.run("CREATE OR REPLACE VIEW v (m COMMENT 'x', n) AS SELECT b, 1 FROM t");
-    let full = client.rows("SHOW FULL COLUMNS FROM v");
+    client.run("CREATE VIEW v (m COMMENT 'x', n) AS SELECT b, a + 1 FROM d.t");
+    client.run("CREATE VIEW w AS SELECT*FROM t");
+    client.run("ALTER TABLE t ADD COLUMN c INT");
+    assert_eq!(client.create_table("w"), "CREATE VIEW `w`\nAS SELECT `a`, `b`FROM t;");
+    client.run("ALTER DATABASE d RENAME e");
+    client.run("DROP TABLE e.t");
+    let full = client.rows("SHOW FULL COLUMNS FROM e.v");
     assert_eq!(full[0], ["m", "varchar(9)", "", "YES", "NO", "NULL", "", "", "x"]);
-    assert_eq!(full[1][..2], ["n", "unknown"]);
+    assert_eq!(full[1][..2], ["n", "bigint(20)"]);
+    let columns = client.select("columns", &[(1, "e"), (2, "w")]);
+    assert_eq!(columns.iter().map(|row| &row[15]).collect::<Vec<_>>(), ["int(11)", "varchar(9)"]);
+    client.check();
+}
+
+#[test]
+fn a_table_is_in_the_database_of_the_session_or_else_in_that_of_the_view() {
+    let mut client = Client::new();
+    client.run("CREATE DATABASE e");
+    for table in ["t (a INT)", "e.t (b INT)", "e.u (c INT)"] {
+        client.run(&format!("CREATE TABLE {table}"));
+    }
+    client.run("CREATE VIEW e.v AS SELECT * FROM t, u");
+    let text = "CREATE VIEW `v`\nAS SELECT `t`.`a`, `u`.`c` FROM `d`.t, u;";
+    assert_eq!(client.create_table("e.v"), text);
+    client.run("USE e");
+    client.run("DROP VIEW v");
+    client.run(text);
+    assert_eq!(client.create_table("v"), text);
+}
+
+#[test]
+fn a_view_cannot_read_itself() {
+    let mut client = Client::new();
+    client.run("CREATE VIEW a AS SELECT 1 x");
+    client.run("CREATE VIEW b AS SELECT x FROM a");
+    client.run("CREATE VIEW c AS SELECT (SELECT x FROM d.b) x");
+    for statement in ["ALTER VIEW a AS SELECT x FROM a", "CREATE OR REPLACE VIEW a AS TABLE c"] {
+        let failure = client.fail(statement);
+        assert!(failure.code == 1064 && failure.message.contains("cycle"), "{failure}");
+    }
+    client.run("DROP VIEW a");
+    assert_eq!(client.code("CREATE VIEW a AS SELECT x FROM c"), 1064);
+    client.run("CREATE VIEW a AS WITH c AS (SELECT 1 x) SELECT x FROM c");
+}
+
+#[test]
+fn the_views_in_a_dump_of_mysql_are_accepted() {
+    let mut client = Client::new();
+    client.run("/*!50001 CREATE VIEW `s` AS SELECT\n 1 AS `a`,\n 1 AS `b` */");
+    client.run(
+        "/*!50001 CREATE ALGORITHM=UNDEFINED */\n/*!50013 DEFINER=`root`@`%` SQL SECURITY DEFINER \
+         */\n/*!50001 VIEW `v` AS select `x`.`a`.f AS `a`,s.b[1] from (`s` `x` join `s` on((1 = 1))) */",
+    );
+    assert_eq!(client.column("DESC v", 0), ["a", "s.b[1]"]);
+    assert_eq!(client.code("CREATE SQL SECURITY INVOKER VIEW w AS SELECT 1"), 1235);
 }

@@ -84,12 +84,14 @@ impl Generator {
     /// Returns a `GRANT` or `REVOKE` of privileges on objects of the catalog.
     pub(super) fn grant_statement(&mut self) -> CatalogStatement {
         let (revoke, views) = (self.flag(), self.flag());
-        let objects = match self.below(6) {
+        let objects = match self.below(8) {
             0 => GrantTarget::Catalogs(self.names()),
             1 => GrantTarget::AllCatalogs,
             2 => GrantTarget::Databases(self.many(1, Self::database)),
             3 => GrantTarget::AllDatabases,
             4 => GrantTarget::Tables { views, names: self.many(1, Self::object) },
+            5 => GrantTarget::Materialized(self.many(1, Self::object)),
+            6 => GrantTarget::AllMaterialized(self.maybe(Self::database)),
             _ => GrantTarget::AllTables { views, database: self.maybe(Self::database) },
         };
         CatalogStatement::Grant(Box::new(GrantObject {

@@ -38,7 +38,12 @@ const OBJECTS = {
   "A table": ["TABLE", 3, ON_TABLES],
   "All tables of a database": ["ALL TABLES IN DATABASE", 2, ON_TABLES],
   "A view": ["VIEW", 3, ON_VIEWS],
-  "A database": ["DATABASE", 2, ["CREATE TABLE", "CREATE VIEW", "ALTER", "DROP", "ALL"]],
+  "A materialized view": ["MATERIALIZED VIEW", 3, ["SELECT", "ALTER", "DROP", "REFRESH", "ALL"]],
+  "A database": [
+    "DATABASE",
+    2,
+    ["CREATE TABLE", "CREATE VIEW", "CREATE MATERIALIZED VIEW", "ALTER", "DROP", "ALL"],
+  ],
   "A catalog": ["CATALOG", 1, ["USAGE", "CREATE DATABASE", "ALTER", "DROP", "ALL"]],
   "The cluster": ["SYSTEM", 0, ON_SYSTEM],
 };

@@ -205,16 +205,16 @@ fn target(object: &Object) -> GrantTarget {
             None => GrantTarget::AllDatabases,
         },
         kind => {
-            let views = kind == "VIEW";
-            match name {
-                Some(name) => {
-                    let (database, name) = (database.clone(), name.clone());
-                    let names = vec![ObjectName { catalog: None, database, name }];
-                    GrantTarget::Tables { views, names }
-                }
-                None => {
-                    GrantTarget::AllTables { views, database: database.as_ref().map(of_catalog) }
-                }
+            let (views, is_materialized) = (kind == "VIEW", kind == "MATERIALIZED VIEW");
+            let names = name
+                .clone()
+                .map(|name| vec![ObjectName { catalog: None, database: database.clone(), name }]);
+            let database = database.as_ref().map(of_catalog);
+            match names {
+                Some(names) if is_materialized => GrantTarget::Materialized(names),
+                Some(names) => GrantTarget::Tables { views, names },
+                None if is_materialized => GrantTarget::AllMaterialized(database),
+                None => GrantTarget::AllTables { views, database },
             }
         }
     }

@@ -240,7 +240,7 @@ impl<'a> Reader<'a> {
             "IS_GRANTABLE",
         ];
         let names = |object: &Object| vec![object.database.clone(), object.name.clone()];
-        table(&columns, self.object_rows(&["TABLE", "VIEW"], names))
+        table(&columns, self.object_rows(&["TABLE", "VIEW", "MATERIALIZED VIEW"], names))
     }
 
     /// Returns a row for each privilege on objects of some types. A name is `%` if the privilege

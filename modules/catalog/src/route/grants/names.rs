@@ -1,13 +1,14 @@
 //! Finds the objects that `GRANT` names, and the names of objects on which something is granted.
 
 use quorate_guest::{Failure, ReadStore};
-use quorate_sql::{DatabaseName, GrantTarget, ObjectName};
+use quorate_sql::{DatabaseName, GrantTarget, ObjectName, ObjectPrivilege};
 
 use crate::iceberg;
 use crate::route::choice::choose;
 use crate::shared::grants::{ALL, INTERNAL, Names, ObjectType, Securable};
+use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema, is_system};
 use crate::shared::refusal;
-use crate::shared::sql::Scope;
+use crate::shared::sql::{Scope, relations};
 use crate::starrocks;
 
 /// Returns the objects of a `GRANT` with their names. A set has the name of its place.
@@ -28,17 +29,72 @@ pub(super) fn objects(
             Ok(vec![(Securable::database(on.catalog, ALL), name)])
         }
         GrantTarget::Databases(names) => names.iter().map(|name| database(scope, name)).collect(),
-        GrantTarget::AllTables { views, database: of } => {
-            let (on, name) = match of {
-                Some(name) => database(scope, name)?,
-                None => catalog(scope, None)?,
-            };
-            let all = Securable::object(on.catalog, on.database, object_type(*views), ALL);
-            Ok(vec![(all, name)])
+        GrantTarget::AllTables { views, database } => {
+            all(scope, object_type(*views), database.as_ref())
+        }
+        GrantTarget::AllMaterialized(database) => {
+            all(scope, ObjectType::Materialized, database.as_ref())
+        }
+        GrantTarget::Materialized(names) => {
+            names.iter().map(|name| object(scope, ObjectType::Materialized, name)).collect()
         }
         GrantTarget::Tables { views, names } => {
             names.iter().map(|name| object(scope, object_type(*views), name)).collect()
         }
+    }
+}
+
+/// Returns all objects of a type in a database or, without one, in the session's catalog.
+fn all(
+    scope: &Scope<'_>,
+    object_type: ObjectType,
+    of: Option<&DatabaseName>,
+) -> Result<Vec<(Securable, String)>, Failure> {
+    let (on, name) = match of {
+        Some(name) if is_system(&name.name) && !is_information_schema(&name.name) => {
+            return Err(refusal::unsupported(&format!(
+                "privileges on the tables of {}",
+                name.name
+            )));
+        }
+        Some(name) => database(scope, name)?,
+        None => catalog(scope, None)?,
+    };
+    Ok(vec![(Securable::object(on.catalog, on.database, object_type, ALL), name)])
+}
+
+/// Removes the tables of information_schema from a `GRANT` of `SELECT` or `ALL`, because every
+/// user may read them. Returns true if it names nothing else.
+///
+/// # Errors
+/// Fails if one of them does not exist.
+pub(super) fn remove_public(
+    scope: &Scope<'_>,
+    target: &mut GrantTarget,
+    privileges: &[ObjectPrivilege],
+) -> Result<bool, Failure> {
+    if privileges.iter().any(|privilege| *privilege != ObjectPrivilege::Select) {
+        return Ok(false);
+    }
+    match target {
+        GrantTarget::AllTables { database: Some(database), .. } => {
+            choose(scope, database.catalog.as_deref())?;
+            Ok(is_information_schema(&database.name))
+        }
+        GrantTarget::Tables { names, .. } => {
+            let is_public = |name: &ObjectName| {
+                name.database
+                    .as_deref()
+                    .or(scope.current().database)
+                    .is_some_and(is_information_schema)
+            };
+            for name in names.iter().filter(|name| is_public(name)) {
+                relations::existing(INFORMATION_SCHEMA, &name.name)?;
+            }
+            names.retain(|name| !is_public(name));
+            Ok(names.is_empty())
+        }
+        _ => Ok(false),
     }
 }
 

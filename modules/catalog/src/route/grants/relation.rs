@@ -1,6 +1,6 @@
 //! `quorate.object_grants`: the privileges on objects, for `SHOW GRANTS` and for `SELECT`.
 //!
-//! There is a row for each privilege. `object_type` is `CATALOG`, `DATABASE`, `TABLE` or `VIEW`,
+//! There is a row for each privilege. `object_type` is the word in `GRANT`, such as `TABLE`,
 //! and NULL in place of a name stands for all: `('default_catalog', 'shop', NULL, 'TABLE')` is
 //! `ALL TABLES IN DATABASE shop`. A caller sees the grants to itself and its active roles, and with
 //! the privilege `GRANT` those of all users and roles.

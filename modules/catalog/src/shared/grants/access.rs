@@ -74,7 +74,7 @@ impl<'a> Access<'a> {
     pub fn sees(&self, on: Securable) -> bool {
         self.is_full
             || match on.object_type {
-                ObjectType::Table | ObjectType::View => {
+                ObjectType::Table | ObjectType::View | ObjectType::Materialized => {
                     self.has(on, |granted| !granted.privileges.is_empty())
                 }
                 ObjectType::Database => {

@@ -50,8 +50,10 @@ pub enum ObjectType {
     Table = 2,
     /// A view.
     View = 3,
+    /// A materialized view.
+    Materialized = 4,
 }
-codec!(enum ObjectType { 0 = Catalog, 1 = Database, 2 = Table, 3 = View });
+codec!(enum ObjectType { 0 = Catalog, 1 = Database, 2 = Table, 3 = View, 4 = Materialized });
 
 impl Securable {
     /// Returns a catalog, or all of them.
@@ -105,7 +107,7 @@ impl Securable {
         let mut sets = match self.object_type {
             ObjectType::Catalog => vec![self, Self::catalog(ALL)],
             ObjectType::Database => vec![self, of_catalog],
-            ObjectType::Table | ObjectType::View => {
+            ObjectType::Table | ObjectType::View | ObjectType::Materialized => {
                 vec![self, Self { object: ALL, ..self }, of_catalog]
             }
         };
@@ -119,7 +121,9 @@ impl Securable {
         match self.object_type {
             ObjectType::Catalog => self.catalog.encode_key(&mut bytes),
             ObjectType::Database => (self.catalog, self.database).encode_key(&mut bytes),
-            ObjectType::Table | ObjectType::View => self.encode_key(&mut bytes),
+            ObjectType::Table | ObjectType::View | ObjectType::Materialized => {
+                self.encode_key(&mut bytes)
+            }
         }
         Tail(bytes)
     }
@@ -153,20 +157,22 @@ impl ObjectType {
             Self::Database => "DATABASE",
             Self::Table => "TABLE",
             Self::View => "VIEW",
+            Self::Materialized => "MATERIALIZED VIEW",
         }
     }
 
     /// Returns the privileges that exist for objects of this type.
     pub fn privileges(self) -> Privileges {
         use quorate_sql::ObjectPrivilege::{
-            self, Alter, CreateDatabase, CreateTable, CreateView, Delete, Drop, Export, Insert,
-            Refresh, Select, Update, Usage,
+            self, Alter, CreateDatabase, CreateMaterializedView, CreateTable, CreateView, Delete,
+            Drop, Export, Insert, Refresh, Select, Update, Usage,
         };
         let privileges: &[ObjectPrivilege] = match self {
             Self::Catalog => &[Usage, CreateDatabase, Alter, Drop],
-            Self::Database => &[CreateTable, CreateView, Alter, Drop],
+            Self::Database => &[CreateTable, CreateView, Alter, Drop, CreateMaterializedView],
             Self::Table => &[Select, Insert, Update, Delete, Alter, Drop, Export, Refresh],
             Self::View => &[Select, Alter, Drop],
+            Self::Materialized => &[Select, Alter, Drop, Refresh],
         };
         privileges.iter().copied().collect()
     }

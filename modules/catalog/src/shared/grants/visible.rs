@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ALL, Access, ObjectType, Securable};
+use super::{ALL, Access, INTERNAL, ObjectType, Securable};
 use crate::shared::keys::GRANTS_OF;
 
 /// The number of tables and views in a database whose privileges are read at once. If a caller has
@@ -17,10 +17,8 @@ pub struct Visible<'a> {
     access: &'a Access<'a>,
     catalog: u64,
     database: u64,
-    /// True if the caller has a privilege on all tables.
-    tables: bool,
-    /// True if the caller has a privilege on all views.
-    views: bool,
+    /// The types on all of whose objects the caller has a privilege.
+    sets: Vec<ObjectType>,
     /// The ids of the tables and views on which the caller has privileges of their own. `None` if
     /// there are more than [`IDS_MAX`].
     ids: Option<BTreeSet<u64>>,
@@ -29,16 +27,15 @@ pub struct Visible<'a> {
 impl Access<'_> {
     /// Returns the tables and views of a database that the caller sees.
     pub fn visible(&self, catalog: u64, database: u64) -> Visible<'_> {
-        let all = |object_type: ObjectType| {
-            self.sees(Securable::object(catalog, database, object_type, ALL))
+        let mut sets = vec![ObjectType::Table, ObjectType::View];
+        sets.extend((catalog == INTERNAL).then_some(ObjectType::Materialized));
+        let types = sets.len();
+        sets.retain(|of| self.sees(Securable::object(catalog, database, *of, ALL)));
+        let ids = match sets.len() == types {
+            true => Some(BTreeSet::new()),
+            false => self.ids(catalog, database),
         };
-        let (tables, views) = (all(ObjectType::Table), all(ObjectType::View));
-        let mut visible =
-            Visible { access: self, catalog, database, tables, views, ids: Some(BTreeSet::new()) };
-        if !(tables && views) {
-            visible.ids = self.ids(catalog, database);
-        }
-        visible
+        Visible { access: self, catalog, database, sets, ids }
     }
 
     fn ids(&self, catalog: u64, database: u64) -> Option<BTreeSet<u64>> {
@@ -61,8 +58,7 @@ impl Visible<'_> {
     /// Returns whether the caller sees a table or view of the database.
     pub fn has(&self, object_type: impl Into<ObjectType>, id: u64) -> bool {
         let object_type = object_type.into();
-        let is_set = if object_type == ObjectType::View { self.views } else { self.tables };
-        is_set
+        self.sets.contains(&object_type)
             || match &self.ids {
                 Some(ids) => ids.contains(&id),
                 None => {
@@ -76,6 +72,6 @@ impl Visible<'_> {
     /// then costs less than passing all names of the database. An id may belong to a table that was
     /// dropped.
     pub fn few(&self) -> Option<&BTreeSet<u64>> {
-        self.ids.as_ref().filter(|_| !self.tables && !self.views)
+        self.ids.as_ref().filter(|_| self.sets.is_empty())
     }
 }

@@ -102,6 +102,11 @@ pub fn view(of: &CreateOf, name: &str, text: String, gaps: Gaps) -> Result<Reply
     gaps.reply(("View", name), text, end, &more)
 }
 
+/// Answers with the statement that creates a materialized view, and a semicolon.
+pub fn materialized_view(name: &str, text: String, gaps: Gaps) -> Result<Reply, Failure> {
+    gaps.reply(("Materialized View", name), text, ";", &[])
+}
+
 /// Answers a statement that names a relation of information_schema, which counts as a table.
 pub fn relation(of: &CreateOf, relation: &Relation) -> Result<Reply, Failure> {
     if let CreateOf::View(name) = of {

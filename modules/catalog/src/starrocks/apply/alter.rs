@@ -30,8 +30,7 @@ impl Change<'_> {
             self.mind_schedule(database.id, &table, action)?;
             self.alter(&database, &mut table, action)?;
         }
-        define::check_faults(&table, &faults)?;
-        colocation::check_table(self.store, database.id, &table)?;
+        self.check_synchronous(database.id, &table)?;
         table.changed = self.origin.stamp;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;

@@ -27,6 +27,7 @@ impl Change<'_> {
             Subject::Database => "database",
             Subject::Table => "table",
             Subject::View => "view",
+            Subject::Materialized => "materialized view",
         };
         let change = changes::Change {
             at: self.origin.stamp,
@@ -46,7 +47,13 @@ pub(super) fn details(command: &Command) -> String {
         Command::AlterTable { actions, .. } | Command::AlterTableRecycling { actions, .. } => {
             json!({ "actions": cut(actions.iter().map(AlterAction::to_string)) })
         }
-        Command::RecoverPartition { name, .. } => json!({ "recovered-partition": name }),
+        Command::AlterMaterialized { action, .. } => {
+            json!({ "actions": cut(std::iter::once(action.to_string())) })
+        }
+        Command::CreateMaterialized { view, layout, .. } if layout.is_synchronous() => {
+            json!({ "added-materialized-view": view.name.name })
+        }
+        Command::DropSynchronous { name, .. } => json!({ "dropped-materialized-view": name }),
         Command::TruncateTable { partitions, .. } => {
             json!({ "truncated-partitions": cut(partitions.iter().cloned()) })
         }

@@ -3,16 +3,16 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateTable, ObjectPrivilege};
 
-use super::{Change, Event, Fate, full_name, securable};
-use crate::shared::model::{Kind, Ref};
+use super::{Change, Event, full_name, securable};
+use crate::shared::model::Ref;
 use crate::shared::names::fold;
 use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
 use crate::starrocks::bin::Kept;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents, Places};
-use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
-use crate::starrocks::model::{self, Database, Object, Partition, Table};
+use crate::starrocks::keys::{self, OBJECTS, PARTITIONS};
+use crate::starrocks::model::{self, Database, Kind, Object, Partition, Table};
 use crate::starrocks::removal;
 use crate::starrocks::schedule;
 
@@ -152,7 +152,7 @@ impl Change<'_> {
             return noted_if(if_exists, refusal::unknown_table(&full_name(target)));
         };
         if object.kind() != kind {
-            return Err(refusal::wrong_object(&full_name(target), kind.table_type()));
+            return Err(refusal::wrong_object(&full_name(target), kind.keyword()));
         }
         let place = (database.id, object.id());
         self.delete_name(database.id, object.name());

@@ -1,107 +1,133 @@
 //! Commands that change views.
-
-use std::collections::BTreeSet;
+//!
+//! A column that was dropped since the analysis is not noticed: the state is then the same as if
+//! the view had been created first.
 
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateView, ObjectPrivilege, ViewColumn};
 
 use super::{Change, Event, full_name, securable};
-use crate::shared::grants::{INTERNAL, Securable};
-use crate::shared::model::{Kind, Ref};
-use crate::shared::names::{fold, is_system};
+use crate::shared::model::Ref;
 use crate::shared::refusal::{self, noted_if};
 use crate::starrocks::command::Target;
-use crate::starrocks::model::{Database, Object, View};
-use crate::starrocks::{keys, projection};
+use crate::starrocks::model::{Analysis, Database, Kind, Object, View};
+use crate::starrocks::{keys, views};
 
 impl Change<'_> {
-    pub(super) fn create_view(
+    pub(super) fn define_view(
         &mut self,
         database: &Ref,
         statement: CreateView,
+        analysis: Analysis,
     ) -> Result<Reply, Failure> {
         let database = self.database_for(ObjectPrivilege::CreateView, database)?;
-        let CreateView { name, or_replace, if_not_exists, columns, comment, query } = statement;
-        check_columns(&columns)?;
-        let old = keys::object(self.store, database.id, &name.name);
-        let (id, created) = match &old {
-            Some(object @ Object::View(old)) if or_replace => {
-                let on = securable(&database, object);
-                self.access().check(ObjectPrivilege::Alter, on, &old.name)?;
-                (old.id, old.created)
+        let name = &statement.name.name;
+        let old = match keys::object(self.store, database.id, name) {
+            Some(old) if statement.or_replace && old.kind() == Kind::View => {
+                self.access().check(ObjectPrivilege::Alter, securable(&database, &old), name)?;
+                Some((old.id(), old.stamps().0))
             }
             Some(old) => {
-                let accepted = if_not_exists && old.kind() == Kind::View;
-                return noted_if(accepted, refusal::table_exists(&name.name));
+                let accepted = statement.if_not_exists && old.kind() == Kind::View;
+                return noted_if(accepted, refusal::table_exists(name));
             }
-            None => (self.origin.id(), self.origin.stamp),
+            None => None,
         };
-        self.check_sources(&database, &query)?;
-        let object = Object::View(Box::new(View {
-            id,
-            name: name.name,
-            created,
-            changed: self.origin.stamp,
-            columns,
-            comment: comment.unwrap_or_default(),
-            query,
-        }));
-        self.put_object(database.id, &object)?;
-        let event = if old.is_some() { Event::Altered } else { Event::Created };
-        self.emit_object(event, &database, &object);
-        Ok(Reply::done())
+        self.check_sources(&database, name, &analysis)?;
+        let (id, created) = old.unwrap_or_else(|| (self.origin.id(), self.origin.stamp));
+        let view = View { created, ..self.new_view(id, statement, analysis) };
+        self.put_view(if old.is_some() { Event::Altered } else { Event::Created }, &database, view)
     }
 
-    pub(super) fn alter_view(
+    pub(super) fn redefine_view(
         &mut self,
         target: &Target,
         columns: Vec<ViewColumn>,
         query: String,
+        analysis: Analysis,
     ) -> Result<Reply, Failure> {
-        check_columns(&columns)?;
-        let (database, mut view) = match self.find(ObjectPrivilege::Alter, target)? {
-            Some((database, Object::View(view))) => (database, view),
-            Some(_) => return Err(refusal::wrong_object(&full_name(target), "VIEW")),
-            None => return Err(refusal::no_table(&full_name(target))),
-        };
-        self.check_sources(&database, &query)?;
-        view.columns = columns;
-        view.query = query;
-        view.changed = self.origin.stamp;
-        let object = Object::View(view);
+        let (database, view) = self.view(target, Kind::View)?;
+        self.check_sources(&database, &view.name, &analysis)?;
+        let view = View { columns, query, analysis: Some(analysis), ..view };
+        self.put_view(Event::Altered, &database, view)
+    }
+
+    /// Returns a view of this kind that the caller may alter.
+    pub(super) fn view(&self, target: &Target, kind: Kind) -> Result<(Database, View), Failure> {
+        let found = self.find(ObjectPrivilege::Alter, target)?;
+        match found.map(|(database, object)| (object.kind() == kind, database, object)) {
+            Some((true, database, Object::View(view))) => Ok((database, *view)),
+            Some(_) => Err(refusal::wrong_object(&full_name(target), kind.keyword())),
+            None => Err(refusal::no_table(&full_name(target))),
+        }
+    }
+
+    pub(super) fn new_view(&self, id: u64, statement: CreateView, analysis: Analysis) -> View {
+        View {
+            id,
+            name: statement.name.name,
+            created: self.origin.stamp,
+            changed: self.origin.stamp,
+            columns: statement.columns,
+            comment: statement.comment.unwrap_or_default(),
+            query: statement.query,
+            analysis: Some(analysis),
+            materialized: None,
+        }
+    }
+
+    /// Stores a view as changed now.
+    pub(super) fn put_view(
+        &mut self,
+        event: Event,
+        database: &Database,
+        view: View,
+    ) -> Result<Reply, Failure> {
+        let object = Object::View(Box::new(View { changed: self.origin.stamp, ..view }));
         self.put_object(database.id, &object)?;
-        self.emit_object(Event::Altered, &database, &object);
+        self.emit_object(event, database, &object);
         Ok(Reply::done())
     }
 
-    /// Checks that the caller may read the tables and views from whose columns those of a view
-    /// follow. Otherwise the view would show them. An unknown table is refused too, because it may
-    /// be created later.
-    fn check_sources(&self, database: &Database, query: &str) -> Result<(), Failure> {
-        let access = self.access();
-        if access.is_full() {
-            return Ok(());
-        }
-        for (place, name) in projection::sources(query) {
-            let place = place.as_deref().unwrap_or(&database.name);
-            if is_system(place) {
-                continue;
+    /// Checks that the sources of the view `name` are still those of its analysis, that the caller
+    /// may read them, and that none of them reads the view.
+    pub(super) fn check_sources(
+        &self,
+        database: &Database,
+        name: &str,
+        analysis: &Analysis,
+    ) -> Result<(), Failure> {
+        for source in &analysis.sources {
+            let table = &source.name.name;
+            if source.name.catalog.is_none() {
+                let schema = source.name.database.as_deref().unwrap_or(&database.name);
+                let place = keys::database(self.store, schema);
+                match place.and_then(|place| keys::entry(self.store, place.id, table)) {
+                    None => return Err(refusal::no_table(&format!("{schema}.{table}"))),
+                    Some(entry) if entry.id != source.on.object => {
+                        return Err(refusal::stale(table));
+                    }
+                    Some(_) => {}
+                }
             }
-            let source = keys::database(self.store, place);
-            let source = source.ok_or_else(|| refusal::unknown_database(place))?;
-            let entry = keys::entry(self.store, source.id, &name);
-            let entry = entry.ok_or_else(|| refusal::no_table(&format!("{place}.{name}")))?;
-            let on = Securable::object(INTERNAL, source.id, entry.kind, entry.id);
-            access.check(ObjectPrivilege::Select, on, &name)?;
+            self.access().check(ObjectPrivilege::Select, source.on, table)?;
         }
-        Ok(())
+        self.check_circle(database, name, analysis)
     }
-}
 
-fn check_columns(columns: &[ViewColumn]) -> Result<(), Failure> {
-    let mut seen = BTreeSet::new();
-    match columns.iter().find(|column| !seen.insert(fold(&column.name))) {
-        Some(twice) => Err(refusal::duplicate_column(&twice.name)),
-        None => Ok(()),
+    /// Checks that a view with this analysis does not read itself under `name`.
+    pub(super) fn check_circle(
+        &self,
+        database: &Database,
+        name: &str,
+        analysis: &Analysis,
+    ) -> Result<(), Failure> {
+        match views::is_circle(self.store, database, name, &analysis.sources) {
+            true => Err(refusal::invalid(format!(
+                "View '{}.{name}' contains a cycle: it would read itself",
+                database.name
+            ))),
+            false => Ok(()),
+        }
     }
 }

@@ -98,6 +98,52 @@ fn a_new_view_is_logged_in_these_bytes() {
 }
 
 #[test]
+fn analysed_and_materialized_views_are_logged_in_these_bytes() {
+    use quorate_sql::{MaterializedStatement, Refresh};
+    let statement = "CREATE MATERIALIZED VIEW v PARTITION BY a DISTRIBUTED BY RANDOM ORDER BY (b) \
+                     REFRESH DEFERRED ASYNC START ('s') EVERY (INTERVAL 2 DAY) AS TABLE t";
+    let Ok(CatalogStatement::Materialized(parsed)) = catalog_statement(statement) else {
+        panic!("{statement}")
+    };
+    let MaterializedStatement::Create { view, layout } = *parsed else { panic!("{statement}") };
+    let (view, analysis) = (Box::new(view), Analysis::default);
+    let created = b"\x05\x01d\x00\x00\x01v\x00\x00\x00\x00\x07TABLE t";
+    assert_golden(
+        &Command::DefineView { database: database(), view: view.clone(), analysis: analysis() },
+        &[b"\x28", &created[..], b"\x00\x00\x00"].concat(),
+    );
+    let clauses =
+        b"\x00\x01\x00\x01a\x01\x01\x00\x01\x01b\x01\x01\x01\x01\x01s\x01\x02\x01\x04\x00";
+    assert_golden(
+        &Command::CreateMaterialized { database: database(), view, layout, analysis: analysis() },
+        &[b"\x2a", &created[..], clauses, b"\x00\x00\x00"].concat(),
+    );
+    let (columns, query) = (Vec::new(), "q".to_owned());
+    assert_golden(
+        &Command::RedefineView { target: target(), columns, query, analysis: analysis() },
+        b"\x29\x05\x01d\x06\x01t\x00\x01q\x00\x00\x00",
+    );
+    for (action, bytes) in [
+        (MaterializedAction::Rename("n".into()), &b"\x00\x01n"[..]),
+        (MaterializedAction::SwapWith("n".into()), b"\x01\x01n"),
+        (MaterializedAction::SetActive(true), b"\x02\x01"),
+        (MaterializedAction::SetRefresh(Refresh::default()), b"\x03\x00\x00\x00\x00"),
+        (MaterializedAction::SetProperties(Vec::new()), b"\x04\x00"),
+    ] {
+        let command = Command::AlterMaterialized { target: target(), action };
+        assert_golden(&command, &[b"\x2b\x05\x01d\x06\x01t", bytes].concat());
+    }
+    assert_golden(
+        &Command::DropMaterialized { target: target(), if_exists: true },
+        b"\x2c\x05\x01d\x06\x01t\x01",
+    );
+    assert_golden(
+        &Command::DropSynchronous { table: target(), name: "m".into(), if_exists: false },
+        b"\x2d\x05\x01d\x06\x01t\x01m\x00",
+    );
+}
+
+#[test]
 fn actions_are_logged_in_these_bytes() {
     let column = b"\x01c\x03\x00\x00\x00\x00\x00\x00\x00\x00";
     let with_column = |tag: u8, tail: &[u8]| [&[tag], &column[..], tail].concat();

@@ -6,6 +6,8 @@ use quorate_sql::{
     AggregateType, DataType, DistributionMethod, Every, KeyKind, StructField, TimeUnit,
 };
 
+use quorate_sql::ViewColumn;
+
 use super::*;
 
 fn packed<T: Codec + PartialEq + std::fmt::Debug>(value: &T) -> Vec<u8> {
@@ -101,9 +103,25 @@ fn a_view_is_stored_in_these_bytes() {
         columns: vec![ViewColumn { name: text("a"), comment: Some(text("x")) }],
         comment: text("c"),
         query: text("SELECT 1"),
+        analysis: None,
+        materialized: None,
     };
     let bytes = b"\x01\x01\x93\x4e\x01v\x01\x02\x03\x04\x01\x01a\x01\x01x\x01c\x08SELECT 1";
-    assert_golden(&Object::View(Box::new(view)), bytes);
+    assert_golden(&Object::View(Box::new(view.clone())), bytes);
+
+    let name = quorate_sql::ObjectName { catalog: None, database: None, name: text("t") };
+    let on = crate::shared::grants::Securable::object(1, 5, Kind::Table, 6);
+    let analysis = Analysis {
+        columns: vec![(text("a"), Some(DataType::Int))],
+        open: false,
+        sources: vec![Source { name, on, columns: vec![text("k")] }],
+    };
+    let layout = quorate_sql::MaterializedLayout::default();
+    let materialized = Materialized { layout, is_paused: true, creator: text("u") };
+    let view = View { analysis: Some(analysis), materialized: Some(materialized), ..view };
+    let analysis = b"\x01\x01a\x01\x03\x00\x01\x00\x00\x01t\x01\x05\x06\x02\x01\x01k";
+    let materialized = b"\x01\x00\x00\x00\x00\x00\x00\x01\x01u";
+    assert_golden(&view, &[b"\x02", &bytes[2..], analysis, materialized].concat());
 }
 
 #[test]
@@ -133,6 +151,7 @@ fn a_name_is_stored_in_these_bytes() {
     let entry = |kind| Entry { id: 10_005, kind, created_us: 1, changed_us: 2, comment: text("c") };
     assert_golden(&entry(Kind::Table), b"\x01\x95\x4e\x00\x01\x02\x01c");
     assert_golden(&entry(Kind::View), b"\x01\x95\x4e\x01\x01\x02\x01c");
+    assert_golden(&entry(Kind::Materialized), b"\x01\x95\x4e\x02\x01\x02\x01c");
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Describes the columns of tables and views, for `DESC` and information_schema.
 
 use quorate_guest::ReadStore;
-use quorate_sql::{DefaultValue, KeyKind};
+use quorate_sql::{DefaultValue, KeyKind, Rollup};
 
 use crate::shared::sql::columns::{Described, Line, Type};
 use crate::starrocks::model::{Column, Database, Object};
-use crate::starrocks::projection::{self, Output};
+use crate::starrocks::views;
 
 /// Returns the description of a table or view.
 pub(super) fn describe(store: &dyn ReadStore, database: &Database, object: &Object) -> Described {
@@ -18,9 +18,26 @@ pub(super) fn describe(store: &dyn ReadStore, database: &Database, object: &Obje
             ..Described::default()
         },
         Object::View(view) => {
-            Described::of(projection::columns(store, database, view).into_iter().map(view_line))
+            let mut comments = view.columns.iter().map(|column| column.comment.clone());
+            let columns = views::analysis(store, database, view).columns.into_iter();
+            Described::of(columns.map(|(name, data_type)| Line {
+                comment: comments.next().flatten().unwrap_or_default(),
+                ..Line::new(name, data_type.map_or(Type::Unknown, Type::Known))
+            }))
         }
     }
+}
+
+/// Returns the synchronous materialized views of a table, as rollups of the columns that they use.
+pub(super) fn rollups(store: &dyn ReadStore, database: &Database, table: &Object) -> Vec<Rollup> {
+    let rollup = |(name, columns)| Rollup {
+        name,
+        columns,
+        duplicate_key: Vec::new(),
+        from: None,
+        properties: Vec::new(),
+    };
+    views::of_table(store, (database.id, table.id())).into_iter().map(rollup).collect()
 }
 
 fn column_line(column: &Column, key: KeyKind) -> Line {
@@ -45,8 +62,4 @@ fn column_line(column: &Column, key: KeyKind) -> Line {
         generated: column.generated.clone(),
         comment: column.comment.clone(),
     }
-}
-
-fn view_line(Output { name, comment, data_type }: Output) -> Line {
-    Line { comment, ..Line::new(name, data_type.map_or(Type::Unknown, Type::Known)) }
 }

@@ -8,9 +8,8 @@ use quorate_sql::{
 };
 
 use super::walk::{Named, Rows, Walk};
-use super::{Found, Internal, database, find, partitions, schedules};
+use super::{Found, Internal, database, find, materialized, partitions};
 use crate::shared::grants::Access;
-use crate::shared::model::Kind;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
 use crate::shared::sql::answer::Columns;
@@ -19,7 +18,7 @@ use crate::shared::sql::page::{Page, Row};
 use crate::shared::sql::relations;
 use crate::shared::sql::table_rows::StatusRow;
 use crate::starrocks::keys::ROWS;
-use crate::starrocks::model::Object;
+use crate::starrocks::model::{Kind, Object};
 
 /// The source of the rows that a statement shows.
 struct List {
@@ -38,7 +37,7 @@ impl Internal<'_> {
         let List { columns, filter, .. } = List::of(&self.scope.access(), &show)?;
         columns.check(filter.as_ref())?;
         let mut listing = Listing::new(RelationName::new(SHOW, &show.to_string()), Vec::new());
-        if let Show::Partitions { tail, .. } = &show {
+        if let Show::Partitions { tail, .. } | Show::Materialized { tail, .. } = &show {
             listing.order_by = columns.sort_keys(&tail.order_by)?;
             if let Some(Limit { offset, count }) = tail.limit {
                 (listing.offset, listing.limit) = (offset, Some(count));
@@ -56,6 +55,11 @@ impl Internal<'_> {
             | Show::TableStatus { database, .. } => {
                 let name = self.database_name(database.as_ref())?;
                 *database = Some(DatabaseName { catalog: None, name });
+            }
+            Show::Materialized { database, .. } => {
+                let name = database.take().map(|database| database.name);
+                let name = name.or(self.scope.current().database.map(str::to_owned));
+                *database = name.map(|name| DatabaseName { catalog: None, name });
             }
             Show::Partitions { table, .. } => {
                 table.database = Some(self.database_of(table)?);
@@ -119,18 +123,20 @@ impl List {
                 table: beginning(filter.as_ref()),
                 filter: filter.clone(),
             }),
-            Show::DynamicPartitions(Some(database)) => Ok(Self {
-                columns: schedules::columns(),
-                rows: Rows::Objects(schedules::rows),
-                schema: existing(store, &database.name)?,
+            Show::Materialized { database, tail } => Ok(Self {
+                columns: materialized::columns(),
+                rows: Rows::Materialized,
+                schema: database.as_ref().map_or(Ok(Name::Any), |of| existing(store, &of.name))?,
                 table: Name::Any,
-                filter: None,
+                filter: tail.filter.clone().map(ShowFilter::Where),
             }),
             Show::Partitions { temporary, table: name, tail } => {
                 let schema = name.database.as_deref().unwrap_or_default();
-                let Found::Object(database, Object::Table(table)) =
-                    find(access, schema, &name.name)?
-                else {
+                let found = find(access, schema, &name.name)?;
+                if matches!(&found, Found::Object(_, of) if of.kind() == Kind::Materialized) {
+                    return Err(refusal::unsupported("the partitions of a materialized view"));
+                }
+                let Found::Object(database, Object::Table(table)) = found else {
                     let full = format!("{schema}.{}", name.name);
                     return Err(refusal::wrong_object(&full, "BASE TABLE"));
                 };

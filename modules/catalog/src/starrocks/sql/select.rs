@@ -82,7 +82,7 @@ fn rows(relation: &str) -> Rows {
     match relation {
         "columns" => Rows::Columns,
         "key_column_usage" => Rows::Objects(columns::key_column_usage),
-        "partitions" => Rows::Partitions(partitions::partitions, &[false]),
+        "materialized_views" => Rows::Materialized,
         "partitions_meta" => Rows::Partitions(partitions::partitions_meta, &[false, true]),
         "schemata" => Rows::Databases(tables::schemata),
         "statistics" => Rows::Objects(columns::statistics),

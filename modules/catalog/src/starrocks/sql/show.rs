@@ -2,8 +2,9 @@
 
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{
-    ColumnDef, CreateOf, CreateTable, CreateView, DatabaseName, DefaultValue, ObjectName,
-    Partition as Item, PartitionBy, PartitionItem, PartitionValues, TableKey,
+    ColumnDef, CreateOf, CreateTable, CreateView, DatabaseName, DefaultValue,
+    MaterializedStatement, ObjectName, Partition as Item, PartitionBy, PartitionItem,
+    PartitionValues, TableKey,
 };
 
 use super::{Found, Internal, database};
@@ -32,8 +33,8 @@ impl Internal<'_> {
         match self.find(name)? {
             Found::Relation(relation) => show::relation(of, relation),
             Found::Object(_, Object::View(view)) => {
-                let text = view_statement(&view, &mut gaps).to_string();
-                show::view(of, &view.name, text, gaps)
+                // `mysqldump` restores a materialized view after its tables only in this form.
+                show::view(&view.name, view_statement(&view, &mut gaps), gaps)
             }
             Found::Object(database, Object::Table(mut table))
                 if matches!(of, CreateOf::Table(_)) =>
@@ -64,16 +65,19 @@ fn named(name: &str) -> ObjectName {
     ObjectName { catalog: None, database: None, name: name.to_owned() }
 }
 
-/// Returns the statement that creates the view.
-fn view_statement(view: &View, gaps: &mut Gaps) -> CreateView {
-    CreateView {
+/// Returns the statement that creates a view or materialized view.
+pub(super) fn view_statement(view: &View, gaps: &mut Gaps) -> String {
+    let create = CreateView {
         name: named(&view.name),
         or_replace: false,
         if_not_exists: false,
         columns: view.columns.clone(),
         comment: Some(view.comment.clone()).filter(|comment| !comment.is_empty()),
         query: gaps.embed("The query", &view.query),
-    }
+    };
+    let Some(materialized) = &view.materialized else { return create.to_string() };
+    let layout = Box::new(materialized.layout.clone());
+    MaterializedStatement::Create { view: create, layout }.to_string()
 }
 
 /// Returns the statement that creates the table.

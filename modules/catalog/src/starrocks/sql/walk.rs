@@ -7,14 +7,15 @@ use std::ops::ControlFlow;
 use quorate_guest::ReadStore;
 
 use super::columns::describe;
+use super::materialized;
 use super::select::DEF;
 use crate::shared::grants::{Access, INTERNAL, Visible};
 use crate::shared::keys::tag;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
 use crate::shared::sql::page::{Page, Position, Row};
 use crate::shared::sql::relations::{RELATIONS, Relation};
-use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS};
-use crate::starrocks::model::{Database, Entry, Object, Partition, Table};
+use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, SYNCHRONOUS};
+use crate::starrocks::model::{Database, Entry, Kind, Object, Partition, Table};
 
 /// The source of a relation's rows.
 #[derive(Clone, Copy)]
@@ -29,6 +30,8 @@ pub enum Rows {
     Objects(fn(&Subject<'_>, &mut Vec<Row>)),
     /// One row for each column of these.
     Columns,
+    /// One row for each materialized view.
+    Materialized,
     /// One row for each partition of a table. The list selects the partitions: `false` stands for
     /// normal ones, `true` for temporary ones.
     Partitions(fn(&Part<'_>) -> Row, &'static [bool]),
@@ -112,7 +115,8 @@ impl Walk<'_> {
                 continue;
             }
             match (self.rows, id) {
-                (Rows::Databases(row), _) => page.add(row(self.access.store, &schema), here)?,
+                (Rows::Databases(row), _) => page.add(row(&schema), here)?,
+                (Rows::Materialized, Some(id)) => self.materialized(id, page)?,
                 (_, Some(id)) => self.objects(&schema, id, page)?,
                 (_, None) => self.relations(page)?,
             }
@@ -169,6 +173,39 @@ impl Walk<'_> {
                     self.partitions((row, kinds), (schema, id), table, page)?;
                 }
                 _ => {}
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Visits the asynchronous materialized views of a database, then the synchronous ones. Only
+    /// the positions of these have a part.
+    fn materialized(&self, id: u64, page: &mut Page<'_>) -> ControlFlow<()> {
+        let store = self.access.store;
+        let Some(database) = DATABASES.get(store, &id) else { return ControlFlow::Continue(()) };
+        let start = Some(page.start.clone()).filter(|start| start.database == database.name);
+        let Position { object, part: from, .. } = start.unwrap_or_default();
+        let visible = self.access.visible(INTERNAL, id);
+        for (name, entry) in self.entries(&visible, id, object).take_while(|_| from.is_empty()) {
+            let here = || Position::new(&database.name, &name);
+            page.visit(here)?;
+            if entry.kind == Kind::Materialized
+                && visible.has(entry.kind, entry.id)
+                && let Some(Object::View(view)) = OBJECTS.get(store, &(id, entry.id))
+                && let Some(row) = materialized::row(store, &database, &view)
+            {
+                page.add(row, here)?;
+            }
+        }
+        for (key, view) in SYNCHRONOUS.scan_prefix(store, &id) {
+            let part = SYNCHRONOUS.stored_key(&key);
+            if part >= from
+                && self.table.admits(&view.name)
+                && visible.has(Kind::Table, key.1)
+                && OBJECTS.get(store, &(id, key.1)).is_some()
+                && let Some(row) = materialized::row(store, &database, &view)
+            {
+                page.add(row, || Position { part, ..Position::new(&database.name, "") })?;
             }
         }
         ControlFlow::Continue(())
@@ -258,7 +295,7 @@ impl Walk<'_> {
                     let item = Item::Relation(relation);
                     self.object(&Subject { store: self.access.store, schema, item }, page)?;
                 }
-                Rows::None | Rows::Databases(_) | Rows::Partitions(..) => {}
+                Rows::None | Rows::Databases(_) | Rows::Materialized | Rows::Partitions(..) => {}
             }
         }
         ControlFlow::Continue(())

@@ -57,16 +57,7 @@ impl Internal<'_> {
                     false => Command::RecycleTable { target, if_exists },
                 });
             }
-            CatalogStatement::CreateView(mut view) => {
-                let database = self.place(&view.name)?;
-                (view.name.catalog, view.name.database) = (None, None);
-                Command::CreateView { database, view }
-            }
-            CatalogStatement::AlterView(alter) => Command::AlterView {
-                target: self.existing(&alter.name)?,
-                columns: alter.columns,
-                query: alter.query,
-            },
+            CatalogStatement::Materialized(statement) => return self.materialized(*statement),
             CatalogStatement::DropView(DropView { name, if_exists }) => {
                 return self
                     .drop(&name, if_exists, |target| Command::DropView { target, if_exists });
@@ -153,7 +144,7 @@ impl Internal<'_> {
 
     /// Returns the database of a table or view that exists or is to be created. Fails if the
     /// database does not exist or is read-only.
-    fn place(&self, name: &ObjectName) -> Result<Ref, Failure> {
+    pub(super) fn place(&self, name: &ObjectName) -> Result<Ref, Failure> {
         let database = self.database_of(name)?;
         self.scope.check_writable(&database)?;
         self.reference(database)
@@ -161,7 +152,7 @@ impl Internal<'_> {
 
     /// Returns the ids and names of a table or view, or its full name if it does not exist. Fails
     /// if its database does not exist or is read-only.
-    fn target(&self, name: &ObjectName) -> Result<Result<Target, String>, Failure> {
+    pub(super) fn target(&self, name: &ObjectName) -> Result<Result<Target, String>, Failure> {
         let database = self.place(name)?;
         Ok(match keys::entry(self.scope.store, database.id, &name.name) {
             Some(entry) => {
@@ -173,7 +164,7 @@ impl Internal<'_> {
     }
 
     /// Returns a table or view, which must exist.
-    fn existing(&self, name: &ObjectName) -> Result<Target, Failure> {
+    pub(super) fn existing(&self, name: &ObjectName) -> Result<Target, Failure> {
         self.target(name)?.map_err(|name| refusal::no_table(&name))
     }
 }

@@ -4,12 +4,10 @@ use quorate_guest::ReadStore;
 use quorate_sql::{DistributionMethod, KeyKind, Property, quote_ident};
 
 use super::DEF;
-use crate::shared::model::Kind;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::relations::SYSTEM_VIEW;
 use crate::shared::sql::table_rows::{TableRow, schema_row, view_row};
-use crate::starrocks::keys;
-use crate::starrocks::model::{Object, Table};
+use crate::starrocks::model::{Kind, Object, Table, View};
 use crate::starrocks::sql::partitions::{distribution_key, partition_key};
 use crate::starrocks::sql::walk::{Item, Named, Subject};
 
@@ -22,7 +20,7 @@ pub(super) fn tables(named: &Named<'_>) -> Option<Row> {
     let (table_type, engine) = match named.entry.map(|entry| entry.kind) {
         None => (SYSTEM_VIEW, "MEMORY"),
         Some(kind @ Kind::Table) => (kind.table_type(), "StarRocks"),
-        Some(kind @ Kind::View) => (kind.table_type(), ""),
+        Some(kind @ (Kind::View | Kind::Materialized)) => (kind.table_type(), ""),
     };
     let nothing = (table_type == Kind::Table.table_type()).then_some(0);
     let table = TableRow {
@@ -45,10 +43,15 @@ pub(super) fn tables(named: &Named<'_>) -> Option<Row> {
 
 pub(super) fn views(subject: &Subject<'_>, rows: &mut Vec<Row>) {
     let Item::Object(_, Object::View(view)) = subject.item else { return };
-    rows.push(view_row((DEF, subject.schema, &view.name), Some(&view.query)));
+    if view.materialized.is_none() {
+        rows.push(view_row((DEF, subject.schema, &view.name), Some(&view.query)));
+    }
 }
 
 pub(super) fn tables_config(subject: &Subject<'_>, rows: &mut Vec<Row>) {
+    if let Item::Object(_, Object::View(view)) = subject.item {
+        rows.extend(materialized_config(subject.schema, view));
+    }
     let Item::Object(_, Object::Table(table)) = subject.item else { return };
     let keys = quoted(table.key_columns().map(|column| column.name.as_str()));
     let primary = matches!(table.key, KeyKind::Primary | KeyKind::Unique);
@@ -75,6 +78,30 @@ pub(super) fn tables_config(subject: &Subject<'_>, rows: &mut Vec<Row>) {
         json(&table.properties).into(),
         table.id.cast_signed().into(),
     ]);
+}
+
+/// Returns the row of a materialized view in `tables_config`.
+fn materialized_config(schema: &str, view: &View) -> Option<Row> {
+    let layout = &view.materialized.as_ref()?.layout;
+    let distribution = layout.distribution.as_ref()?;
+    let (kind, key) = match &distribution.method {
+        DistributionMethod::Hash(names) => ("HASH", quoted(names.iter().map(String::as_str))),
+        DistributionMethod::Random => ("RANDOM", String::new()),
+    };
+    Some(vec![
+        schema.into(),
+        view.name.as_str().into(),
+        "MATERIALIZED_VIEW".into(),
+        KeyKind::Duplicate.table_model().into(),
+        "".into(),
+        quoted(layout.partition.iter().flat_map(quorate_sql::PartitionTerm::columns)).into(),
+        key.into(),
+        kind.into(),
+        distribution.buckets.map_or(0, i64::from).into(),
+        quoted(layout.order_by.iter().map(String::as_str)).into(),
+        json(&layout.properties).into(),
+        view.id.cast_signed().into(),
+    ])
 }
 
 fn partition_columns(table: &Table) -> String {
@@ -125,7 +152,7 @@ pub(super) fn table_summary(subject: &Subject<'_>, rows: &mut Vec<Row>) {
     let columns = match object {
         Object::Table(table) => table.columns.len(),
         Object::View(view) => {
-            crate::starrocks::projection::columns(subject.store, database, view).len()
+            crate::starrocks::views::analysis(subject.store, database, view).columns.len()
         }
     };
     let (created, _) = object.stamps();
