@@ -27,11 +27,25 @@ const SEARCHED_MAX: usize = 1000;
 
 /// Returns the analysis of a view. For one that has none, derives it from the present tables.
 pub fn analysis(store: &dyn ReadStore, database: &Database, view: &View) -> Analysis {
-    outlined(store, database, view, &mut { OUTLINED_MAX })
+    outlined(store, database, view, false, &mut { OUTLINED_MAX })
 }
 
-fn outlined(store: &dyn ReadStore, database: &Database, view: &View, left: &mut usize) -> Analysis {
-    if let Some(analysis) = &view.analysis {
+/// Works as [`analysis`], but derives the types that the stored one lacks from the present tables.
+/// A dump of `mysqldump` creates views over stand-ins, whose columns have no types.
+pub fn completed(store: &dyn ReadStore, database: &Database, view: &View) -> Analysis {
+    outlined(store, database, view, true, &mut { OUTLINED_MAX })
+}
+
+fn outlined(
+    store: &dyn ReadStore,
+    database: &Database,
+    view: &View,
+    completes: bool,
+    left: &mut usize,
+) -> Analysis {
+    if let Some(analysis) = &view.analysis
+        && (!completes || analysis.columns.iter().all(|(_, data_type)| data_type.is_some()))
+    {
         return analysis.clone();
     }
     let mut sources = Vec::new();
@@ -45,7 +59,7 @@ fn outlined(store: &dyn ReadStore, database: &Database, view: &View, left: &mut 
         sources.push(Source { name, on, columns: Vec::new() });
         let shape = match &object {
             Object::Table(table) => table_shape(table),
-            Object::View(view) => view_shape(outlined(store, &place, view, left)),
+            Object::View(view) => view_shape(outlined(store, &place, view, completes, left)),
         };
         Ok(Found { database: Some(place.name), ..Found::of(shape) })
     };
@@ -55,7 +69,14 @@ fn outlined(store: &dyn ReadStore, database: &Database, view: &View, left: &mut 
         shape =
             shape.named(names()).or_else(|| Shape::unknown().named(names())).unwrap_or_default();
     }
-    Analysis::new(shape, sources)
+    let derived = Analysis::new(shape, sources);
+    let Some(mut stored) = view.analysis.clone() else { return derived };
+    for (own, (name, data_type)) in stored.columns.iter_mut().zip(derived.columns) {
+        if own.1.is_none() && own.0 == name {
+            own.1 = data_type;
+        }
+    }
+    stored
 }
 
 impl Analysis {

@@ -77,3 +77,16 @@ fn mysqldump_gets_statements_that_fit_into_its_script() {
     let view = client.create_table("v");
     assert_eq!(client.column("SHOW CREATE VIEW v", 1), [format!("{view};")]);
 }
+
+#[test]
+fn a_view_that_was_made_over_a_stand_in_gets_its_types() {
+    let mut client = client();
+    client.run("/*!50001 CREATE VIEW later AS SELECT NULL AS a */");
+    client.run("/*!50001 CREATE VIEW first\nAS SELECT a\n  FROM later */");
+    client.run("DROP VIEW later");
+    client.run("CREATE MATERIALIZED VIEW later REFRESH MANUAL AS SELECT a FROM plain");
+    assert_eq!(client.column("DESC first", 1), ["int(11)"]);
+    assert!(client.create_table("first").ends_with("SELECT a\n  FROM later"));
+    assert_eq!(client.select("views", &[(2, "later")]).len(), 1);
+    assert_eq!(client.select("views", &[(1, "d")]).len(), 2);
+}

@@ -19,7 +19,7 @@ pub(super) fn describe(store: &dyn ReadStore, database: &Database, object: &Obje
         },
         Object::View(view) => {
             let mut comments = view.columns.iter().map(|column| column.comment.clone());
-            let columns = views::analysis(store, database, view).columns.into_iter();
+            let columns = views::completed(store, database, view).columns.into_iter();
             Described::of(columns.map(|(name, data_type)| Line {
                 comment: comments.next().flatten().unwrap_or_default(),
                 ..Line::new(name, data_type.map_or(Type::Unknown, Type::Known))

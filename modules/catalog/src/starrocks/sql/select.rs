@@ -8,7 +8,7 @@ use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage, e
 use super::list;
 use super::walk::{Rows, Walk};
 use crate::shared::grants::Access;
-use crate::shared::names::INFORMATION_SCHEMA;
+use crate::shared::names::{INFORMATION_SCHEMA, Name};
 use crate::shared::refusal;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::page::Page;
@@ -73,7 +73,11 @@ pub fn scan(
         return Ok(super::recycled::relation(access, cursor));
     }
     let (schema, table) = relation.wanted(constraints);
-    let walk = Walk { access, rows: rows(relation.name), schema, table };
+    let rows = match (relation.name, &table) {
+        ("views", Name::Folded(_)) => Rows::Objects(tables::named_view),
+        (name, _) => rows(name),
+    };
+    let walk = Walk { access, rows, schema, table };
     Page::build(cursor, &|_| true, |page| walk.fill(page))
 }
 

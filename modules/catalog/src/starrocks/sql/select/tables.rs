@@ -42,10 +42,16 @@ pub(super) fn tables(named: &Named<'_>) -> Option<Row> {
 }
 
 pub(super) fn views(subject: &Subject<'_>, rows: &mut Vec<Row>) {
-    let Item::Object(_, Object::View(view)) = subject.item else { return };
-    if view.materialized.is_none() {
-        rows.push(view_row((DEF, subject.schema, &view.name), Some(&view.query)));
+    if matches!(subject.item, Item::Object(_, object) if object.kind() == Kind::View) {
+        named_view(subject, rows);
     }
+}
+
+/// Adds the row of a view, also of a materialized one. StarRocks does not list those among the
+/// views, but `mysqldump` stops if it asks for one by name and gets no row.
+pub(super) fn named_view(subject: &Subject<'_>, rows: &mut Vec<Row>) {
+    let Item::Object(_, Object::View(view)) = subject.item else { return };
+    rows.push(view_row((DEF, subject.schema, &view.name), Some(&view.query)));
 }
 
 pub(super) fn tables_config(subject: &Subject<'_>, rows: &mut Vec<Row>) {
