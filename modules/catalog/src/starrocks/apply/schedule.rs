@@ -110,8 +110,8 @@ impl Change<'_> {
         action: &AlterAction,
     ) -> Result<(), Failure> {
         let by_hand = match action {
-            AlterAction::AddPartition { temporary, .. }
-            | AlterAction::DropPartition { temporary, .. } => !temporary,
+            AlterAction::AddPartition { temporary: false, .. }
+            | AlterAction::DropPartition { temporary: false, .. } => true,
             AlterAction::Partitions(change) => {
                 matches!(**change, PartitionChange::Drop { temporary: false, .. })
             }
