@@ -77,9 +77,7 @@ impl Schema {
             }
         };
         self.each("tables_config", &[], |table| {
-            // Views have rows here, too.
-            let is_stored = table.text("TABLE_ENGINE") != "VIEW";
-            add(table.text("TABLE_SCHEMA"), [is_stored.into(), 0, 0, 0, 0]);
+            add(table.text("TABLE_SCHEMA"), [1, 0, 0, 0, 0]);
             Ok(())
         })?;
         self.each("partitions_meta", &[], |partition| {
