@@ -110,7 +110,9 @@ pub(super) fn privileges() -> Reply {
     rows.push(row("IMPERSONATE", "USER", "To continue a session as the user"));
     rows.push(row("USE MODULE", "MODULE", "To use the module"));
     let tables = |views| GrantTarget::AllTables { views, database: None };
-    for on in [GrantTarget::AllCatalogs, GrantTarget::AllDatabases, tables(false), tables(true)] {
+    let (catalogs, databases) = (GrantTarget::AllCatalogs, GrantTarget::AllDatabases);
+    let materialized = GrantTarget::AllMaterialized(None);
+    for on in [catalogs, databases, tables(false), tables(true), materialized] {
         rows.extend(on.privileges().iter().map(|one| row(one.keyword(), on.keyword(), "")));
     }
     Reply::rows(["Privilege", "Context", "Comment"].map(Column::text).to_vec(), rows)

@@ -89,6 +89,19 @@ fn a_command_has_the_roles_that_the_groups_of_its_caller_have_at_its_lsn() {
 }
 
 #[test]
+fn the_roles_of_single_users_go_with_their_integration() {
+    let mut cluster = trusting();
+    for group in ["company:etl", "company", "other:etl"] {
+        let (roles, group) = (vec!["db_admin".to_owned()], group.to_owned());
+        cluster.external(ExternalCommand::GrantRoles { revoke: false, roles, group });
+    }
+    cluster.external(ExternalCommand::Drop { if_exists: false, name: NAME.to_owned() });
+    let accounts = cluster.accounts();
+    let kept: Vec<_> = accounts.groups().values().map(|group| &group.name).collect();
+    assert_eq!(kept, ["company", "other:etl"]);
+}
+
+#[test]
 fn an_administrator_of_users_cannot_become_root_through_a_provider() {
     let mut cluster = trusting();
     cluster.external(grant(false, "user_admin"));

@@ -228,11 +228,7 @@ export function Bin() {
     grid(
       all,
       [
-        [
-          "Name",
-          (row) => [muted(`${placeOf(row)}.`), html`<b>${row.Name}</b>`],
-          "name",
-        ],
+        ["Name", (row) => [muted(`${placeOf(row)}.`), html`<b>${row.Name}</b>`], "name"],
         [
           "Type",
           (row) => [

@@ -100,7 +100,7 @@ export function Engines({ names: [catalog, ...table] }) {
     (one) =>
       html`<button type="button" aria-pressed=${one === engine} onClick=${() => setEngine(one)}>${one}</button>`,
   );
-  const token = cluster.open ? "" : " The page Access makes a TOKEN.";
+  const token = cluster.open ? "" : " A TOKEN comes from the page Access, or from your provider.";
   return card(
     { title: "Connect an engine", note: `For a bucket, the engine also needs its keys.${token}` },
     html`<div class="inner"><div class="choices">${choices}</div>${blocks.map(code)}</div>`,

@@ -55,6 +55,7 @@ impl Host<'_> {
                 Some((id, _)) => {
                     self.overlay.delete(keys::integration(id));
                     self.accounts_mut().set_integration(id, None);
+                    self.drop_users_of(&name);
                     Ok(1)
                 }
                 None if if_exists => Ok(0),
@@ -79,6 +80,17 @@ impl Host<'_> {
             let stripped = Group { name: group.name.clone(), roles: roles.collect() };
             if stripped != *group {
                 self.set_group(*id, stripped);
+            }
+        }
+    }
+
+    /// Takes all roles from the groups that stand for single users of an integration. Without the
+    /// integration, another provider could put its users into them.
+    fn drop_users_of(&mut self, integration: &str) {
+        let accounts = Arc::clone(&self.registry.accounts);
+        for (id, Group { name, .. }) in accounts.groups() {
+            if name.split_once(':').is_some_and(|(first, _)| first == integration) {
+                self.set_group(*id, Group { name: name.clone(), roles: Vec::new() });
             }
         }
     }
