@@ -18,7 +18,7 @@ PARTITION BY RANGE (day) (START ("2024-01-01") END ("2024-04-01") EVERY (INTERVA
 DISTRIBUTED BY HASH (id) BUCKETS 4
 PROPERTIES ("colocate_with" = "by_order", "bloom_filter_columns" = "customer");
 ALTER TABLE orders MODIFY COLUMN address ADD FIELD street VARCHAR(80);
-ALTER TABLE orders MODIFY PARTITION p202401 SET ("replication_num" = "1");
+ALTER TABLE orders MODIFY PARTITION p202401 SET ("storage_medium" = "SSD");
 
 CREATE TABLE payments (id BIGINT NOT NULL, number BIGINT NOT NULL AUTO_INCREMENT, paid DATETIME)
 PRIMARY KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 4 ORDER BY (paid)

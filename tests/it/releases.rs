@@ -380,3 +380,31 @@ fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answ
         assert_eq!(answer, expected, "{request}");
     }
 }
+
+#[test]
+fn the_data_directory_of_release_0_2_3_replays_to_its_digests_and_gives_its_answers() {
+    let mut release = Release::with_archive("0.2.3/upgraded.tar.xz");
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    let client = release.frontend.mariadb();
+    for (statement, part) in [
+        ("SHOW SECURITY INTEGRATIONS", "company"),
+        ("SHOW GRANTS FOR EXTERNAL GROUP 'data-team'", "db_admin"),
+        ("SHOW PROPERTY FOR 'limited'", "max_user_connections\t7"),
+        ("SHOW PROC '/colocation_group'", "daily"),
+        ("SHOW CREATE DATABASE kept", "data_quota"),
+        ("SHOW CREATE TABLE kept.sales", "partition_live_number"),
+        ("SHOW MATERIALIZED VIEWS FROM kept", "sums"),
+    ] {
+        let rows = release.sql("root", statement);
+        assert!(rows.iter().any(|row| row.contains(part)), "{statement}: {rows:?}");
+    }
+    assert_eq!(client.ok("DESC kept.doubled").column("Type"), ["date", "bigint"]);
+    let partitions = client.ok("SHOW PARTITIONS FROM kept.sales");
+    assert_eq!(partitions.column("PartitionName"), ["p20200102", "p20200103"]);
+    // The recycle bin ends its entries after a day, so only the check of all rows reads them.
+    client.ok("CREATE TABLE kept.gone (id INT)");
+    assert_eq!(client.ok("SET module = 'kv'; GET beside").column("value"), ["kept"]);
+    release.frontend.kill();
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+}

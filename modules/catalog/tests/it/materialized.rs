@@ -40,7 +40,7 @@ fn an_asynchronous_view_is_shown_as_it_was_defined() {
     assert_eq!(shown(&mut client, "n"), text);
     client.run("DROP MATERIALIZED VIEW n");
     client.run(text);
-    assert_eq!(client.create_table("n"), text);
+    assert_eq!(client.create_table("n") + ";", text);
     assert_eq!(client.column("DESC m", 1), ["int(11)", "bigint(20)"]);
     assert_eq!(client.column("SHOW FULL TABLES", 1), ["VIEW", "VIEW", "BASE TABLE"]);
     assert_eq!(listed(&mut client, ""), ["m MANUAL true", "n ASYNC true"]);

@@ -58,7 +58,7 @@ fn the_columns_of_a_view_outlast_changes_of_its_sources() {
     client.run("CREATE VIEW v (m COMMENT 'x', n) AS SELECT b, a + 1 FROM d.t");
     client.run("CREATE VIEW w AS SELECT*FROM t");
     client.run("ALTER TABLE t ADD COLUMN c INT");
-    assert_eq!(client.create_table("w"), "CREATE VIEW `w`\nAS SELECT `a`, `b`FROM t;");
+    assert_eq!(client.create_table("w"), "CREATE VIEW `w`\nAS SELECT `a`, `b`FROM t");
     client.run("ALTER DATABASE d RENAME e");
     client.run("DROP TABLE e.t");
     let full = client.rows("SHOW FULL COLUMNS FROM e.v");
@@ -78,11 +78,11 @@ fn a_table_is_in_the_database_of_the_session_or_else_in_that_of_the_view() {
     }
     client.run("CREATE VIEW e.v AS SELECT * FROM t, u");
     let text = "CREATE VIEW `v`\nAS SELECT `t`.`a`, `u`.`c` FROM `d`.t, u;";
-    assert_eq!(client.create_table("e.v"), text);
+    assert_eq!(client.create_table("e.v") + ";", text);
     client.run("USE e");
     client.run("DROP VIEW v");
     client.run(text);
-    assert_eq!(client.create_table("v"), text);
+    assert_eq!(client.create_table("v") + ";", text);
 }
 
 #[test]

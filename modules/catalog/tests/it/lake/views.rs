@@ -16,7 +16,7 @@ fn a_view_reads_an_iceberg_table_under_its_full_name() {
     assert!(client.rows("SHOW MATERIALIZED VIEWS").is_empty());
     client.run("USE default_catalog.d");
     assert_eq!(client.column("DESC v", 1), ["bigint(20)", "decimal(12, 2)"]);
-    assert!(client.create_table("v").ends_with("FROM `lake`.`shop`.orders o;"));
+    assert!(client.create_table("v").ends_with("FROM `lake`.`shop`.orders o"));
     client.run("CREATE VIEW w AS SELECT snapshot_id FROM lake.shop.`orders$snapshots`");
     client.run("CREATE MATERIALIZED VIEW m REFRESH MANUAL AS SELECT id FROM lake.shop.orders");
     assert_eq!(client.column("SHOW MATERIALIZED VIEWS", 4), ["true"]);
