@@ -125,9 +125,8 @@ function matches(tables, search) {
 }
 
 /** @param {{chosen: string[], search: string}} props */
-export function Tree({ chosen, search: wanted }) {
+export function Tree({ chosen, search }) {
   const [switched, setSwitched] = useState(/** @type {Map<string, boolean>} */ (new Map()));
-  const [search, setSearch] = useState(wanted);
   const isOpen = (/** @type {Line} */ { names }) =>
     switched.get(keyOf(names)) ?? (names.length === 1 && names[0] !== INTERNAL);
   const open = (/** @type {string[][]} */ some, /** @type {boolean} */ state) =>
@@ -136,7 +135,6 @@ export function Tree({ chosen, search: wanted }) {
         new Map([...old, ...some.map((names) => /** @type {const} */ ([keyOf(names), state]))]),
     );
   useEffect(() => open([chosen.slice(0, 1), chosen.slice(0, 2)], true), [keyOf(chosen)]);
-  useEffect(() => setSearch((old) => (old === wanted ? old : wanted)), [wanted]);
 
   // A click keeps what is loaded. The timer and an edit load everything again.
   const known = useRef({ key: "", branches: /** @type {Branches} */ (new Map()) });
@@ -172,13 +170,13 @@ export function Tree({ chosen, search: wanted }) {
     found?.total ? list(found.lines) : empty("No table has such a name."),
   ];
   return html`<nav class="tree" aria-label="Tables">
-    <${Search} text=${search} set=${setSearch} />
+    <${Search} text=${search} />
     ${words ? loaded(tables, results) : loaded({ ...tree, data: shown.size ? lines : undefined }, list)}
   </nav>`;
 }
 
-/** @param {{text: string, set: (text: string) => void}} props */
-function Search({ text, set }) {
+/** @param {{text: string}} props */
+function Search({ text }) {
   const input = useRef(/** @type {HTMLInputElement | null} */ (null));
   useEffect(() => {
     const jump = (/** @type {KeyboardEvent} */ event) => {
@@ -195,10 +193,7 @@ function Search({ text, set }) {
     event.preventDefault();
     /** @type {HTMLElement | null} */ (document.querySelector("[role=tree]"))?.focus();
   };
-  const type = onText((typed) => {
-    set(typed);
-    setQuery("search", typed);
-  });
+  const type = onText((typed) => setQuery("search", typed));
   return html`<label class="search">
     ${icon("search")}
     <input type="search" ref=${input} value=${text} onInput=${type} onKeyDown=${leave}
