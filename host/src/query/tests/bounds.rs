@@ -275,7 +275,7 @@ fn a_long_text_becomes_a_number_in_one_pass() {
 #[test]
 fn no_keyword_can_be_repeated_until_the_stack_is_used_up() {
     for keyword in sqlparser::keywords::ALL_KEYWORDS {
-        let times = (SQL_BYTES_MAX / (keyword.len() + 1) - 10).min(10_000);
+        let times = (SQL_BYTES_MAX / (keyword.len() + 1) - 10).min(20_000);
         let sql = format!("SELECT {}1", format!("{keyword} ").repeat(times));
         // The answer does not matter. A stack overflow would end the process.
         let _ = run(&sql);
