@@ -10,7 +10,8 @@ use crate::ast::{
 pub struct AlterTable {
     /// The table.
     pub name: ObjectName,
-    /// The actions, at least one. They are applied in order, and either all or none.
+    /// The actions. They are applied in order, and either all or none. `DISABLE KEYS` and
+    /// `ENABLE KEYS`, which `mysqldump` writes around the rows of a table, have none.
     pub actions: Vec<AlterAction>,
 }
 

@@ -8,7 +8,10 @@ use crate::quote::{quote_double, quote_ident};
 
 impl Display for AlterTable {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "ALTER TABLE {} {}", self.name, joined(&self.actions))
+        match self.actions.is_empty() {
+            true => write!(f, "ALTER TABLE {} ENABLE KEYS", self.name),
+            false => write!(f, "ALTER TABLE {} {}", self.name, joined(&self.actions)),
+        }
     }
 }
 

@@ -13,6 +13,9 @@ impl Parser<'_> {
         if self.accept("EXECUTE") {
             return self.execute(name);
         }
+        if self.accept_words(&["DISABLE", "KEYS"]) || self.accept_words(&["ENABLE", "KEYS"]) {
+            return Ok(CatalogStatement::AlterTable(AlterTable { name, actions: Vec::new() }));
+        }
         // In `ADD ROLLUP a (..), b (..)` and `DROP ROLLUP a, b`, the keywords are written only
         // once.
         let mut last = None;

@@ -8,6 +8,17 @@ fn columns(client: &mut Client) -> Vec<String> {
 }
 
 #[test]
+fn the_keys_of_a_table_are_disabled_and_enabled_without_a_change() {
+    let mut client = Client::new();
+    client.run("CREATE TABLE t (k INT)");
+    let before = client.stored();
+    client.run("/*!40000 ALTER TABLE `t` DISABLE KEYS */");
+    client.run("ALTER TABLE t ENABLE KEYS");
+    assert_eq!(client.stored(), before);
+    assert_eq!(client.code("ALTER TABLE u ENABLE KEYS"), 1146);
+}
+
+#[test]
 fn columns_that_do_not_fit_are_refused() {
     let mut client = Client::new();
     client.run(

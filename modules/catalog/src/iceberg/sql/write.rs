@@ -136,6 +136,9 @@ impl Lake<'_> {
         if object.kind != Kind::Table {
             return Err(refusal::wrong_object(&self.full_name(&alter.name), "BASE TABLE"));
         }
+        if alter.actions.is_empty() {
+            return Err(refusal::unsupported("DISABLE KEYS or ENABLE KEYS on an Iceberg table"));
+        }
         let name = object.name.clone();
         if let [AlterAction::Rename(to)] = &alter.actions[..] {
             let object = Named { id: object.id, namespace: namespace.id, name };

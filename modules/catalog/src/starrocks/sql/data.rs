@@ -21,7 +21,7 @@ pub(super) fn row(named: &Named<'_>) -> Option<Row> {
     (named.entry?.kind == Kind::Table).then(|| vec![named.name.into(), EMPTY.into(), "0".into()])
 }
 
-/// Returns the rows that end the list of a database: the sums, its quotas, and what is left of them.
+/// Returns the rows that end the list of a database: the sums, its quotas, and what is left.
 pub(super) fn totals(database: Option<Database>) -> [Row; 3] {
     let quotas = database.map(|database| database.quotas()).unwrap_or_default();
     let [bytes, replicas] = quotas.map(|quota| quota.unwrap_or(i64::MAX));

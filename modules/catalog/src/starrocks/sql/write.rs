@@ -3,7 +3,7 @@
 //! Names are resolved here; a name without a database refers to the session's database. All other
 //! rules are in [`apply`](mod@crate::starrocks::apply).
 
-use quorate_guest::{Evaluation, Failure};
+use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
     AlterAction, AlterDatabase, CatalogStatement, CreateDatabase, CreateTableLike, DatabaseAction,
     DatabaseName, DropTable, DropView, ObjectName,
@@ -45,7 +45,11 @@ impl Internal<'_> {
             }
             CatalogStatement::CreateTableLike(like) => self.create_table_like(*like)?,
             CatalogStatement::AlterTable(alter) => {
-                alter_table(self.existing(&alter.name)?, alter.actions)
+                let target = self.existing(&alter.name)?;
+                if alter.actions.is_empty() {
+                    return Ok(Evaluation::Reply(Reply::done()));
+                }
+                alter_table(target, alter.actions)
             }
             CatalogStatement::TruncateTable(truncate) => Command::TruncateTable {
                 target: self.existing(&truncate.name)?,
