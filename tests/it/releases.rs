@@ -399,10 +399,10 @@ fn the_data_directory_of_release_0_2_3_replays_to_its_digests_and_gives_its_answ
         let rows = release.sql("root", statement);
         assert!(rows.iter().any(|row| row.contains(part)), "{statement}: {rows:?}");
     }
-    assert_eq!(client.ok("DESC kept.doubled").column("Type"), ["date", "bigint"]);
+    assert_eq!(client.ok("DESC kept.doubled").column("Type"), ["date", "bigint(20)"]);
     let partitions = client.ok("SHOW PARTITIONS FROM kept.sales");
     assert_eq!(partitions.column("PartitionName"), ["p20200102", "p20200103"]);
-    // The recycle bin ends its entries after a day, so only the check of all rows reads them.
+    // The entries of the recycle bin end after a day. The replay has compared their bytes.
     client.ok("CREATE TABLE kept.gone (id INT)");
     assert_eq!(client.ok("SET module = 'kv'; GET beside").column("value"), ["kept"]);
     release.frontend.kill();
