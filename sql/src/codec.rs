@@ -17,8 +17,8 @@ use quorate_wire::codec;
 
 use crate::{
     Account, AggregateType, AlterAction, ColumnDef, ColumnPosition, CreateTable, CreateView,
-    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, GrantObject,
-    GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, MaterializedAction,
+    DataType, DatabaseName, DefaultValue, Distribution, DistributionMethod, Every, FieldPath,
+    GrantObject, GrantTarget, Grantee, IcebergType, IndexDef, KeyKind, Literal, MaterializedAction,
     MaterializedLayout, NestedType, ObjectName, ObjectPrivilege, Partition, PartitionBy,
     PartitionItem, PartitionMethod, PartitionTerm, PartitionValue, PartitionValues, Property,
     Refresh, Rollup, StructField, TableKey, TimeUnit, ViewColumn,

@@ -8,21 +8,19 @@
 //!    again and writes [`model`] records under the [`keys`]. [`define`] contains StarRocks' rules
 //!    for tables.
 //!    [`query`] analyses the query of a view before, and [`views`] reads what is stored of it.
-//! 3. [`removal`] removes the rows of dropped objects in steps.
+//! 3. [`bin`] keeps dropped objects for a day. Then, or at once after `FORCE`, [`removal`] removes
+//!    their rows in steps.
 //!
 //! # Invariants
 //!
 //! Key columns come first. Names of columns, indexes, rollups and partitions are unique in their
 //! table. Partitions of a table do not overlap.
-//!
-//! # Limits
-//!
-//! A dropped object cannot be recovered, with or without `FORCE`.
 
 mod apply;
 mod bin;
 mod check;
 mod clock;
+pub mod colocation;
 mod command;
 mod define;
 mod keys;
@@ -38,11 +36,13 @@ mod views;
 
 pub use apply::run as apply;
 pub use apply::run_schedule;
+pub use bin::run_job as empty_bin;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
 pub use keys::names_of;
 pub use removal::run_job;
 pub use sql::Internal;
 pub use sql::materialized::columns as materialized_columns;
+pub use sql::recycled::scan as recycled;
 pub use sql::select::{relation, scan};
 pub use sql::view::Definer;

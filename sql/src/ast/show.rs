@@ -23,6 +23,11 @@ pub enum Show {
         /// The condition on the rows.
         filter: Option<ShowFilter>,
     },
+    /// `SHOW DATA [IN database]`: the sizes of the tables in a database. `None` means the current
+    /// one. StarRocks lacks the clause `IN`.
+    Data(Option<DatabaseName>),
+    /// `SHOW DATA FROM table`: the sizes of a table and its rollups.
+    DataOf(ObjectName),
     /// `SHOW MATERIALIZED VIEWS`.
     Materialized {
         /// The database; `None` means the current one or, without one, all.

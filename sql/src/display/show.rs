@@ -23,6 +23,8 @@ impl Display for Show {
                 let database = clause(" FROM ", database.as_ref());
                 write!(f, "SHOW TABLE STATUS{database}{}", clause(" ", filter.as_ref()))
             }
+            Show::Data(database) => write!(f, "SHOW DATA{}", clause(" IN ", database.as_ref())),
+            Show::DataOf(table) => write!(f, "SHOW DATA FROM {table}"),
             Show::Materialized { database, tail } => {
                 write!(f, "SHOW MATERIALIZED VIEWS{}{tail}", clause(" FROM ", database.as_ref()))
             }

@@ -20,6 +20,10 @@ impl Parser<'_> {
             self.show_databases()?
         } else if self.accept_words(&["TABLE", "STATUS"]) {
             Show::TableStatus { database: self.in_database()?, filter: self.show_filter()? }
+        } else if self.accept_words(&["DATA", "FROM"]) {
+            Show::DataOf(self.object_name("a table name")?)
+        } else if self.accept("DATA") {
+            Show::Data(self.in_database()?)
         } else if self.accept_words(&["MATERIALIZED", "VIEWS"]) {
             self.show_materialized()?
         } else if self.accept("CREATE") {

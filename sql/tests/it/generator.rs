@@ -2,6 +2,7 @@
 
 mod account;
 mod materialized;
+mod partition_change;
 mod show;
 mod table;
 

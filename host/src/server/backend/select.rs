@@ -21,7 +21,7 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Answer, Failure> {
-        let snapshot = self.snapshot(&context, &sql).await?;
+        let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
         let mut limits = self.limits(&context);
         // The variable can only lower the limit of the configuration.
         if let Some(Value::Int(own @ 1..)) = scope.system_variables.get("query_mem_limit") {

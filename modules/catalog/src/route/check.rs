@@ -50,8 +50,11 @@ pub fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, 
             Some(tag @ (tag::NEXT_ID | tag::CHANGES | tag::GRANTS | tag::GRANTS_OF)) => {
                 audit.row(tag, &key, &value)
             }
-            Some(tag @ tag::DATABASES..=tag::REMOVALS) => internal.row(tag, &key, &value),
-            Some(tag @ tag::SYNCHRONOUS) => internal.row(tag, &key, &value),
+            Some(tag @ (tag::DATABASES..=tag::REMOVALS | tag::SCHEDULES | tag::SYNCHRONOUS)) => {
+                internal.row(tag, &key, &value)
+            }
+            Some(tag @ tag::BIN..=tag::BIN_JOB) => internal.bin_row(tag, &key, &value),
+            Some(tag @ (tag::MEMBERS | tag::GROUPS)) => internal.colocation_row(tag, &key, &value),
             Some(tag) => lake.row(tag, &key, &value),
         };
         audit.report(key, verdict);

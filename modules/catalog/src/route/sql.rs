@@ -9,8 +9,8 @@ use quorate_sql::{
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants, views};
-use crate::iceberg::sql::{catalogs, recycled};
+use super::{apply, grants, recycled, views};
+use crate::iceberg::sql::catalogs;
 use crate::iceberg::{maintenance, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
@@ -151,9 +151,7 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::RecycleBin(filter) => {
             return recycled::listing(filter.clone()).map(Evaluation::Listing);
         }
-        Show::Nothing(list) => {
-            return Answer::new(list.columns.split(", ")).reply(None).map(Evaluation::Reply);
-        }
+        Show::Nothing(list) => return show_nothing(scope, list).map(Evaluation::Reply),
         Show::Columns(show) => {
             return show_columns(scope, &show.table, |found| found.show_columns(show));
         }
@@ -173,6 +171,7 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
         Show::Databases { catalog, .. } => catalog.as_deref(),
         Show::Tables(ShowTables { database, .. })
         | Show::TableStatus { database, .. }
+        | Show::Data(database)
         | Show::DynamicPartitions(database)
         | Show::Alter { database, .. } => {
             database.as_ref().and_then(|name| name.catalog.as_deref())

@@ -33,6 +33,18 @@ pub mod tag {
     pub const ROWS: u8 = 8;
     pub const REMOVALS: u8 = 9;
     pub const SYNCHRONOUS: u8 = 86;
+    pub const SCHEDULES: u8 = 78;
+
+    // The tables in `starrocks/bin.rs`.
+    pub const BIN: u8 = 70;
+    pub const BIN_NAMES: u8 = 71;
+    pub const BIN_TIMES: u8 = 72;
+    pub const KEPT: u8 = 73;
+    pub const BIN_JOB: u8 = 74;
+
+    // The tables of `starrocks/colocation.rs`.
+    pub const MEMBERS: u8 = 94;
+    pub const GROUPS: u8 = 95;
 
     // The tables in `iceberg/keys.rs`.
     pub const WAREHOUSES: u8 = 10;

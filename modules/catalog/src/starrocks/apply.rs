@@ -18,8 +18,9 @@ use super::define::properties::Owner;
 use super::define::{Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
 use super::model::{Database, Entry, Kind, Object, Partition, Table};
+use crate::shared::check::decoded_key;
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
-use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
 use crate::shared::model::{Ref, Stamp};
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -28,7 +29,10 @@ mod alter;
 mod bin;
 mod columns;
 mod database;
+mod fields;
 mod materialized;
+mod partitions;
+mod properties;
 mod record;
 mod schedule;
 mod table;
@@ -146,6 +150,10 @@ impl Change<'_> {
             Command::DropTable { target, if_exists } => {
                 self.drop_object(&target, Kind::Table, if_exists, Fate::Removed)
             }
+            Command::RecycleTable { target, if_exists } => {
+                self.drop_object(&target, Kind::Table, if_exists, Fate::Kept)
+            }
+            Command::RecoverTable { database, name } => self.recover_table(&database, &name),
             Command::CreateView { .. } | Command::AlterView { .. } => {
                 Err(refusal::stale("catalog"))
             }
@@ -162,7 +170,7 @@ impl Change<'_> {
                 self.alter_materialized(&target, action)
             }
             Command::DropMaterialized { target, if_exists } => {
-                self.drop_object(&target, Kind::Materialized, if_exists)
+                self.drop_object(&target, Kind::Materialized, if_exists, Fate::Removed)
             }
             Command::DropSynchronous { table, name, if_exists } => {
                 self.drop_synchronous(&table, name, if_exists)

@@ -24,6 +24,7 @@ use crate::shared::names::fold;
 
 mod balance;
 mod bin;
+mod colocation;
 mod partitions;
 mod views;
 
@@ -105,7 +106,7 @@ impl<'a> Check<'a> {
 
     fn is_being_removed(&mut self, key: &[u8]) -> bool {
         let Some((&tag, mut rest)) = key.split_first() else { return false };
-        if !(tag::OBJECTS..=tag::ROWS).contains(&tag) && tag != tag::SYNCHRONOUS {
+        if !matches!(tag, tag::OBJECTS..=tag::ROWS | tag::SCHEDULES | tag::SYNCHRONOUS) {
             return false;
         }
         let Ok(database) = u64::decode_key(&mut rest) else { return false };

@@ -1,8 +1,8 @@
 //! Colocation groups: the tables of a database with the same `colocate_with`.
 //!
 //! All members have the same buckets, replicas and types of distribution columns. A group has no
-//! row of its own, so it goes with its last member. A table in the recycle bin stays a member, as in
-//! StarRocks, so it still fits when it is recovered.
+//! row of its own, so it goes with its last member. A table in the recycle bin stays a member, as
+//! in StarRocks, so it still fits when it is recovered.
 //!
 //! A table of an earlier release may have the property without being a member. It joins when the
 //! property is set again.

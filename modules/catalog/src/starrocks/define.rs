@@ -23,13 +23,16 @@ mod columns;
 mod condition;
 mod every;
 mod expressions;
+pub mod generated;
+mod indexes;
+pub mod listed;
 mod partitions;
 pub mod properties;
 pub mod rollups;
 #[cfg(test)]
 mod tests;
 
-pub use columns::column;
+pub use columns::{check_fields, column};
 pub use condition::chosen;
 pub use every::period_name;
 pub use expressions::{automatic_step, range_type, step};

@@ -10,7 +10,10 @@
 //! | 7 | database id, table id, temporary, lower bound | [`Span`]: upper bound and name |
 //! | 8 | database id, table id, temporary, row of values | lower-case name of the partition |
 //! | 9 | database id, table id or 0 | [`Removal`]: progress of removing a dropped object's rows |
+//! | 78 | database id, table id | [`Schedule`]: the properties by which partitions come and go |
 //! | 86 | database id, table id, name | [`View`]: a synchronous materialized view |
+//! | 94 | database id, table id | [`Group`]: the colocation group of the table |
+//! | 95 | database id, name of a group, table id | id of the group |
 //!
 //! Names of databases, tables and views are case-sensitive, as in StarRocks, but conditions on
 //! information_schema are not. So the indexes sort by lower-case name first. To find an exact name
@@ -23,6 +26,7 @@
 use quorate_guest::{Codec, ReadStore, Table, store};
 use quorate_sql::limits::IDENTIFIER_CHARS_MAX;
 
+use super::colocation::Group;
 use super::model::{Database, Entry, Object, Partition, Span, View};
 use super::removal::Removal;
 use super::scalar::{Scalar, packed};
@@ -48,6 +52,11 @@ pub const PARTITIONS: Table<(u64, u64, u8, String), Partition> = Table::new(tag:
 pub const SPANS: Table<(u64, u64, u8, Tail), Span> = Table::new(tag::SPANS);
 /// The names of partitions by the rows of values in their lists.
 pub const ROWS: Table<(u64, u64, u8, Tail), String> = Table::new(tag::ROWS);
+
+/// The colocation groups of tables, by database and table.
+pub const MEMBERS: Table<(u64, u64), Group> = Table::new(tag::MEMBERS);
+/// The ids of colocation groups by database, name and member.
+pub const GROUPS: Table<(u64, String, u64), u64> = Table::new(tag::GROUPS);
 
 /// The schedules of tables by database and table. A stored key is also that of the table's job.
 pub const SCHEDULES: Table<(u64, u64), Schedule> = Table::new(tag::SCHEDULES);

@@ -11,8 +11,10 @@ use quorate_guest::{Failure, Job, Key, WriteStore, versioned};
 
 use crate::shared::grants::{self, INTERNAL, Securable};
 use crate::shared::refusal;
+use crate::starrocks::colocation;
 use crate::starrocks::keys::{
-    OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SPANS, SYNCHRONOUS,
+    GROUPS, MEMBERS, OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SCHEDULES, SPANS,
+    SYNCHRONOUS,
 };
 
 /// The number of rows that one step removes. Other commands wait while a step runs.
@@ -36,8 +38,9 @@ pub fn remove_database(store: &mut dyn WriteStore, database: u64) {
     grants::removal::begin(store, &Securable::database(INTERNAL, database).content());
 }
 
-/// Begins to remove the partitions of a table.
+/// Begins to remove the partitions of a table, which also leaves its colocation group.
 pub fn remove_partitions(store: &mut dyn WriteStore, (database, table): (u64, u64)) {
+    colocation::leave(store, (database, table));
     step(store, (database, table), &[]);
 }
 
@@ -83,7 +86,10 @@ fn prefixes((database, table): (u64, u64)) -> Vec<Vec<u8>> {
             PARTITIONS.prefix(&database),
             SPANS.prefix(&database),
             ROWS.prefix(&database),
+            SCHEDULES.prefix(&database),
             SYNCHRONOUS.prefix(&database),
+            MEMBERS.prefix(&database),
+            GROUPS.prefix(&database),
         ],
         _ => {
             let table = (database, table);
@@ -91,6 +97,7 @@ fn prefixes((database, table): (u64, u64)) -> Vec<Vec<u8>> {
                 PARTITIONS.prefix(&table),
                 SPANS.prefix(&table),
                 ROWS.prefix(&table),
+                SCHEDULES.prefix(&table),
                 SYNCHRONOUS.prefix(&table),
             ]
         }

@@ -165,6 +165,28 @@ fn a_synchronous_view_is_a_part_of_its_table() {
 }
 
 #[test]
+fn views_come_back_with_their_tables_and_databases() {
+    let mut client = client();
+    client.run("CREATE MATERIALIZED VIEW s AS SELECT day, k FROM t");
+    client.run("CREATE VIEW v AS SELECT day FROM t");
+    let before = listed(&mut client, "");
+    client.run("DROP TABLE t");
+    assert_eq!(listed(&mut client, ""), ["m MANUAL false base-table dropped: t"]);
+    assert_eq!(client.column("DESC v", 1), ["date"]);
+    assert_eq!(client.code("CREATE VIEW w AS SELECT day FROM t"), 1146);
+    client.check();
+    client.run("RECOVER TABLE t");
+    assert_eq!(listed(&mut client, ""), before);
+    client.run("DROP DATABASE d");
+    assert_eq!(client.select("materialized_views", &[]).len(), 0);
+    client.check();
+    client.run("RECOVER DATABASE d");
+    assert_eq!(listed(&mut client, "FROM d"), before);
+    client.run("DROP DATABASE d FORCE");
+    client.check();
+}
+
+#[test]
 fn a_list_of_several_pages_has_each_view_once() {
     let mut client = client();
     let filler = "x".repeat(20_000);

@@ -8,7 +8,7 @@
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
-use super::{Change, Event, Fate, checked, columns};
+use super::{Change, Event, Fate, columns, fields};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::names::fold;
 use crate::shared::refusal;
@@ -28,9 +28,12 @@ impl Change<'_> {
         let faults = define::faults(&table);
         for action in actions {
             self.mind_schedule(database.id, &table, action)?;
+            self.check_action((database.id, table.id), action)?;
             self.alter(&database, &mut table, action)?;
         }
         self.check_synchronous(database.id, &table)?;
+        define::check_faults(&table, &faults)?;
+        colocation::check_table(self.store, database.id, &table)?;
         table.changed = self.origin.stamp;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;
@@ -65,10 +68,7 @@ impl Change<'_> {
             AlterAction::Rename(to) => self.rename_table(database, table, to)?,
             AlterAction::SwapWith(other) => self.swap_tables(database, table, other)?,
             AlterAction::SetProperties(properties) => {
-                model::set_properties(
-                    &mut table.properties,
-                    &self.checked(Owner::Table, properties)?,
-                );
+                self.set_table_properties(database.id, table, properties)?;
                 self.set_schedule(database.id, table, properties)?;
             }
             AlterAction::SetComment(comment) => table.comment.clone_from(comment),

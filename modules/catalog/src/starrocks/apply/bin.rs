@@ -13,6 +13,7 @@ use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
 use crate::starrocks::bin::{self, Kept, Parent, TOP};
+use crate::starrocks::colocation;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::Extents;
 use crate::starrocks::keys;

@@ -3,7 +3,7 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{ObjectPrivilege, Property};
 
-use super::{Change, Event, Fate, checked};
+use super::{Change, Event, Fate, Owner};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::{CATALOG, fold, is_system};

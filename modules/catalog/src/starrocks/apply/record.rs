@@ -54,6 +54,7 @@ pub(super) fn details(command: &Command) -> String {
             json!({ "added-materialized-view": view.name.name })
         }
         Command::DropSynchronous { name, .. } => json!({ "dropped-materialized-view": name }),
+        Command::RecoverPartition { name, .. } => json!({ "recovered-partition": name }),
         Command::TruncateTable { partitions, .. } => {
             json!({ "truncated-partitions": cut(partitions.iter().cloned()) })
         }

@@ -3,15 +3,16 @@
 use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateTable, ObjectPrivilege};
 
-use super::{Change, Event, full_name, securable};
+use super::{Change, Event, Fate, full_name, securable};
 use crate::shared::model::Ref;
 use crate::shared::names::fold;
 use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
 use crate::starrocks::bin::Kept;
+use crate::starrocks::colocation;
 use crate::starrocks::command::Target;
 use crate::starrocks::define::{self, Extents, Places};
-use crate::starrocks::keys::{self, OBJECTS, PARTITIONS};
+use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
 use crate::starrocks::model::{self, Database, Kind, Object, Partition, Table};
 use crate::starrocks::removal;
 use crate::starrocks::schedule;
@@ -61,6 +62,7 @@ impl Change<'_> {
         }
         let mut partitions = keys::partitions(self.store, (source_database.id, table.id), false);
         schedule::mark_idle(self.store, source_database.id, &mut table);
+        let is_member = MEMBERS.contains(self.store, &(source_database.id, table.id));
         table.id = self.origin.id();
         define::rollups::name_table(&mut table, &name)?;
         if is_member {

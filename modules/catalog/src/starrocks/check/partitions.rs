@@ -138,7 +138,7 @@ impl Check<'_> {
     }
 
     /// Returns the table with this id, also from the recycle bin, or `None` if there is none.
-    fn owner(&mut self, database: u64, id: u64) -> Result<Option<Rc<Table>>, String> {
+    pub(super) fn owner(&mut self, database: u64, id: u64) -> Result<Option<Rc<Table>>, String> {
         if let Some((known, table)) = &self.table
             && *known == (database, id)
         {

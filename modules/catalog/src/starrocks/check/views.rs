@@ -2,8 +2,7 @@
 
 use super::Check;
 use crate::shared::check::{Verdict, ensure};
-use crate::starrocks::keys::OBJECTS;
-use crate::starrocks::model::{Object, View};
+use crate::starrocks::model::View;
 
 impl Check<'_> {
     /// Checks a synchronous materialized view.
@@ -12,8 +11,8 @@ impl Check<'_> {
         self.audit.id(view.id)?;
         ensure(view.name == name, || format!("view '{}' is stored as '{name}'", view.name))?;
         sound(view, true)?;
-        let table: Option<Object> = self.audit.read(&OBJECTS.stored_key(&(database, table)))?;
-        ensure(matches!(table, Some(Object::Table(_))), || format!("view '{name}' has no table"))
+        let table = self.owner(database, table)?;
+        ensure(table.is_some(), || format!("view '{name}' has no table"))
     }
 }
 

@@ -172,14 +172,19 @@ const FAMILIES: [&str; 4] = ["binlog", "bloom_filter", "dynamic_partition", "fla
 pub fn check(owner: Owner, given: &[Property]) -> Result<Vec<Warning>, Failure> {
     let mut warnings = Vec::new();
     for Property { key, value } in given {
-        if crate::starrocks::schedule::knows(key) {
-            continue;
-        }
-        if key != "replication_num" {
-            let message = format!("Unknown property '{key}' of a {owner:?}");
-            warnings.push(Warning { code: errors::SYNTAX.number, message });
-        } else if !value.parse::<u16>().is_ok_and(|number| number > 0) {
-            return Err(refusal::invalid("Replication num should be larger than 0 and a number"));
+        match values_of(owner, key) {
+            Some(values) if values.admit(value) => {}
+            Some(values) => {
+                let (key, value) = (shown(key), shown(value));
+                let message = format!("Invalid {key}: '{value}'. Write {values}");
+                return Err(refusal::invalid(message));
+            }
+            None if warnings.len() < WARNINGS_MAX => {
+                let key = shown(key);
+                let message = format!("Unknown property '{key}': it is kept, but has no effect");
+                warnings.push(Warning { code: errors::SYNTAX.number, message });
+            }
+            None => {}
         }
     }
     Ok(warnings)

@@ -8,7 +8,7 @@ use quorate_sql::{
 };
 
 use super::walk::{Named, Rows, Walk};
-use super::{Found, Internal, database, find, materialized, partitions};
+use super::{Found, Internal, data, database, find, materialized, partitions, schedules};
 use crate::shared::grants::Access;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
@@ -51,6 +51,7 @@ impl Internal<'_> {
     fn complete(&self, mut show: Show) -> Result<Show, Failure> {
         match &mut show {
             Show::Tables(ShowTables { database, .. })
+            | Show::Data(database)
             | Show::DynamicPartitions(database)
             | Show::TableStatus { database, .. } => {
                 let name = self.database_name(database.as_ref())?;
@@ -123,12 +124,26 @@ impl List {
                 table: beginning(filter.as_ref()),
                 filter: filter.clone(),
             }),
+            Show::Data(Some(database)) => Ok(Self {
+                columns: Columns::new(data::COLUMNS),
+                rows: Rows::Names(data::row),
+                schema: existing(store, &database.name)?,
+                table: Name::Any,
+                filter: None,
+            }),
             Show::Materialized { database, tail } => Ok(Self {
                 columns: materialized::columns(),
                 rows: Rows::Materialized,
                 schema: database.as_ref().map_or(Ok(Name::Any), |of| existing(store, &of.name))?,
                 table: Name::Any,
                 filter: tail.filter.clone().map(ShowFilter::Where),
+            }),
+            Show::DynamicPartitions(Some(database)) => Ok(Self {
+                columns: schedules::columns(),
+                rows: Rows::Objects(schedules::rows),
+                schema: existing(store, &database.name)?,
+                table: Name::Any,
+                filter: None,
             }),
             Show::Partitions { temporary, table: name, tail } => {
                 let schema = name.database.as_deref().unwrap_or_default();

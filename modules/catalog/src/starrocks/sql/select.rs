@@ -87,6 +87,7 @@ fn rows(relation: &str) -> Rows {
         "columns" => Rows::Columns,
         "key_column_usage" => Rows::Objects(columns::key_column_usage),
         "materialized_views" => Rows::Materialized,
+        "partitions" => Rows::Partitions(partitions::partitions, &[false]),
         "partitions_meta" => Rows::Partitions(partitions::partitions_meta, &[false, true]),
         "schemata" => Rows::Databases(tables::schemata),
         "statistics" => Rows::Objects(columns::statistics),

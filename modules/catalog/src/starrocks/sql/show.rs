@@ -34,7 +34,7 @@ impl Internal<'_> {
             Found::Relation(relation) => show::relation(of, relation),
             Found::Object(_, Object::View(view)) => {
                 // `mysqldump` restores a materialized view after its tables only in this form.
-                show::view(&view.name, view_statement(&view, &mut gaps), gaps)
+                show::view(of, &view.name, view_statement(&view, &mut gaps), gaps)
             }
             Found::Object(database, Object::Table(mut table))
                 if matches!(of, CreateOf::Table(_)) =>

@@ -115,7 +115,7 @@ impl Walk<'_> {
                 continue;
             }
             match (self.rows, id) {
-                (Rows::Databases(row), _) => page.add(row(&schema), here)?,
+                (Rows::Databases(row), _) => page.add(row(self.access.store, &schema), here)?,
                 (Rows::Materialized, Some(id)) => self.materialized(id, page)?,
                 (_, Some(id)) => self.objects(&schema, id, page)?,
                 (_, None) => self.relations(page)?,

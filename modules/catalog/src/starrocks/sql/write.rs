@@ -6,7 +6,7 @@
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
     AlterAction, AlterDatabase, CatalogStatement, CreateDatabase, CreateTableLike, DatabaseAction,
-    DatabaseName, DropTable, DropView, ObjectName,
+    DatabaseName, DropTable, DropView, ObjectName, Property,
 };
 
 use super::{Internal, check_length, database};

@@ -20,231 +20,216 @@ const fn of_host(name: &'static str, layout: &'static str) -> Relation {
 
 /// All relations, sorted by name.
 pub const RELATIONS: &[Relation] = &[
-    Relation {
-        name: "columns",
-        columns: &[
-            ("TABLE_CATALOG", TEXT),
-            ("TABLE_SCHEMA", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("COLUMN_NAME", TEXT),
-            ("ORDINAL_POSITION", INT),
-            ("COLUMN_DEFAULT", TEXT),
-            ("IS_NULLABLE", TEXT),
-            ("DATA_TYPE", TEXT),
-            ("CHARACTER_MAXIMUM_LENGTH", INT),
-            ("CHARACTER_OCTET_LENGTH", INT),
-            ("NUMERIC_PRECISION", INT),
-            ("NUMERIC_SCALE", INT),
-            ("DATETIME_PRECISION", INT),
-            ("CHARACTER_SET_NAME", TEXT),
-            ("COLLATION_NAME", TEXT),
-            ("COLUMN_TYPE", TEXT),
-            ("COLUMN_KEY", TEXT),
-            ("EXTRA", TEXT),
-            ("PRIVILEGES", TEXT),
-            ("COLUMN_COMMENT", TEXT),
-            ("COLUMN_SIZE", INT),
-            ("DECIMAL_DIGITS", INT),
-            ("GENERATION_EXPRESSION", TEXT),
-            ("SRS_ID", INT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "events",
-        columns: &[
-            ("EVENT_CATALOG", TEXT),
-            ("EVENT_SCHEMA", TEXT),
-            ("EVENT_NAME", TEXT),
-            ("DEFINER", TEXT),
-            ("TIME_ZONE", TEXT),
-            ("EVENT_BODY", TEXT),
-            ("EVENT_DEFINITION", TEXT),
-            ("EVENT_TYPE", TEXT),
-            ("EXECUTE_AT", TIME),
-            ("INTERVAL_VALUE", TEXT),
-            ("INTERVAL_FIELD", TEXT),
-            ("SQL_MODE", TEXT),
-            ("STARTS", TIME),
-            ("ENDS", TIME),
-            ("STATUS", TEXT),
-            ("ON_COMPLETION", TEXT),
-            ("CREATED", TIME),
-            ("LAST_ALTERED", TIME),
-            ("LAST_EXECUTED", TIME),
-            ("EVENT_COMMENT", TEXT),
-            ("ORIGINATOR", INT),
-            ("CHARACTER_SET_CLIENT", TEXT),
-            ("COLLATION_CONNECTION", TEXT),
-            ("DATABASE_COLLATION", TEXT),
-        ],
-        has_rows: false,
-    },
-    Relation {
-        name: "key_column_usage",
-        columns: &[
-            ("CONSTRAINT_CATALOG", TEXT),
-            ("CONSTRAINT_SCHEMA", TEXT),
-            ("CONSTRAINT_NAME", TEXT),
-            ("TABLE_CATALOG", TEXT),
-            ("TABLE_SCHEMA", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("COLUMN_NAME", TEXT),
-            ("ORDINAL_POSITION", INT),
-            ("POSITION_IN_UNIQUE_CONSTRAINT", INT),
-            ("REFERENCED_TABLE_SCHEMA", TEXT),
-            ("REFERENCED_TABLE_NAME", TEXT),
-            ("REFERENCED_COLUMN_NAME", TEXT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "materialized_views",
-        columns: &[
-            ("MATERIALIZED_VIEW_ID", INT),
-            ("TABLE_SCHEMA", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("REFRESH_TYPE", TEXT),
-            ("IS_ACTIVE", TEXT),
-            ("INACTIVE_REASON", TEXT),
-            ("PARTITION_TYPE", TEXT),
-            ("TASK_ID", INT),
-            ("TASK_NAME", TEXT),
-            ("LAST_REFRESH_START_TIME", TIME),
-            ("LAST_REFRESH_FINISHED_TIME", TIME),
-            ("LAST_REFRESH_DURATION", TEXT),
-            ("LAST_REFRESH_STATE", TEXT),
-            ("LAST_REFRESH_FORCE_REFRESH", TEXT),
-            ("LAST_REFRESH_START_PARTITION", TEXT),
-            ("LAST_REFRESH_END_PARTITION", TEXT),
-            ("LAST_REFRESH_BASE_REFRESH_PARTITIONS", TEXT),
-            ("LAST_REFRESH_MV_REFRESH_PARTITIONS", TEXT),
-            ("LAST_REFRESH_ERROR_CODE", TEXT),
-            ("LAST_REFRESH_ERROR_MESSAGE", TEXT),
-            ("TABLE_ROWS", INT),
-            ("MATERIALIZED_VIEW_DEFINITION", TEXT),
-            ("EXTRA_MESSAGE", TEXT),
-            ("QUERY_REWRITE_STATUS", TEXT),
-            ("CREATOR", TEXT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "partitions_meta",
-        columns: &[
-            ("DB_NAME", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("PARTITION_NAME", TEXT),
-            ("PARTITION_ID", INT),
-            ("COMPACT_VERSION", INT),
-            ("VISIBLE_VERSION", INT),
-            ("VISIBLE_VERSION_TIME", TIME),
-            ("NEXT_VERSION", INT),
-            ("PARTITION_KEY", TEXT),
-            ("PARTITION_VALUE", TEXT),
-            ("DISTRIBUTION_KEY", TEXT),
-            ("BUCKETS", INT),
-            ("REPLICATION_NUM", INT),
-            ("STORAGE_MEDIUM", TEXT),
-            ("COOLDOWN_TIME", ColumnType::DateTime),
-            ("LAST_CONSISTENCY_CHECK_TIME", TIME),
-            ("IS_IN_MEMORY", INT),
-            ("IS_TEMP", INT),
-            ("DATA_SIZE", TEXT),
-            ("ROW_COUNT", INT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "referential_constraints",
-        columns: &[
-            ("CONSTRAINT_CATALOG", TEXT),
-            ("CONSTRAINT_SCHEMA", TEXT),
-            ("CONSTRAINT_NAME", TEXT),
-            ("UNIQUE_CONSTRAINT_CATALOG", TEXT),
-            ("UNIQUE_CONSTRAINT_SCHEMA", TEXT),
-            ("UNIQUE_CONSTRAINT_NAME", TEXT),
-            ("MATCH_OPTION", TEXT),
-            ("UPDATE_RULE", TEXT),
-            ("DELETE_RULE", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("REFERENCED_TABLE_NAME", TEXT),
-        ],
-        has_rows: false,
-    },
-    Relation {
-        name: "routines",
-        columns: &[
-            ("SPECIFIC_NAME", TEXT),
-            ("ROUTINE_CATALOG", TEXT),
-            ("ROUTINE_SCHEMA", TEXT),
-            ("ROUTINE_NAME", TEXT),
-            ("ROUTINE_TYPE", TEXT),
-            ("DTD_IDENTIFIER", TEXT),
-            ("ROUTINE_BODY", TEXT),
-            ("ROUTINE_DEFINITION", TEXT),
-            ("EXTERNAL_NAME", TEXT),
-            ("EXTERNAL_LANGUAGE", TEXT),
-            ("PARAMETER_STYLE", TEXT),
-            ("IS_DETERMINISTIC", TEXT),
-            ("SQL_DATA_ACCESS", TEXT),
-            ("SQL_PATH", TEXT),
-            ("SECURITY_TYPE", TEXT),
-            ("CREATED", TIME),
-            ("LAST_ALTERED", TIME),
-            ("SQL_MODE", TEXT),
-            ("ROUTINE_COMMENT", TEXT),
-            ("DEFINER", TEXT),
-            ("CHARACTER_SET_CLIENT", TEXT),
-            ("COLLATION_CONNECTION", TEXT),
-            ("DATABASE_COLLATION", TEXT),
-        ],
-        has_rows: false,
-    },
-    Relation {
-        name: "schemata",
-        columns: &[
-            ("CATALOG_NAME", TEXT),
-            ("SCHEMA_NAME", TEXT),
-            ("DEFAULT_CHARACTER_SET_NAME", TEXT),
-            ("DEFAULT_COLLATION_NAME", TEXT),
-            ("SQL_PATH", TEXT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "statistics",
-        columns: &[
-            ("TABLE_CATALOG", TEXT),
-            ("TABLE_SCHEMA", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("NON_UNIQUE", INT),
-            ("INDEX_SCHEMA", TEXT),
-            ("INDEX_NAME", TEXT),
-            ("SEQ_IN_INDEX", INT),
-            ("COLUMN_NAME", TEXT),
-            ("COLLATION", TEXT),
-            ("CARDINALITY", INT),
-            ("SUB_PART", INT),
-            ("PACKED", TEXT),
-            ("NULLABLE", TEXT),
-            ("INDEX_TYPE", TEXT),
-            ("COMMENT", TEXT),
-        ],
-        has_rows: true,
-    },
-    Relation {
-        name: "table_constraints",
-        columns: &[
-            ("CONSTRAINT_CATALOG", TEXT),
-            ("CONSTRAINT_SCHEMA", TEXT),
-            ("CONSTRAINT_NAME", TEXT),
-            ("TABLE_SCHEMA", TEXT),
-            ("TABLE_NAME", TEXT),
-            ("CONSTRAINT_TYPE", TEXT),
-        ],
-        has_rows: true,
-    },
+    empty(
+        "analyze_status",
+        "Id Catalog Database Table Columns Type Schedule Status StartTime EndTime Properties \
+         Reason",
+    ),
+    of_host(
+        "applicable_roles",
+        "USER HOST GRANTEE GRANTEE_HOST ROLE_NAME ROLE_HOST IS_GRANTABLE IS_DEFAULT IS_MANDATORY",
+    ),
+    empty("be_bvars", "BE_ID:int NAME VALUE"),
+    empty(
+        "be_cloud_native_compactions",
+        "BE_ID:int TXN_ID:int TABLET_ID:int VERSION:int SKIPPED:int RUNS:int START_TIME:time \
+         FINISH_TIME:time PROGRESS:int STATUS PROFILE",
+    ),
+    empty(
+        "be_compactions",
+        "BE_ID:int CANDIDATES_NUM:int BASE_COMPACTION_CONCURRENCY:int \
+         CUMULATIVE_COMPACTION_CONCURRENCY:int LATEST_COMPACTION_SCORE:double \
+         CANDIDATE_MAX_SCORE:double MANUAL_COMPACTION_CONCURRENCY:int \
+         MANUAL_COMPACTION_CANDIDATES_NUM:int",
+    ),
+    empty("be_configs", "BE_ID:int NAME VALUE TYPE DEFAULT MUTABLE:int"),
+    empty(
+        "be_datacache_metrics",
+        "BE_ID:int STATUS DISK_QUOTA_BYTES:int DISK_USED_BYTES:int MEM_QUOTA_BYTES:int \
+         MEM_USED_BYTES:int META_USED_BYTES:int DIR_SPACES",
+    ),
+    empty("be_logs", "BE_ID:int LEVEL TIMESTAMP:int TID:int LOG"),
+    empty("be_metrics", "BE_ID:int NAME LABELS VALUE:int"),
+    empty(
+        "be_tablets",
+        "BE_ID:int TABLE_ID:int PARTITION_ID:int TABLET_ID:int NUM_VERSION:int MAX_VERSION:int \
+         MIN_VERSION:int NUM_ROWSET:int NUM_ROW:int DATA_SIZE:int INDEX_MEM:int CREATE_TIME:int \
+         STATE TYPE DATA_DIR SHARD_ID:int SCHEMA_HASH:int INDEX_DISK:int MEDIUM_TYPE \
+         NUM_SEGMENT:int",
+    ),
+    empty(
+        "be_threads",
+        "BE_ID:int GROUP NAME PTHREAD_ID:int TID:int IDLE:int FINISHED_TASKS:int BOUND_CPUS:int",
+    ),
+    empty(
+        "be_txns",
+        "BE_ID:int LOAD_ID TXN_ID:int PARTITION_ID:int TABLET_ID:int CREATE_TIME:int \
+         COMMIT_TIME:int PUBLISH_TIME:int ROWSET_ID NUM_SEGMENT:int NUM_DELFILE:int NUM_ROW:int \
+         DATA_SIZE:int VERSION:int",
+    ),
+    of_host("character_sets", "CHARACTER_SET_NAME DEFAULT_COLLATE_NAME DESCRIPTION MAXLEN:int"),
+    empty(
+        "cluster_snapshot_jobs",
+        "SNAPSHOT_NAME JOB_ID:int CREATED_TIME:time FINISHED_TIME:time STATE DETAIL_INFO \
+         ERROR_MESSAGE",
+    ),
+    empty(
+        "cluster_snapshots",
+        "SNAPSHOT_NAME SNAPSHOT_TYPE CREATED_TIME:time FE_JOURNAL_ID:int STARMGR_JOURNAL_ID:int \
+         PROPERTIES STORAGE_VOLUME STORAGE_PATH",
+    ),
+    of_host(
+        "collations",
+        "COLLATION_NAME CHARACTER_SET_NAME ID:int IS_DEFAULT IS_COMPILED SORTLEN:int \
+         PAD_ATTRIBUTE",
+    ),
+    empty(
+        "column_privileges",
+        "GRANTEE TABLE_CATALOG TABLE_SCHEMA TABLE_NAME COLUMN_NAME PRIVILEGE_TYPE IS_GRANTABLE",
+    ),
+    empty(
+        "column_stats_usage",
+        "TABLE_CATALOG TABLE_DATABASE TABLE_NAME COLUMN_NAME USAGE LAST_USED:time CREATED:time",
+    ),
+    filled(
+        "columns",
+        "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME COLUMN_NAME ORDINAL_POSITION:int COLUMN_DEFAULT \
+         IS_NULLABLE DATA_TYPE CHARACTER_MAXIMUM_LENGTH:int CHARACTER_OCTET_LENGTH:int \
+         NUMERIC_PRECISION:int NUMERIC_SCALE:int DATETIME_PRECISION:int CHARACTER_SET_NAME \
+         COLLATION_NAME COLUMN_TYPE COLUMN_KEY EXTRA PRIVILEGES COLUMN_COMMENT COLUMN_SIZE:int \
+         DECIMAL_DIGITS:int GENERATION_EXPRESSION SRS_ID:int",
+    ),
+    of_host("engines", "ENGINE SUPPORT COMMENT TRANSACTIONS XA SAVEPOINTS"),
+    empty(
+        "events",
+        "EVENT_CATALOG EVENT_SCHEMA EVENT_NAME DEFINER TIME_ZONE EVENT_BODY EVENT_DEFINITION \
+         EVENT_TYPE EXECUTE_AT:time INTERVAL_VALUE INTERVAL_FIELD SQL_MODE STARTS:time ENDS:time \
+         STATUS ON_COMPLETION CREATED:time LAST_ALTERED:time LAST_EXECUTED:time EVENT_COMMENT \
+         ORIGINATOR:int CHARACTER_SET_CLIENT COLLATION_CONNECTION DATABASE_COLLATION",
+    ),
+    empty(
+        "fe_tablet_schedules",
+        "TABLE_ID:int PARTITION_ID:int TABLET_ID:int TYPE PRIORITY STATE TABLET_STATUS \
+         CREATE_TIME:double SCHEDULE_TIME:double FINISH_TIME:double CLONE_SRC:int CLONE_DEST:int \
+         CLONE_BYTES:int CLONE_DURATION:double MSG",
+    ),
+    empty(
+        "files",
+        "FILE_ID:int FILE_NAME FILE_TYPE TABLESPACE_NAME TABLE_CATALOG TABLE_SCHEMA TABLE_NAME \
+         LOGFILE_GROUP_NAME LOGFILE_GROUP_NUMBER:int ENGINE FREE_EXTENTS:int TOTAL_EXTENTS:int \
+         EXTENT_SIZE:int INITIAL_SIZE:int MAXIMUM_SIZE:int AUTOEXTEND_SIZE:int DATA_FREE:int \
+         STATUS EXTRA",
+    ),
+    of_host("global_variables", "VARIABLE_NAME VARIABLE_VALUE"),
+    filled(
+        "key_column_usage",
+        "CONSTRAINT_CATALOG CONSTRAINT_SCHEMA CONSTRAINT_NAME TABLE_CATALOG TABLE_SCHEMA \
+         TABLE_NAME COLUMN_NAME ORDINAL_POSITION:int POSITION_IN_UNIQUE_CONSTRAINT:int \
+         REFERENCED_TABLE_SCHEMA REFERENCED_TABLE_NAME REFERENCED_COLUMN_NAME",
+    ),
+    of_host("keywords", "WORD RESERVED:int"),
+    empty("load_tracking_logs", "ID:int JOB_ID:int LABEL DATABASE_NAME TRACKING_LOG TYPE"),
+    empty(
+        "loads",
+        "ID:int LABEL PROFILE_ID DB_NAME TABLE_NAME USER WAREHOUSE STATE PROGRESS TYPE PRIORITY \
+         SCAN_ROWS:int SCAN_BYTES:int FILTERED_ROWS:int UNSELECTED_ROWS:int SINK_ROWS:int \
+         RUNTIME_DETAILS CREATE_TIME:time LOAD_START_TIME:time LOAD_COMMIT_TIME:time \
+         LOAD_FINISH_TIME:time PROPERTIES ERROR_MSG TRACKING_SQL REJECTED_RECORD_PATH JOB_ID:int",
+    ),
+    filled(
+        "materialized_views",
+        "MATERIALIZED_VIEW_ID:int TABLE_SCHEMA TABLE_NAME REFRESH_TYPE IS_ACTIVE INACTIVE_REASON \
+         PARTITION_TYPE TASK_ID:int TASK_NAME LAST_REFRESH_START_TIME:time \
+         LAST_REFRESH_FINISHED_TIME:time LAST_REFRESH_DURATION LAST_REFRESH_STATE \
+         LAST_REFRESH_FORCE_REFRESH LAST_REFRESH_START_PARTITION LAST_REFRESH_END_PARTITION \
+         LAST_REFRESH_BASE_REFRESH_PARTITIONS LAST_REFRESH_MV_REFRESH_PARTITIONS \
+         LAST_REFRESH_ERROR_CODE LAST_REFRESH_ERROR_MESSAGE TABLE_ROWS:int \
+         MATERIALIZED_VIEW_DEFINITION EXTRA_MESSAGE QUERY_REWRITE_STATUS CREATOR",
+    ),
+    filled(
+        "partitions",
+        "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME PARTITION_NAME SUBPARTITION_NAME \
+         PARTITION_ORDINAL_POSITION:int PARTITION_METHOD SUBPARTITION_METHOD PARTITION_EXPRESSION \
+         SUBPARTITION_EXPRESSION PARTITION_DESCRIPTION TABLE_ROWS:int AVG_ROW_LENGTH:int \
+         DATA_LENGTH:int MAX_DATA_LENGTH:int INDEX_LENGTH:int DATA_FREE:int CREATE_TIME:time \
+         UPDATE_TIME:time CHECK_TIME:time CHECKSUM:int PARTITION_COMMENT NODEGROUP \
+         TABLESPACE_NAME SUBPARTITION_ORDINAL_POSITION:int",
+    ),
+    filled(
+        "partitions_meta",
+        "DB_NAME TABLE_NAME PARTITION_NAME PARTITION_ID:int COMPACT_VERSION:int \
+         VISIBLE_VERSION:int VISIBLE_VERSION_TIME:time NEXT_VERSION:int PARTITION_KEY \
+         PARTITION_VALUE DISTRIBUTION_KEY BUCKETS:int REPLICATION_NUM:int STORAGE_MEDIUM \
+         COOLDOWN_TIME:datetime LAST_CONSISTENCY_CHECK_TIME:time IS_IN_MEMORY:int IS_TEMP:int \
+         DATA_SIZE ROW_COUNT:int DATA_VERSION:int VERSION_EPOCH:int VERSION_TXN_TYPE \
+         ENABLE_DATACACHE:int AVG_CS:double P50_CS:double MAX_CS:double STORAGE_PATH \
+         STORAGE_SIZE:int TABLET_BALANCED:int",
+    ),
+    empty(
+        "pipe_files",
+        "DATABASE_NAME PIPE_ID:int PIPE_NAME FILE_NAME FILE_VERSION FILE_SIZE:int LAST_MODIFIED \
+         LOAD_STATE STAGED_TIME START_LOAD_TIME FINISH_LOAD_TIME ERROR_MSG",
+    ),
+    empty(
+        "pipes",
+        "DATABASE_NAME PIPE_ID:int PIPE_NAME PROPERTIES STATE TABLE_NAME LOAD_STATUS LAST_ERROR \
+         CREATED_TIME:time",
+    ),
+    filled(
+        "recyclebin_catalogs",
+        "TYPE NAME DB_ID:int TABLE_ID:int PARTITION_ID:int DROP_TIME:time",
+    ),
+    empty(
+        "referential_constraints",
+        "CONSTRAINT_CATALOG CONSTRAINT_SCHEMA CONSTRAINT_NAME UNIQUE_CONSTRAINT_CATALOG \
+         UNIQUE_CONSTRAINT_SCHEMA UNIQUE_CONSTRAINT_NAME MATCH_OPTION UPDATE_RULE DELETE_RULE \
+         TABLE_NAME REFERENCED_TABLE_NAME",
+    ),
+    empty(
+        "routine_load_jobs",
+        "ID:int NAME CREATE_TIME:time PAUSE_TIME:time END_TIME:time DB_NAME TABLE_NAME STATE \
+         DATA_SOURCE_TYPE CURRENT_TASK_NUM:int JOB_PROPERTIES DATA_SOURCE_PROPERTIES \
+         CUSTOM_PROPERTIES STATISTICS PROGRESS REASONS_OF_STATE_CHANGED ERROR_LOG_URLS \
+         TRACKING_SQL OTHER_MSG WAREHOUSE",
+    ),
+    empty(
+        "routines",
+        "SPECIFIC_NAME ROUTINE_CATALOG ROUTINE_SCHEMA ROUTINE_NAME ROUTINE_TYPE DTD_IDENTIFIER \
+         ROUTINE_BODY ROUTINE_DEFINITION EXTERNAL_NAME EXTERNAL_LANGUAGE PARAMETER_STYLE \
+         IS_DETERMINISTIC SQL_DATA_ACCESS SQL_PATH SECURITY_TYPE CREATED:time LAST_ALTERED:time \
+         SQL_MODE ROUTINE_COMMENT DEFINER CHARACTER_SET_CLIENT COLLATION_CONNECTION \
+         DATABASE_COLLATION",
+    ),
+    of_host("schema_privileges", "GRANTEE TABLE_CATALOG TABLE_SCHEMA PRIVILEGE_TYPE IS_GRANTABLE"),
+    filled(
+        "schemata",
+        "CATALOG_NAME SCHEMA_NAME DEFAULT_CHARACTER_SET_NAME DEFAULT_COLLATION_NAME SQL_PATH \
+         DATA_QUOTA:int REPLICA_QUOTA:int",
+    ),
+    of_host("session_variables", "VARIABLE_NAME VARIABLE_VALUE"),
+    filled(
+        "statistics",
+        "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME NON_UNIQUE:int INDEX_SCHEMA INDEX_NAME \
+         SEQ_IN_INDEX:int COLUMN_NAME COLLATION CARDINALITY:int SUB_PART:int PACKED NULLABLE \
+         INDEX_TYPE COMMENT",
+    ),
+    empty(
+        "stream_loads",
+        "LABEL ID:int LOAD_ID TXN_ID:int DB_NAME TABLE_NAME STATE ERROR_MSG TRACKING_URL \
+         CHANNEL_NUM:int PREPARED_CHANNEL_NUM:int NUM_ROWS_NORMAL:int NUM_ROWS_AB_NORMAL:int \
+         NUM_ROWS_UNSELECTED:int NUM_LOAD_BYTES:int TIMEOUT_SECOND:int CREATE_TIME_MS:time \
+         BEFORE_LOAD_TIME_MS:time START_LOADING_TIME_MS:time START_PREPARING_TIME_MS:time \
+         FINISH_PREPARING_TIME_MS:time END_TIME_MS:time CHANNEL_STATE TYPE TRACKING_SQL WAREHOUSE",
+    ),
+    filled(
+        "table_constraints",
+        "CONSTRAINT_CATALOG CONSTRAINT_SCHEMA CONSTRAINT_NAME TABLE_SCHEMA TABLE_NAME \
+         CONSTRAINT_TYPE",
+    ),
+    of_host(
+        "table_privileges",
+        "GRANTEE TABLE_CATALOG TABLE_SCHEMA TABLE_NAME PRIVILEGE_TYPE IS_GRANTABLE",
+    ),
     // This relation exists only in version 2.
     #[cfg(feature = "v2")]
     filled("table_summary", "TABLE_SCHEMA TABLE_NAME COLUMNS:int CREATED_LSN:int"),

@@ -7,6 +7,7 @@ use super::DEF;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::relations::SYSTEM_VIEW;
 use crate::shared::sql::table_rows::{TableRow, schema_row, view_row};
+use crate::starrocks::keys;
 use crate::starrocks::model::{Kind, Object, Table, View};
 use crate::starrocks::sql::partitions::{distribution_key, partition_key};
 use crate::starrocks::sql::walk::{Item, Named, Subject};
