@@ -25,6 +25,8 @@ enum Parsed {
     SetRoles(RoleChoice),
     /// `EXECUTE AS .. WITH NO REVERT`.
     ExecuteAs(Account),
+    /// `SAVEPOINT` or `RELEASE SAVEPOINT`, which the session accepts unless the module has them.
+    Savepoint,
     /// The backend executes the statement.
     Backend(Statement),
 }
@@ -82,6 +84,16 @@ fn asks_for_warnings(statement: &SessionStatement) -> bool {
     )
 }
 
+fn begins_like_a_savepoint(sql: &str) -> bool {
+    let first = sql.split_whitespace().next().unwrap_or_default();
+    ["SAVEPOINT", "RELEASE"].iter().any(|word| first.eq_ignore_ascii_case(word))
+}
+
+/// Returns whether a module has refused a statement because it lacks it.
+fn is_unknown(failure: &Failure) -> bool {
+    errors::SYNTAX.is(failure) || errors::UNSUPPORTED.is(failure)
+}
+
 /// Converts a parser's error into an error for the client.
 pub(super) fn syntax(error: ParseError) -> Failure {
     Failure::new(error.errno(), error.sqlstate(), error.to_string())
@@ -122,6 +134,13 @@ impl Session {
             Ok(Parsed::ExecuteAs(user)) => {
                 let running = self.begin(&shown, false);
                 self.execute_as(&user, &running).await
+            }
+            Ok(Parsed::Savepoint) => {
+                let asked = Statement::Module(Request::Text(sql.to_owned()));
+                match self.ask(asked, &shown).await {
+                    Err(failure) if is_unknown(&failure) => Ok(Reply::done()),
+                    answer => answer,
+                }
             }
             Ok(Parsed::Backend(statement)) => {
                 is_query = matches!(statement, Statement::Select(..));
@@ -224,7 +243,15 @@ impl Session {
         if sql.chars().all(|c| c.is_whitespace() || c == ';') {
             return Err(Failure::of(errors::EMPTY_QUERY, "Query was empty"));
         }
-        Ok(Parsed::Backend(match host_statement(sql).map_err(syntax)? {
+        let found = match host_statement(sql) {
+            // A module may have a grammar of its own for savepoints.
+            Err(_) if begins_like_a_savepoint(sql) => None,
+            found => found.map_err(syntax)?,
+        };
+        Ok(Parsed::Backend(match found {
+            Some(HostStatement::Session(SessionStatement::Savepoint)) => {
+                return Ok(Parsed::Savepoint);
+            }
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
                 Some(name) => {
                     Statement::Module(Request::Text(format!("SET CATALOG {}", quote_ident(name))))

@@ -48,3 +48,16 @@ async fn a_wait_slows_down_and_names_its_follow_up_when_it_is_ended() {
         assert!((20..50).contains(&fake.contexts.lock().len()), "{end}");
     }
 }
+
+#[tokio::test]
+async fn a_savepoint_is_accepted_unless_the_module_has_its_own() {
+    let (_, _, mut session) = session();
+    for (sql, expected) in [
+        ("SAVEPOINT sp", Reply::done()),
+        ("RELEASE SAVEPOINT sp", Reply::done()),
+        ("SAVEPOINT own", Reply::affected(7)),
+        ("SAVEPOINT own AT 3", Reply::affected(7)),
+    ] {
+        assert_eq!(session.execute(sql).await.unwrap(), expected, "{sql}");
+    }
+}
