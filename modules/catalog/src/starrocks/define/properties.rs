@@ -48,7 +48,7 @@ const AMOUNT: Values = Integer(0, i64::MAX);
 const FALSE_POSITIVES: Values = Fraction(0.0001, 0.05);
 
 /// The known properties by their owners. A key that ends with a point stands for all that begin so.
-/// Those that create and drop partitions are `Text` here: their values depend on the partitioning.
+/// `schedule.rs` checks the properties for partitions by time, so this table lists them as `Text`.
 const KNOWN: &[(&[Owner], &[Known])] = &[
     (&[Database], &[(DATA_QUOTA, Integer(1, i64::MAX)), (REPLICA_QUOTA, Integer(1, i64::MAX))]),
     (&[Database, Table, MaterializedView], &[("storage_volume", Values::Name)]),
