@@ -27,9 +27,13 @@ build:            ## the program, with the catalog in it
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
 
-production: setup ## the program with all optimisations: target/package/production/quorate
-	$(call say,compiling Quorate with all optimisations (twenty minutes the first time))
+production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no is sooner
+ifeq ($(PGO),no)
+	$(call say,compiling Quorate without a profile (twenty minutes the first time))
 	@cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package
+else
+	@xtask/pgo.sh $(target)/package
+endif
 
 package: production  ## the same as a Debian package and as a tarball, in target/package
 	$(call say,making the packages)
@@ -122,7 +126,8 @@ sim-long:         ## the same for hours: MINUTES=n
 	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
 # The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its
-# libraries with other flags. Naming it in the server's build lets both builds share all libraries.
+# libraries with other flags. With PGO=no, naming it in the server's build lets both builds share
+# all libraries.
 bench bench-lake: also = -p catalog
 
 bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds

@@ -5,6 +5,7 @@
 #   guest      a Rust compiler with the wasm32-unknown-unknown target
 #   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
 #   package    tools that make Debian packages
+#   profdata   llvm-profdata for the LLVM of the Rust compiler, for xtask/pgo.sh. Prints its path
 #   image      umoci, which makes container images without a daemon, and CA certificates
 #   kubernetes helm, kubectl, kube-apiserver, kube-controller-manager, etcd and docker-compose, from
 #              conda-forge. Needs micromamba. Prints the folder of the programs
@@ -202,6 +203,21 @@ setup_component() {
 # Installs lld, unless any release of it is installed under a name that xtask/src/clang.rs knows.
 setup_c() {
     compgen -c wasm-ld | grep -qxE 'wasm-ld(-[0-9]+)?' || install_packages lld
+}
+
+# Prints an llvm-profdata of the compiler's release of LLVM: those of others cannot read its counts.
+# It is rustup's when rustup can provide it, and otherwise Debian's.
+setup_profdata() {
+    local llvm of_rustup
+    llvm=$(rustc -vV | sed -nE 's/^LLVM version: ([0-9]+).*/\1/p')
+    of_rustup=$(rustc --print sysroot)/lib/rustlib/$(rustc --print host-tuple)/bin/llvm-profdata
+    command -v "$of_rustup" || command -v "llvm-profdata-$llvm" && return 0
+    if [ -z "${QUORATE_NO_RUSTUP:-}" ] && command -v rustup >/dev/null; then
+        timeout 120 rustup component add llvm-tools >/dev/null 2>&1 || true
+    fi
+    command -v "$of_rustup" && return 0
+    (install_packages "llvm-$llvm") && command -v "llvm-profdata-$llvm" ||
+        die "install llvm-profdata-$llvm, or build without it: make PGO=no"
 }
 
 # Prints a Python that can create virtual environments and is not too old for the packages.
@@ -425,6 +441,7 @@ for part in "${parts[@]}"; do
     component) setup_component ;;
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
     package) install_packages binutils dpkg-dev ;;
+    profdata) setup_profdata ;;
     image) install_packages umoci jq binutils ca-certificates ;;
     kubernetes) setup_kubernetes ;;
     python) setup_python ;;

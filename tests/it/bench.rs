@@ -4,12 +4,14 @@
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use quorate::faults::COMPILED_MODULES;
 use quorate_cli::load::Plan;
 use quorate_tests::bench::{compare::Rounds, state};
 use quorate_tests::endurance::history::Verdict;
 use quorate_tests::prove::Finding::{Statements, Violations, Writes};
 use quorate_tests::{
-    Cluster, Ended, Frontend, binary, eventually, lake, modules, run_program, send_signal,
+    Cluster, Ended, Frontend, binary, compiled_modules, eventually, free_dev_ports, lake, modules,
+    run_program, send_signal,
 };
 use rustix::process::Signal;
 use serde_json::Value;
@@ -66,6 +68,22 @@ fn an_interrupted_run_removes_its_keys() {
     let ended = Ended { code: output.status.code(), out: String::new(), err };
     ended.expect(0, &["there are no results"]);
     assert_eq!(keys(), "0");
+}
+
+#[test]
+fn each_load_that_trains_the_production_build_gets_answers() {
+    let mut train = Command::new(xtask::workspace().join("xtask/train.sh"));
+    train.env(COMPILED_MODULES, compiled_modules());
+    train.env("TRAIN_BASE_PORT", free_dev_ports().to_string());
+    let printed = Ended::of(train.arg(binary()).args([modules::KV, "2"])).expect(0, &[]);
+    let mut workloads = Vec::new();
+    for results in serde_json::Deserializer::from_str(&printed).into_iter::<Value>() {
+        let results = results.expect("only JSON is printed");
+        assert_eq!(results["failed"], 0, "{results}");
+        workloads.push(results["workload"].clone());
+    }
+    workloads.dedup();
+    assert_eq!(workloads, ["lake", "ddl", "mixed", "kv"]);
 }
 
 #[test]

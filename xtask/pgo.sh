@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Builds the program with profile-guided optimisation. A first build counts which branches and calls
+# the loads of xtask/train.sh take. The second build arranges the code for these counts.
+#
+# Usage: xtask/pgo.sh TARGET_DIR
+#
+# Writes TARGET_DIR/production/quorate. The counts stay in TARGET_DIR/quorate.profdata, and serve
+# until the first build changes.
+set -euo pipefail
+
+say() { printf '\033[1m==> %s\033[0m\n' "$*" >&2; }
+
+mkdir -p "${1:?usage: xtask/pgo.sh TARGET_DIR}/production"
+target=$(realpath "$1")
+cd "$(dirname "$0")/.."
+profdata=$(xtask/setup.sh profdata)
+platform=$(rustc --print host-tuple)
+built=$target/$platform/production/quorate
+counts=$target/quorate.profdata
+
+# Builds with one more flag for the compiler. With --target, build scripts and macros do not get it.
+# Cargo keeps the libraries of both builds.
+build() {
+    local flags IFS=$'\x1f'
+    IFS=' ' read -ra flags <<<"${RUSTFLAGS:-}"
+    flags+=("$1")
+    CARGO_ENCODED_RUSTFLAGS="${flags[*]}" cargo build --locked -p quorate --profile production \
+        --target "$platform" --target-dir "$target"
+}
+
+# Runs a command with counters. Without the user's variables, no setting, login or proxy applies.
+counting() {
+    env -i PATH="$PATH" TMPDIR="$work" TRAIN_BASE_PORT="${TRAIN_BASE_PORT:-}" \
+        LLVM_PROFILE_FILE="$work/%m.profraw" "$@"
+}
+
+say "compiling Quorate with counters (half an hour on two cores the first time)"
+build -Cprofile-generate
+
+if [ "$built" -nt "$counts" ]; then
+    say "counting under load (three minutes)"
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    cargo run --locked --quiet -p xtask -- modules --out "$work" kv@1.0.0 >/dev/null
+    counting "$built" precompile "$work/quorate"
+    counting xtask/train.sh "$work/quorate" "$work/kv-1.0.0.wasm" >/dev/null
+    # --sparse leaves out the functions that never ran. The compiler then optimises them as usual,
+    # and not for size: the loads use neither TLS nor an object store.
+    "$profdata" merge --sparse --output "$counts.new" "$work"/*.profraw
+    mv "$counts.new" "$counts"
+fi
+
+say "compiling Quorate for these counts (half an hour on two cores)"
+build -Cprofile-use="$counts"
+# The old file can be a link to one of Cargo's own.
+cp --remove-destination "$built" "$target/production/quorate"
