@@ -6,7 +6,7 @@ use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
     Account, AccountStatement, Assignment, ClusterStatement, HostStatement, ModuleStatement,
     ParseError, RoleChoice, Scope, SessionStatement, SetValue, host_statement, is_query,
-    quote_ident, redacted,
+    quote_ident, redacted, tokens,
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
 
@@ -85,7 +85,9 @@ fn asks_for_warnings(statement: &SessionStatement) -> bool {
 }
 
 fn begins_like_a_savepoint(sql: &str) -> bool {
-    let first = sql.split_whitespace().next().unwrap_or_default();
+    // Tokens leave comments out, but a module's grammar need not consist of them.
+    let token = tokens(sql).ok().and_then(|tokens| Some(tokens.first()?.text));
+    let first = token.or_else(|| sql.split_whitespace().next()).unwrap_or_default();
     ["SAVEPOINT", "RELEASE"].iter().any(|word| first.eq_ignore_ascii_case(word))
 }
 

@@ -177,7 +177,7 @@ impl Fake {
                 self.lsn.fetch_add(1, Ordering::Relaxed);
                 self.answer(Reply::affected(1))
             }
-            "SAVEPOINT own" | "SAVEPOINT own AT 3" => self.answer(Reply::affected(7)),
+            _ if text.contains("SAVEPOINT own") => self.answer(Reply::affected(7)),
             "WARN" => self.answer(Reply::done().with_warning(1287, "odd")),
             "TIME" => {
                 let column = Column::new("at", ColumnType::Timestamp);

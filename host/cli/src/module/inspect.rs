@@ -63,10 +63,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
 
 /// Returns whether the host takes all statements that begin like `syntax`.
 fn is_taken_by_host(syntax: &str) -> bool {
-    // For `GRANT` and `REVOKE`, the object decides, and a syntax need not name one.
-    let is_about_privileges = ["GRANT ", "REVOKE "].iter().any(|verb| syntax.starts_with(verb));
+    // For `GRANT` and `REVOKE`, the object decides, and a syntax need not name one. Savepoints go to
+    // the module first.
+    let verbs = ["GRANT ", "REVOKE ", "SAVEPOINT ", "RELEASE "];
+    let may_reach_module = verbs.iter().any(|verb| syntax.starts_with(verb));
     let is_host_statement = !matches!(quorate_sql::host_statement(syntax), Ok(None));
-    quorate_sql::is_query(syntax) || is_host_statement && !is_about_privileges
+    quorate_sql::is_query(syntax) || is_host_statement && !may_reach_module
 }
 
 impl Report {
@@ -227,7 +229,13 @@ mod tests {
         for taken in ["SET name text", "commit id", "SELECT key", "SHOW STATUS", "DROP USER .."] {
             assert!(is_taken_by_host(taken), "{taken}");
         }
-        for free in ["PUT name text", "SHOW ..", "SET CATALOG name", "GRANT .. ON .. TO .."] {
+        for free in [
+            "PUT name text",
+            "SHOW ..",
+            "SET CATALOG name",
+            "GRANT .. ON .. TO ..",
+            "SAVEPOINT name",
+        ] {
             assert!(!is_taken_by_host(free), "{free}");
         }
     }

@@ -57,6 +57,7 @@ async fn a_savepoint_is_accepted_unless_the_module_has_its_own() {
         ("RELEASE SAVEPOINT sp", Reply::done()),
         ("SAVEPOINT own", Reply::affected(7)),
         ("SAVEPOINT own AT 3", Reply::affected(7)),
+        ("/* job */ SAVEPOINT own AT 3", Reply::affected(7)),
     ] {
         assert_eq!(session.execute(sql).await.unwrap(), expected, "{sql}");
     }
