@@ -47,6 +47,9 @@ if [ "$built" -nt "$counts" ]; then
     # --sparse leaves out the functions that never ran. The compiler then optimises them as usual,
     # and not for size: the loads use neither TLS nor an object store.
     "$profdata" merge --sparse --output "$counts.new" "$work"/*.profraw
+    # Only frontends run Raft. Without their counts, the build would succeed and gain nothing.
+    "$profdata" show --function=raft_core "$counts.new" | grep '^Functions shown: [1-9]' >/dev/null ||
+        { echo 'pgo: the frontends have written no counts; see host/cli/src/exit.rs' >&2 && exit 1; }
     mv "$counts.new" "$counts"
 fi
 

@@ -47,8 +47,13 @@ pub fn code(ending: RequiredAction) -> u8 {
 /// Ends the process without exit handlers and destructors of static data. A thread may still hang
 /// inside RocksDB, for example because a disk does not answer, and RocksDB aborts the process if
 /// its destructors have run by then.
+///
+/// The handlers run only in the training of `xtask/pgo.sh`: one of them writes the counts.
 pub fn end(code: u8) -> ! {
     let _ = std::io::stdout().flush();
+    if code == DONE && std::env::var_os("LLVM_PROFILE_FILE").is_some() {
+        std::process::exit(code.into());
+    }
     signal_hook::low_level::exit(code.into())
 }
 
