@@ -15,17 +15,18 @@ target=$(realpath "$1")
 cd "$(dirname "$0")/.."
 profdata=$(xtask/setup.sh profdata)
 platform=$(rustc --print host-tuple)
-built=$target/$platform/production/quorate
+# In one folder, the two builds would overwrite each other's `kv`: Cargo gives a `cdylib` one name.
+first=$target/counting
+program=$platform/production/quorate
 counts=$target/quorate.profdata
 
-# Builds with one more flag for the compiler. With --target, build scripts and macros do not get it.
-# Cargo keeps the libraries of both builds.
+# Builds in the folder $1, with the flag $2. With --target, build scripts and macros do not get it.
 build() {
     local flags IFS=$'\x1f'
     IFS=' ' read -ra flags <<<"${RUSTFLAGS:-}"
-    flags+=("$1")
+    flags+=("$2")
     CARGO_ENCODED_RUSTFLAGS="${flags[*]}" cargo build --locked -p quorate --profile production \
-        --target "$platform" --target-dir "$target"
+        --target "$platform" --target-dir "$1"
 }
 
 # Runs a command with counters. Without the user's variables, no setting, login or proxy applies.
@@ -34,15 +35,15 @@ counting() {
         LLVM_PROFILE_FILE="$work/%m.profraw" "$@"
 }
 
-say "compiling Quorate with counters (half an hour on two cores the first time)"
-build -Cprofile-generate
+say "compiling Quorate with counters (twenty minutes on two cores the first time)"
+build "$first" -Cprofile-generate
 
-if [ "$built" -nt "$counts" ]; then
-    say "counting under load (three minutes)"
+if [ "$first/$program" -nt "$counts" ]; then
+    say "counting under load (two minutes)"
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cargo run --locked --quiet -p xtask -- modules --out "$work" kv@1.0.0 >/dev/null
-    counting "$built" precompile "$work/quorate"
+    counting "$first/$program" precompile "$work/quorate"
     counting xtask/train.sh "$work/quorate" "$work/kv-1.0.0.wasm" >/dev/null
     # --sparse leaves out the functions that never ran. The compiler then optimises them as usual,
     # and not for size: the loads use neither TLS nor an object store.
@@ -53,7 +54,7 @@ if [ "$built" -nt "$counts" ]; then
     mv "$counts.new" "$counts"
 fi
 
-say "compiling Quorate for these counts (half an hour on two cores)"
-build -Cprofile-use="$counts"
+say "compiling Quorate for these counts (twenty minutes on two cores)"
+build "$target" -Cprofile-use="$counts"
 # The old file can be a link to one of Cargo's own.
-cp --remove-destination "$built" "$target/production/quorate"
+cp --remove-destination "$target/$program" "$target/production/quorate"
