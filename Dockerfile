@@ -6,6 +6,8 @@ FROM rust:1-bookworm AS build
 WORKDIR /sources
 ENV QUORATE_CACHE=/cache
 COPY . .
+# With --build-arg PGO=no, the build takes half as long, and the program is about a tenth slower.
+ARG PGO
 RUN --mount=type=cache,target=/sources/target \
     --mount=type=cache,target=/cache \
     --mount=type=cache,target=/usr/local/cargo/registry \

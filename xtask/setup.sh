@@ -217,7 +217,7 @@ setup_profdata() {
     fi
     command -v "$of_rustup" && return 0
     (install_packages "llvm-$llvm") && command -v "llvm-profdata-$llvm" ||
-        die "install llvm-profdata-$llvm, or build without it: make PGO=no"
+        die "install llvm-profdata-$llvm, or add PGO=no to the command of make"
 }
 
 # Prints a Python that can create virtual environments and is not too old for the packages.
