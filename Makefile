@@ -27,7 +27,7 @@ build:            ## the program, with the catalog in it
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
 
-production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no is sooner
+production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no takes half as long
 ifeq ($(PGO),no)
 	$(call say,compiling Quorate without a profile (twenty minutes the first time))
 	@cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package

@@ -63,8 +63,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
 
 /// Returns whether the host takes all statements that begin like `syntax`.
 fn is_taken_by_host(syntax: &str) -> bool {
-    // For `GRANT` and `REVOKE`, the object decides, and a syntax need not name one. Savepoints go to
-    // the module first.
+    // For `GRANT` and `REVOKE`, the object decides, and a syntax need not name one. Savepoints go
+    // to the module first.
     let verbs = ["GRANT ", "REVOKE ", "SAVEPOINT ", "RELEASE "];
     let may_reach_module = verbs.iter().any(|verb| syntax.starts_with(verb));
     let is_host_statement = !matches!(quorate_sql::host_statement(syntax), Ok(None));
