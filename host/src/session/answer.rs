@@ -39,7 +39,7 @@ impl Session {
                 Ok(Reply::done())
             }
             SessionStatement::Rollback(completion) => Ok(self.roll_back(completion)),
-            // `mysqldump --single-transaction` sets savepoints. They have no effect.
+            // `execute` answers it, because the module may have savepoints.
             SessionStatement::Savepoint => Ok(Reply::done()),
             SessionStatement::RollbackToSavepoint => {
                 let Transaction { open, written } = self.transaction;

@@ -25,8 +25,6 @@ enum Parsed {
     SetRoles(RoleChoice),
     /// `EXECUTE AS .. WITH NO REVERT`.
     ExecuteAs(Account),
-    /// `SAVEPOINT` or `RELEASE SAVEPOINT`, which the session accepts unless the module has them.
-    Savepoint,
     /// The backend executes the statement.
     Backend(Statement),
 }
@@ -121,6 +119,15 @@ impl Session {
             length => format!("a statement of {length} bytes").into(),
         };
         let result = match self.refresh_user().and_then(|()| self.parse(sql)) {
+            // `mysqldump --single-transaction` sets savepoints. They have no effect, unless the
+            // module has its own.
+            Ok(Parsed::Session(SessionStatement::Savepoint)) => {
+                let asked = Statement::Module(Request::Text(sql.to_owned()));
+                match self.ask(asked, &shown).await {
+                    Err(failure) if is_unknown(&failure) => Ok(Reply::done()),
+                    answer => answer,
+                }
+            }
             Ok(Parsed::Session(statement)) => {
                 keeps_warnings = asks_for_warnings(&statement);
                 let running = self.begin(&shown, false);
@@ -136,13 +143,6 @@ impl Session {
             Ok(Parsed::ExecuteAs(user)) => {
                 let running = self.begin(&shown, false);
                 self.execute_as(&user, &running).await
-            }
-            Ok(Parsed::Savepoint) => {
-                let asked = Statement::Module(Request::Text(sql.to_owned()));
-                match self.ask(asked, &shown).await {
-                    Err(failure) if is_unknown(&failure) => Ok(Reply::done()),
-                    answer => answer,
-                }
             }
             Ok(Parsed::Backend(statement)) => {
                 is_query = matches!(statement, Statement::Select(..));
@@ -251,9 +251,6 @@ impl Session {
             found => found.map_err(syntax)?,
         };
         Ok(Parsed::Backend(match found {
-            Some(HostStatement::Session(SessionStatement::Savepoint)) => {
-                return Ok(Parsed::Savepoint);
-            }
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
                 Some(name) => {
                     Statement::Module(Request::Text(format!("SET CATALOG {}", quote_ident(name))))
