@@ -66,7 +66,7 @@ trap 'rm -rf "$work"' EXIT
 deb=$work/debian/quorate
 tarball=$work/$name
 
-# Equal sources give equal packages.
+# Equal programs and sources give equal packages.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export SOURCE_DATE_EPOCH
 
