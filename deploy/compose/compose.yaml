@@ -8,7 +8,7 @@
 name: quorate
 
 x-quorate: &quorate
-  image: quorate:0.2.3
+  image: quorate:0.3.0
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

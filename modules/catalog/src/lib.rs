@@ -60,7 +60,10 @@ const VERSION: &str = if cfg!(feature = "v2") {
     concat!(env!("CARGO_PKG_VERSION"), "+local")
 };
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 5;
+const SCHEMA: u32 = 6;
+/// The schema of the catalog 0.2.3. Its rows are the same, but it does not know which folders are
+/// shared, when snapshots were last used, and what backups need.
+const FIFTH_SCHEMA: u32 = 5;
 /// The schema of the catalog 0.2.2. Its rows are the same, but it has no recycle bin for the
 /// internal catalog, and no materialized views.
 const FOURTH_SCHEMA: u32 = 4;
@@ -87,8 +90,8 @@ impl Machine for Catalog {
             name: "catalog".to_owned(),
             version: VERSION.to_owned(),
             schema: SCHEMA,
-            migrates_from: vec![FIRST_SCHEMA, SECOND_SCHEMA, THIRD_SCHEMA, FOURTH_SCHEMA],
-            serves: vec![FIRST_SCHEMA, SECOND_SCHEMA, THIRD_SCHEMA, FOURTH_SCHEMA],
+            migrates_from: (FIRST_SCHEMA..SCHEMA).collect(),
+            serves: (FIRST_SCHEMA..SCHEMA).collect(),
             relations: route::relations::fixed(),
             statements: route::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
@@ -150,7 +153,7 @@ impl Machine for Catalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA) {
+        if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {
             return Ok(None);
         }
         if from_schema != FIRST_SCHEMA {
