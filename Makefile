@@ -26,6 +26,7 @@ build:            ## the program, with the catalog in it
 
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
+	@xtask/setup.sh tests
 
 production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no takes half as long
 ifeq ($(PGO),no)
@@ -119,10 +120,10 @@ test-console: test-build  ## the console in Chromium, on three frontends; pictur
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
-sim:              ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
+sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
-sim-long:         ## the same for hours: MINUTES=n
+sim-long: setup   ## the same for hours: MINUTES=n
 	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
 # The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its

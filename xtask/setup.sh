@@ -2,8 +2,9 @@
 # Installs the missing tools and libraries for a build. Does nothing if all are installed.
 #
 #   host       clang, libclang (bindgen for RocksDB), and RocksDB itself as a static library
-#   guest      a Rust compiler with the wasm32-unknown-unknown target
+#   guest      a Rust compiler with the target wasm32-unknown-unknown, and rustup's wasm32-wasip1
 #   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
+#   tests      cargo-nextest, which runs the tests, and git and mount, which some of them call
 #   package    tools that make Debian packages
 #   profdata   llvm-profdata for the LLVM of the Rust compiler, for xtask/pgo.sh. Prints its path
 #   image      umoci, which makes container images without a daemon, and CA certificates
@@ -113,7 +114,7 @@ setup_rocksdb() {
 
     # If this script fails or is interrupted, Cargo must not look for the library.
     trap "rm -f ${config@Q}; jobs -p | xargs -r kill" EXIT
-    install_packages cmake ninja-build
+    install_packages cmake ninja-build procps
     local build="$library.build" log="$library.log" ninja
     mkdir -p "$build"
     # RocksDB's library contains its command line tools, which no option leaves out.
@@ -175,15 +176,16 @@ build_debian_std() {
     rm -rf "$scratch"
 }
 
+has_target() { rustup target list --installed 2>/dev/null | grep -x "$1" >/dev/null; }
+
 setup_guest() {
-    if rustup target list --installed 2>/dev/null | grep -qx wasm32-unknown-unknown; then
-        return 0
-    fi
+    has_target wasm32-unknown-unknown && has_target wasm32-wasip1 && return 0
     if [ -z "${QUORATE_NO_RUSTUP:-}" ] && command -v rustup >/dev/null &&
         timeout 120 rustup target add wasm32-unknown-unknown wasm32-wasip1 >/dev/null 2>&1; then
-        say "installed wasm32-unknown-unknown with rustup"
-        return 0
+        say "installed the targets for WebAssembly with rustup"
     fi
+    # Only `cargo component` needs the other target.
+    has_target wasm32-unknown-unknown && return 0
     install_packages rustc-web cargo-web rust-web-src lld-22
     [ -x /usr/bin/rustc ] || die "package rustc-web is installed, but /usr/bin/rustc is missing"
     ls "$debian_target"/libstd-*.rlib >/dev/null 2>&1 || build_debian_std
@@ -195,9 +197,33 @@ setup_component() {
     local version=0.21.1
     setup_guest
     cargo component --version 2>/dev/null | grep -qF "$version" && return 0
+    pkg-config --exists openssl 2>/dev/null || install_packages pkg-config libssl-dev
     say "installing cargo-component $version from source (about four minutes on two cores)"
     cargo install --quiet --locked --debug "cargo-component@$version" ||
         die "could not install cargo-component $version"
+}
+
+# Installs cargo-nextest among Cargo's programs, unless this version or a later one is there.
+setup_nextest() {
+    local version=0.9.132 found folder programs=${CARGO_HOME:-$HOME/.cargo}/bin
+    found=$(cargo nextest --version 2>/dev/null | sed -nE '1s/^[^ ]+ ([0-9.]+).*/\1/p') || true
+    printf '%s\n' "$version" "${found:-0}" | sort --version-sort --check=quiet && return 0
+    if command -v micromamba >/dev/null &&
+        folder=$(setup_conda "nextest-$version" "cargo-nextest $version" "cargo-nextest=$version"); then
+        mkdir -p "$programs"
+        ln -sf "$folder/bin/cargo-nextest" "$programs"
+        return 0
+    fi
+    command -v cc >/dev/null || install_packages g++
+    say "installing cargo-nextest $version from source (some minutes)"
+    cargo install --quiet --locked --debug --force "cargo-nextest@$version" ||
+        die "could not install cargo-nextest $version"
+}
+
+setup_tests() {
+    command -v git >/dev/null || install_packages git
+    command -v mount >/dev/null || install_packages mount
+    setup_nextest
 }
 
 # Installs lld, unless any release of it is installed under a name that xtask/src/clang.rs knows.
@@ -405,6 +431,7 @@ setup_seaweedfs() {
 # Installs Helm and the control plane of Kubernetes.
 setup_kubernetes() {
     local kubernetes=1.34.3 helm=4.2.0 etcd=3.4.16 compose=5.5.1 folder
+    command -v openssl >/dev/null || install_packages openssl
     folder=$(setup_conda "kubernetes-$kubernetes-$helm-$etcd-$compose" \
         "Kubernetes $kubernetes and Helm $helm" \
         "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" \
@@ -440,6 +467,7 @@ for part in "${parts[@]}"; do
     c) setup_c ;;
     component) setup_component ;;
     client) install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2 ;;
+    tests) setup_tests ;;
     package) install_packages binutils dpkg-dev ;;
     profdata) setup_profdata ;;
     image) install_packages umoci jq binutils ca-certificates ;;
