@@ -334,6 +334,13 @@ QR_TURNS("waiting") void qr_waiting(qr_requests *waiting);
 /* Says that the command of this call also does the work of a waiting request. */
 QR_TURNS("serve") void qr_serve(uint32_t index);
 
+/* ---- folders --------------------------------------------------------------------------------- */
+
+/* Sets `location` to a location to read, whose document exists only if the folder is empty: see
+ * `wit/deps/folders`. Only `evaluate` may call it. A module that does needs level 6. */
+__attribute__((import_module("quorate:folders/folders@0.3.0"), import_name("survey")))
+void qr_survey_folder(const uint8_t *folder, uint32_t length, qr_bytes *location);
+
 /* ---- functions that a module defines --------------------------------------------------------- */
 
 /* The reason for a refusal: MySQL error number, SQLSTATE of five characters, message to clients. */

@@ -88,6 +88,7 @@
 
 mod accounts;
 pub mod documents;
+pub mod folders;
 #[cfg(target_family = "wasm")]
 #[doc(hidden)]
 pub mod glue;

@@ -98,7 +98,7 @@ pub trait ReadStore {
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]
     fn native_round(&self) -> &crate::testing::Round<'_> {
-        panic!("only `evaluate` can use parts and turns, on a `testing::EvaluationStore`");
+        panic!("only `evaluate` can use parts, turns and surveys, on a `testing::EvaluationStore`");
     }
 
     /// Stands for the host in [`continue_with`](crate::requests::continue_with).

@@ -28,6 +28,7 @@ mod own_places;
 mod parts;
 mod store;
 mod stores;
+mod survey;
 #[cfg(test)]
 mod tests;
 
@@ -43,6 +44,7 @@ pub use memory::MemoryDocuments;
 pub use optional::OPTIONAL_TIME;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
+pub(crate) use survey::{SURVEY, SURVEY_TIME};
 
 use client::limit;
 

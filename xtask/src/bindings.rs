@@ -75,6 +75,7 @@ pub fn generate() -> Result<()> {
             include quorate:parts/imports@0.2.2;
             include quorate:turns/imports@0.2.2;
             include quorate:rules/imports@0.2.2;
+            include quorate:folders/imports@0.3.0;
         }";
 
     let mut resolve = Resolve::default();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_wire::{Failure, errors};
 
+use crate::folders::SURVEY;
 use crate::machine::Document;
 use crate::parts::{self, Reading};
 
@@ -53,6 +54,16 @@ impl MemoryDocuments {
         self.folders.iter().any(|folder| location.starts_with(folder))
     }
 
+    /// A claimed folder itself is not empty, because the host keeps a marker in it.
+    fn is_empty_folder(&self, folder: &str) -> bool {
+        let folder = folder.trim_end_matches('/');
+        let prefix = format!("{folder}/");
+        let below = self.documents.range(prefix.clone()..);
+        let mut below = below.take_while(|(location, _)| location.starts_with(&prefix));
+        self.is_claimed(folder)
+            && below.all(|(location, content)| location.ends_with('/') && content.is_empty())
+    }
+
     /// Adds a document to those that the request has read, and returns it as the module gets it.
     pub(super) fn read(
         &self,
@@ -60,6 +71,15 @@ impl MemoryDocuments {
         how: Reading,
         documents: &mut Vec<Document>,
     ) -> Result<Document, Failure> {
+        if let Some(folder) = location.strip_prefix(SURVEY)
+            && how.optional_bytes_max.is_none()
+        {
+            let content = self.is_empty_folder(folder).then(Vec::new);
+            let survey = Document { location, content };
+            documents.push(survey.clone());
+            check_limits(documents.len(), 0);
+            return Ok(survey);
+        }
         let is_claimed = self.is_claimed(&location);
         if !is_claimed && how.optional_bytes_max.is_none() {
             let message = format!("'{location}' is in no folder of this cluster");
@@ -94,4 +114,25 @@ impl MemoryDocuments {
 fn check_limits(documents: usize, bytes: usize) {
     assert!(documents <= DOCUMENTS_MAX, "a request used {documents} documents");
     assert!(bytes <= DOCUMENT_BYTES_MAX, "a request used documents with {bytes} bytes");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::folders::is_empty;
+
+    #[test]
+    fn a_folder_is_empty_if_it_is_in_a_claimed_one_and_has_no_file_at_any_depth() {
+        let (mut store, mut read) = (MemoryDocuments::default(), Vec::new());
+        store.claim("s3://b/own");
+        store.put("s3://b/own/t/data/", "");
+        store.put("s3://b/own/t2/data/1", "");
+        for (url, expected) in
+            [("s3://b/own/t", true), ("s3://b/own/t2", false), ("s3://b/other/t", false)]
+        {
+            assert_eq!(is_empty(&read, url), None);
+            assert!(store.read(format!("{SURVEY}{url}"), Reading::default(), &mut read).is_ok());
+            assert_eq!(is_empty(&read, url), Some(expected), "{url}");
+        }
+    }
 }

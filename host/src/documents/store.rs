@@ -1,9 +1,9 @@
 //! The interface to stores of documents.
 
 use bytes::Bytes;
-use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
+use futures_util::{FutureExt, TryStreamExt};
 
 use super::Location;
 
@@ -81,6 +81,17 @@ pub trait DocumentStore: Send + Sync + 'static {
     /// Returns the documents below a folder, at any depth and in any order. Reads them in pages, as
     /// fast as the stream is polled. Documents that are written meanwhile may be missing.
     fn list(&self, folder: &Location) -> BoxStream<'static, Result<Listed, StoreError>>;
+
+    /// Returns whether a folder below `claimed` has no file and no link at any depth. Stops at the
+    /// first one.
+    fn is_empty_in(
+        &self,
+        _claimed: &Location,
+        folder: &Location,
+    ) -> BoxFuture<'static, Result<bool, StoreError>> {
+        let mut files = self.list(folder);
+        async move { files.try_next().await.map(|first| first.is_none()) }.boxed()
+    }
 
     /// Returns the place to which symbolic links lead from a location, as far as it exists.
     fn resolve(&self, location: &Location) -> BoxFuture<'static, Result<Location, StoreError>> {

@@ -24,7 +24,7 @@ use super::keys::Keys;
 use super::own_places::OwnPlaces;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
-    disk, listing,
+    disk, listing, survey,
 };
 use crate::config::Config;
 
@@ -278,6 +278,21 @@ impl DocumentStore for Stores {
 
     fn list(&self, folder: &Location) -> BoxStream<'static, Result<Listed, StoreError>> {
         listing::list(self, folder)
+    }
+
+    fn is_empty_in(
+        &self,
+        claimed: &Location,
+        folder: &Location,
+    ) -> BoxFuture<'static, Result<bool, StoreError>> {
+        if folder.scheme() != Scheme::File {
+            return survey::in_bucket(self.clone(), folder.clone()).boxed();
+        }
+        let (own, claimed, folder) = (Arc::clone(&self.own), claimed.clone(), folder.clone());
+        on_disk(move || {
+            own.check_document(&claimed, &folder)?;
+            survey::on_disk(&claimed, &folder)
+        })
     }
 
     fn resolve(&self, location: &Location) -> BoxFuture<'static, Result<Location, StoreError>> {

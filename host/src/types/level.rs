@@ -25,8 +25,10 @@ impl Level {
     pub const FOURTH: Self = Self(4);
     /// The level of release 0.2.3.
     pub const FIFTH: Self = Self(5);
+    /// The level of release 0.3.0.
+    pub const SIXTH: Self = Self(6);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::FIFTH;
+    pub const NEWEST: Self = Self::SIXTH;
 }
 
 impl Default for Level {

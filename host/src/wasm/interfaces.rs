@@ -111,6 +111,12 @@ const INTERFACES: &[Interface] = &[
         link: None,
     },
     Interface { name: PANICS, level: Level::FOURTH, functions: &["buffer"], link: None },
+    Interface {
+        name: "quorate:folders/folders@0.3.0",
+        level: Level::SIXTH,
+        functions: &["survey"],
+        link: Some(imports::folders::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

@@ -95,3 +95,31 @@ async fn an_empty_folder_is_nothing_in_a_bucket() {
     assert!(documents.write(vec![document("data/", "")], soon()).await.unwrap().is_empty());
     assert_left(&documents, &store, &[]).await;
 }
+
+/// Answers as a store in which each bucket has one object without bytes, or may not be listed.
+fn with_one_object(asked: &[Asked]) -> (u16, String) {
+    let listing = |key: &str| {
+        format!(
+            "<ListBucketResult><Contents><Key>{key}</Key><Size>0</Size>\
+             <LastModified>2026-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"
+        )
+    };
+    match asked.last().unwrap().path.trim_matches('/') {
+        "marker" => (200, listing("t/data/")),
+        "file" => (200, listing("t/data")),
+        "odd" => (200, listing("t//data")),
+        "closed" => (403, String::new()),
+        path if path == "file/t/data" || path.ends_with(".quorate.json") => (200, "{}".to_owned()),
+        _ => (404, String::new()),
+    }
+}
+
+#[tokio::test]
+async fn a_folder_in_a_bucket_is_empty_only_if_its_listing_has_nothing_but_directory_markers() {
+    let server = Server::start(with_one_object).await;
+    let documents = cluster(1, Arc::new(server.stores()));
+    for bucket in ["marker", "file", "odd", "closed"] {
+        let is_empty = documents.is_empty_folder(&format!("s3://{bucket}/t"), soon()).await;
+        assert_eq!(is_empty, bucket == "marker", "{bucket}");
+    }
+}

@@ -275,3 +275,26 @@ async fn a_document_may_have_256_mib_and_a_larger_one_is_refused_for_good() {
     large.set_len(256 << 20).unwrap();
     assert_eq!(read(&documents, &url(&file)).await.unwrap().unwrap().len(), 256 << 20);
 }
+
+#[tokio::test]
+async fn a_folder_is_empty_only_without_any_file_or_link_and_on_a_mounted_disk() {
+    let dir = tempfile::tempdir().unwrap();
+    let (lake, documents) = (dir.path().join("lake"), cluster(1, disk()));
+    documents.claim(&url(&lake), soon()).await.unwrap();
+    let is_empty = async |path: &Path| documents.is_empty_folder(&url(path), soon()).await;
+    for name in ["bare", "odd", "linking"] {
+        fs::create_dir_all(lake.join(name).join("data")).unwrap();
+        assert!(is_empty(&lake.join(name)).await, "{name}");
+    }
+    fs::write(lake.join("odd/data/a#1"), "").unwrap();
+    symlink("nowhere", lake.join("linking/data/broken")).unwrap();
+    symlink("bare", lake.join("alias")).unwrap();
+    for name in ["odd", "linking", "alias", "alias/new", ".quorate.json"] {
+        assert!(!is_empty(&lake.join(name)).await, "{name}");
+    }
+    assert!(!is_empty(&dir.path().join("outside")).await);
+    assert_eq!(documents.problem(), None);
+    assert!(is_empty(&lake.join("new")).await);
+    fs::rename(&lake, dir.path().join("away")).unwrap();
+    assert!(!is_empty(&lake.join("new")).await);
+}

@@ -110,7 +110,7 @@ fn content(cx: &Cx<'_>, range: &DocumentRange) -> wasmtime::Result<(String, Byte
 }
 
 /// Returns a location. Checks the kind of the call first, because a command pays no fuel here.
-fn text(cx: &Cx<'_>, location: &WasmStr) -> wasmtime::Result<String> {
+pub(super) fn text(cx: &Cx<'_>, location: &WasmStr) -> wasmtime::Result<String> {
     named(cx.data())?;
     let location = location.to_str(cx)?;
     if location.len() > LOCATION_BYTES_MAX {

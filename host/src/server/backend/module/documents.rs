@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
+use std::time::Duration;
 
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
@@ -11,7 +12,7 @@ use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
 use tokio::time::Instant;
 
 use super::Services;
-use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME};
+use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME};
 use crate::server::backend::blocking;
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
@@ -25,7 +26,7 @@ const BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 
 /// Maximum number of bytes of the optional documents of one request. Further ones count as absent.
 const OPTIONAL_BYTES_MAX: usize = 128 << 20;
-/// Maximum number of optional documents that one request reads at once.
+/// Maximum number of optional documents that one request reads at once, and of its surveys.
 const OPTIONAL_PARALLEL_MAX: usize = 16;
 
 /// The advice for a request beyond these limits.
@@ -88,6 +89,13 @@ impl Reading {
     }
 }
 
+/// Returns the deadline of a read that a request can do without. The request keeps at least half of
+/// its time for its work.
+fn within(time_max: Duration, deadline: Instant) -> Instant {
+    let now = Instant::now();
+    now + time_max.min(deadline.saturating_duration_since(now) / 2)
+}
+
 fn check_count(what: &str, count: usize) -> Result<(), Failure> {
     if count <= DOCUMENTS_MAX {
         return Ok(());
@@ -134,11 +142,12 @@ impl Services {
     ) -> Result<(), Failure> {
         check_count("read", reading.all.len() + wanted.len())?;
         let how = |location: &str| readings.get(location).copied().unwrap_or_default();
-        let (mut needed, mut optional) = (Vec::new(), Vec::new());
+        let (mut needed, mut optional, mut folders) = (Vec::new(), Vec::new(), Vec::new());
         for location in &wanted {
-            match how(location).optional_bytes_max {
-                None => needed.push(location.clone()),
-                Some(bytes_max) => optional.push((location.clone(), bytes_max)),
+            match (how(location).optional_bytes_max, location.strip_prefix(SURVEY)) {
+                (Some(bytes_max), _) => optional.push((location.clone(), bytes_max)),
+                (None, Some(folder)) => folders.push(folder.to_owned()),
+                (None, None) => needed.push(location.clone()),
             }
         }
         let is_known = optional.iter().all(|(at, _)| self.documents.knows_folder_of(at));
@@ -157,12 +166,30 @@ impl Services {
             self.memory.check()?;
         }
         let (mut needed, mut optional) = (needed.into_iter(), optional.into_iter());
+        let mut surveys = self.survey_folders(&folders, context.deadline).await.into_iter();
         for location in wanted {
             let how = how(&location);
-            let from = if how.optional_bytes_max.is_some() { &mut optional } else { &mut needed };
+            let from = match how.optional_bytes_max {
+                Some(_) => &mut optional,
+                None if location.starts_with(SURVEY) => &mut surveys,
+                None => &mut needed,
+            };
             reading.add(location, from.next().flatten(), how)?;
         }
         Ok(())
+    }
+
+    /// Returns a document without bytes for each folder that is surely empty.
+    async fn survey_folders(&self, folders: &[String], deadline: Instant) -> Vec<Option<Bytes>> {
+        if folders.is_empty() {
+            return Vec::new();
+        }
+        let (deadline, mut surveys) = (within(SURVEY_TIME, deadline), Vec::new());
+        for folder in folders {
+            let survey = self.documents.is_empty_folder(folder, deadline);
+            surveys.push(survey.map(|is_empty| is_empty.then(Bytes::new)).boxed());
+        }
+        stream::iter(surveys).buffered(OPTIONAL_PARALLEL_MAX).collect().await
     }
 
     /// Returns the contents of optional documents, given their locations and maximum sizes. Those
@@ -172,9 +199,7 @@ impl Services {
         wanted: &[(String, u64)],
         deadline: Instant,
     ) -> Vec<Option<Bytes>> {
-        // The request keeps at least half of its time for its work.
-        let now = Instant::now();
-        let deadline = now + OPTIONAL_TIME.min(deadline.saturating_duration_since(now) / 2);
+        let deadline = within(OPTIONAL_TIME, deadline);
         let mut reads = Vec::new();
         for (location, bytes_max) in wanted {
             let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;
