@@ -28,6 +28,8 @@
 #   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
 #   engines    Trino with Java, and MinIO, from conda-forge (1.5 GB installed). Needs micromamba.
 #              Prints their folder
+#   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
+#              folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
 #   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
@@ -422,6 +424,46 @@ setup_engines() {
         "trino-server=$trino" "minio-server=$minio"
 }
 
+# Installs Java with its compiler, and Maven.
+setup_java() {
+    command -v javac >/dev/null || install_packages default-jdk-headless
+    command -v mvn >/dev/null || install_packages maven
+}
+
+# Runs a goal of Maven's plugin for dependencies. Arguments: the goal, and its options.
+maven_dependency() {
+    mvn --batch-mode --quiet "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:$1" \
+        "${@:2}" >&2 || die "Maven could not download: ${*:2}"
+}
+
+# Installs PySpark into a folder that all clones share, for the module path of any Python. Iceberg's
+# libraries lie among Spark's own, so no session has to copy them.
+setup_spark() {
+    local spark=4.1.4 py4j=0.10.9.9 iceberg=1.12.0 folder python library
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/spark-$spark-$iceberg
+    mkdir -p "${folder%/*}"
+    exec 9>"$folder.lock"
+    flock 9
+    setup_java
+    if [ ! -f "$folder/complete" ]; then
+        python=$(setup_python)
+        say "installing Spark $spark with Iceberg $iceberg (550 MB to download, two minutes)"
+        rm -rf "$folder"
+        "$python" -m venv "$folder/installer"
+        "$folder/installer/bin/python" -m pip install --quiet --disable-pip-version-check \
+            --no-input --no-deps --no-cache-dir --no-compile --use-pep517 --target "$folder" \
+            "pyspark==$spark" "py4j==$py4j" >&2 || die "pip could not install PySpark $spark"
+        rm -r "$folder/installer"
+        for library in "spark-runtime-${spark%.*}_2.13" aws-bundle; do
+            maven_dependency copy "-Dartifact=org.apache.iceberg:iceberg-$library:$iceberg" \
+                "-DoutputDirectory=$folder/pyspark/jars"
+        done
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs SeaweedFS, which has an Iceberg catalog of its own.
 setup_seaweedfs() {
     local version=4.18
@@ -478,6 +520,7 @@ for part in "${parts[@]}"; do
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
+    spark) setup_spark ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;
