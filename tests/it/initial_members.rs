@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_tests::files::remove;
-use quorate_tests::{Cluster, Frontend, eventually};
+use quorate_tests::{Cluster, Frontend, NOWHERE, eventually};
 
 const USAGE: i32 = 2;
 
@@ -121,7 +121,7 @@ fn different_lists_and_a_list_without_a_secret_found_nothing() {
     let mut all = prepare::<4>(dir.path());
     let short = format!("{},{}", all[0].address(), all[2].address());
     all[2].configure("initial_members", short);
-    all[3].configure("initial_members", "fe1.invalid,fe2.invalid,fe3.invalid");
+    all[3].configure("initial_members", format!("a.{NOWHERE},b.{NOWHERE},c.{NOWHERE}"));
     all.iter_mut().for_each(Frontend::start);
     wait_said(&all[0], "all frontends need the same list");
     assert!(!all[0].meta_dir().join("identity").exists());
@@ -149,11 +149,4 @@ fn a_founder_that_another_cluster_calls_stops_stays_stopped_and_joins_by_the_cur
     cluster.frontends[0].start();
     cluster.wait_whole();
     assert_eq!(cluster.frontends[0].mariadb().databases("kept"), ["kept"]);
-}
-
-#[test]
-fn a_frontend_on_loopback_refuses_to_add_one_that_cannot_reach_it() {
-    let cluster = Cluster::start(1);
-    let client = cluster.frontends[0].mariadb();
-    client.error("ALTER SYSTEM ADD FOLLOWER '192.0.2.1:9010'", "priority_networks");
 }

@@ -1,7 +1,7 @@
 //! Frontends are added, dropped, moved and turned into observers or followers, on real processes.
 
 use quorate_tests::files::remove;
-use quorate_tests::{Cluster, Frontend, eventually, free_ports};
+use quorate_tests::{Cluster, Frontend, NOWHERE, eventually, free_ports};
 use rustix::process::Signal;
 
 /// Exit code of `quorate start` if the frontend was dropped.
@@ -116,14 +116,14 @@ fn what_may_not_be_altered_is_refused_on_any_frontend_as_starrocks_does() {
             ("DROP FOLLOWER '127.0.0.1:1'".to_owned(), "frontend does not exist[127.0.0.1:1]"),
             (format!("DROP OBSERVER '{follower}'"), "OBSERVER does not exist[127.0.0.1:"),
             ("DROP FOLLOWER 'h'".to_owned(), "frontend host or port is wrong!"),
-            ("MODIFY FRONTEND HOST 'h' TO 'g'".to_owned(), "frontend [h] not found"),
-            ("MODIFY FRONTEND HOST '127.0.0.1' TO 'g'".to_owned(), "several frontends"),
+            ("MODIFY FRONTEND HOST 'h' TO '::1'".to_owned(), "frontend [h] not found"),
+            ("MODIFY FRONTEND HOST '127.0.0.1' TO '::1'".to_owned(), "several frontends"),
             (
                 format!("MODIFY FRONTEND HOST '{follower}' TO '{address}'"),
                 "frontend with host [127.0.0.1] already exists",
             ),
-            (format!("MODIFY FRONTEND HOST '{follower}' TO 'h.invalid'"), "unknown host h.invalid"),
-            ("ADD OBSERVER 'h.invalid:1'".to_owned(), "unknown fqdn host: h.invalid"),
+            (format!("MODIFY FRONTEND HOST '{follower}' TO '{NOWHERE}'"), "unknown host nowhere"),
+            (format!("ADD OBSERVER '{NOWHERE}:1'"), "unknown fqdn host: nowhere"),
             (format!("ADD FOLLOWER '{follower}'"), "FE with the same host: 127.0.0.1 already"),
             (format!("ADD OBSERVER '127.0.0.1:1', '{follower}'"), "FE with the same host"),
             ("TRANSFER LEADER TO '127.0.0.1:1'".to_owned(), "frontend does not exist"),

@@ -24,6 +24,11 @@ struct Site {
 impl Site {
     /// Returns `None`, and prints why, if this process cannot create namespaces.
     fn start() -> Option<Self> {
+        Self::start_prepared(|_| {})
+    }
+
+    /// Works like [`start`](Self::start), and lets `prepare` change the settings first.
+    fn start_prepared(prepare: fn(&mut Frontend)) -> Option<Self> {
         if !Namespaces::are_allowed() {
             eprintln!("skipped: network namespaces need root and the command `ip`");
             return None;
@@ -32,6 +37,7 @@ impl Site {
         let (network, dir) = (network.expect("root can create namespaces"), crate::folder());
         let mut frontend = Frontend::new(dir.path(), None, None);
         network.place(INSIDE, &mut frontend).expect("the frontend can be connected");
+        prepare(&mut frontend);
         frontend.start_and_wait();
         Some(Self { frontend, network, dir })
     }
@@ -100,4 +106,15 @@ fn idle_connections_of_an_outsider_do_not_lock_out_the_operator() {
         opening.join().expect("the thread does not panic").expect(0, &[])
     });
     assert_eq!(opened.trim().parse(), Ok(IDLE * ports.len()));
+}
+
+#[test]
+fn a_frontend_on_loopback_refuses_to_add_one_that_cannot_reach_it() {
+    let on_loopback = |frontend: &mut Frontend| {
+        frontend.configure("bind_address", "127.0.0.1");
+        frontend.register_as("127.0.0.1");
+    };
+    let Some(site) = Site::start_prepared(on_loopback) else { return };
+    let add = format!("ALTER SYSTEM ADD FOLLOWER '{}:9010'", address(OUTSIDE));
+    site.frontend.mariadb().error(&add, "priority_networks");
 }

@@ -12,7 +12,7 @@ use quorate::proto::peer::{
     AppendRequest, FeedHello, FeedRequest, ForwardRequest, ReadIndexRequest, SnapshotPart, Vote,
     VoteRequest, feed_request,
 };
-use quorate_tests::{Cluster, Frontend, free_ports};
+use quorate_tests::{Cluster, Frontend, NOWHERE, free_ports};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
@@ -156,12 +156,12 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
 async fn the_place_of_a_new_frontend_is_kept_for_its_address() {
     let dir = crate::folder();
     let frontend = alone(dir.path());
-    // An address from the discard-only block (RFC 6666), so nothing is ever sent there.
-    frontend.mariadb().ok("ALTER SYSTEM ADD FOLLOWER '[100::9]:9010' FORCE");
+    // Each loopback address would count as that of the caller.
+    frontend.mariadb().ok(&format!("ALTER SYSTEM ADD FOLLOWER '{NOWHERE}:9010' FORCE"));
     let mut cluster = ClusterClient::new(channel(&frontend));
-    let status = cluster.join(join("100::9", 9010)).await.expect_err("refused");
+    let status = cluster.join(join(NOWHERE, 9010)).await.expect_err("refused");
     assert_eq!(status.code(), Code::Unauthenticated, "{status}");
-    assert!(status.message().contains("expected at 100::9"), "{status}");
+    assert!(status.message().contains(&format!("expected at {NOWHERE}")), "{status}");
     assert!(status.message().contains("from 127.0.0.1"), "{status}");
 }
 

@@ -235,7 +235,7 @@ async fn strangers_get_nothing_from_the_port_between_frontends() {
     // With a certificate of the same CA for a host that is no frontend. The cluster expects one at
     // 127.0.0.9.
     frontend.mariadb().ok("ALTER SYSTEM ADD OBSERVER '127.0.0.9:2'");
-    let stranger = || caller(&ca.node("stranger.example"), "stranger.example", &address);
+    let stranger = || caller(&ca.node("127.0.0.8"), "127.0.0.8", &address);
     let mut calls = call_consensus(stranger()).await;
     calls.extend(call_operations(stranger()).await);
     for (call, refusal) in calls {
@@ -251,7 +251,7 @@ async fn strangers_get_nothing_from_the_port_between_frontends() {
     };
     let refusal = cluster.join(join("127.0.0.9")).await.expect_err("the place of another one");
     assert!(refusal.message().contains("certificate of this caller"), "{refusal}");
-    let answer = cluster.join(join("stranger.example")).await.expect("everybody may ask");
+    let answer = cluster.join(join("127.0.0.8")).await.expect("everybody may ask");
     assert!(matches!(answer.into_inner().answer, Some(Answer::Unregistered(_))));
     let refusal = cluster.status(StatusRequest::default()).await.expect_err("refused");
     assert!(!refusal.message().contains("generation"), "{refusal}");

@@ -27,7 +27,7 @@ pub use ca::Ca;
 pub use cluster::Cluster;
 pub use daemon::Daemon;
 pub use mariadb::{Connection, Mariadb, Output};
-pub use ports::{free_dev_ports, free_ports};
+pub use ports::{NOWHERE, free_dev_ports, free_ports};
 pub use process::{Frontend, crash_points};
 pub use program::{Ended, binary, compiled_modules, run_program, send_signal};
 pub use provider::Provider;

@@ -16,6 +16,10 @@ const BLOCK_PORTS: u16 = 60;
 /// Number of consecutive ports that `quorate dev` needs for three frontends.
 const DEV_PORTS: u16 = 15;
 
+/// A host name without an address. It has an empty label, which no DNS query can hold, so the
+/// resolver asks no server.
+pub const NOWHERE: &str = "nowhere..invalid";
+
 static RESERVED: Mutex<Reservations> = Mutex::new(Reservations::new());
 
 /// Returns free ports, which are reserved until this process ends.

@@ -151,7 +151,8 @@ mod tests {
         let live = DynamicConfig::new(Config::from_settings(&Settings::new()).unwrap());
         let mut here = Environment::here(live);
         let deadline = Instant::now() + Duration::from_secs(60);
-        assert!(here.look_up("host.invalid", deadline).await.is_empty());
+        // No DNS query can hold an empty label, so the resolver asks no server.
+        assert!(here.look_up("host..invalid", deadline).await.is_empty());
         let local = here.look_up("localhost", deadline).await;
         assert!(local.iter().any(IpAddr::is_loopback));
         let (v4, mapped) = ("10.0.0.1", "::ffff:10.0.0.1");

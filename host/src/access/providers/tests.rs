@@ -46,7 +46,7 @@ async fn each_refusal_says_why() {
         (site.token(json!({ "nbf": "now" })), "not valid yet"),
         (site.token(json!({ "aud": ["a", "b"] })), r#"another audience, ["a","b"]"#),
         (site.token(json!({ "aud": null })), "another audience, null"),
-        (site.token(json!({ "iss": "https://other.example" })), "issuer, \"https://other"),
+        (site.token(json!({ "iss": "https://127.0.0.9" })), "issuer, \"https://127.0.0.9"),
         (site.token(json!({ "sub": 7 })), "no claim 'sub'"),
         (site.token(json!({ "sub": "a\nb" })), "control characters"),
         (site.token(json!({ "pad": "x".repeat(JWT_BYTES_MAX) })), "larger than 65536 bytes"),

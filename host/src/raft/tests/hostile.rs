@@ -140,7 +140,7 @@ async fn nobody_founds_or_recovers_a_cluster_through_its_leader() {
     let mut impostor = Impostor::new(sender, &cluster.members[leader]);
     let before = cluster.members[leader].node.status().last_lsn;
     let (cluster_id, generation) = (ClusterId(1), Generation(2));
-    let frontend = || Frontend::new(FrontendKind::Follower, "203.0.113.9", 9010);
+    let frontend = || Frontend::new(FrontendKind::Follower, "127.0.0.9", 9010);
     for command in [
         HostCommand::Found { cluster: cluster_id, generation, frontend: frontend() },
         HostCommand::Recover {
