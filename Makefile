@@ -76,6 +76,9 @@ tests = not ($(component_tests) or $(defect_tests) or $(engine_tests))
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
+# Puts the catalog's machine code among the compiled modules that frontends of tests share.
+# Otherwise all of the first tests compile it at once, and miss their time limits.
+compile_catalog = copy=$(quorate).precompiled && rm -f $$copy && $(quorate) precompile $$copy && rm $$copy
 
 test: test-build  ## all tests but those of the other targets that begin with test-
 	@xtask/setup.sh c package
@@ -84,6 +87,7 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests (some nine minutes on two cores))
 	@cargo test --locked --quiet --doc --workspace
+	@$(compile_catalog)
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 
 test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
