@@ -98,7 +98,7 @@ test-defects: test-build  ## the simulation finds each defect that is injected o
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
 
 # The commit of the last release.
-release = 49c0d13
+release = 81bc50a
 
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)

@@ -2,6 +2,8 @@
 //!
 //! The README beside the fixtures describes them, and the format of `expected.txt`.
 
+mod level_five;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,53 +14,82 @@ use quorate::types::Level;
 use quorate_tests::{Ended, Frontend, binary, eventually, files, modules};
 use serde_json::Value;
 
-/// The folder that the stored locations of tables name.
-const HOME: &str = "/tmp/quorate-release-49c0d13";
-/// The port in the stored address of the frontend.
-const EDIT_LOG_PORT: &str = "62900";
-/// The catalog of the release.
+/// A folder of fixtures with `expected.txt`, from a cluster that a release has founded.
+struct Fixture {
+    /// The commit of the release, which is also the name of the folder.
+    commit: &'static str,
+    /// The folder that the stored locations of tables name.
+    home: &'static str,
+    /// The port in the stored address of the frontend.
+    edit_log_port: &'static str,
+    /// The fields of HTTP answers that `expected.txt` lists, separated by spaces.
+    fields: &'static str,
+}
+
+/// The cluster of release 0.1.0. The archives of 0.2.0 to 0.2.3 continue it.
+const FIRST: Fixture = Fixture {
+    commit: "49c0d13",
+    home: "/tmp/quorate-release-49c0d13",
+    edit_log_port: "62900",
+    fields: "current-snapshot-id holder metadata-location name sql table-uuid token view-uuid",
+};
+/// The catalog of release 0.1.0.
 const OWN_CATALOG: &str = "catalog@1.0.0";
-/// The fields of HTTP answers that `expected.txt` lists.
-const FIELDS: [&str; 8] = [
-    "current-snapshot-id",
-    "holder",
-    "metadata-location",
-    "name",
-    "sql",
-    "table-uuid",
-    "token",
-    "view-uuid",
-];
-
-fn fixtures() -> PathBuf {
-    xtask::workspace().join("tests/fixtures/49c0d13")
-}
-
-fn fixture(name: &str) -> String {
-    fs::read_to_string(fixtures().join(name)).expect("the fixture can be read")
-}
 
 fn password(user: &str) -> String {
     format!("{user}-pw")
 }
 
-/// Returns the requests of a section of `expected.txt`, each with the lines of its answer.
-fn section(name: &str) -> Vec<(String, Vec<String>)> {
-    let (text, heading) = (fixture("expected.txt"), format!("## {name}"));
-    let lines = text.lines().skip_while(|line| *line != heading).skip(1);
-    let mut requests: Vec<(String, Vec<String>)> = Vec::new();
-    for line in lines.take_while(|line| !line.starts_with("## ")) {
-        match line.strip_prefix("> ") {
-            Some(request) => requests.push((request.to_owned(), Vec::new())),
-            None => requests.last_mut().expect("a request comes first").1.push(line.to_owned()),
+impl Fixture {
+    fn folder(&self) -> PathBuf {
+        xtask::workspace().join("tests/fixtures").join(self.commit)
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.folder().join(name)).expect("the fixture can be read")
+    }
+
+    /// Returns the requests of a section of `expected.txt`, each with the lines of its answer.
+    fn section(&self, name: &str) -> Vec<(String, Vec<String>)> {
+        let (text, heading) = (self.read("expected.txt"), format!("## {name}"));
+        let lines = text.lines().skip_while(|line| *line != heading).skip(1);
+        let mut requests: Vec<(String, Vec<String>)> = Vec::new();
+        for line in lines.take_while(|line| !line.starts_with("## ")) {
+            match line.strip_prefix("> ") {
+                Some(request) => requests.push((request.to_owned(), Vec::new())),
+                None => requests.last_mut().expect("a request comes first").1.push(line.to_owned()),
+            }
+        }
+        assert!(!requests.is_empty(), "the section {name} has no requests");
+        requests
+    }
+
+    fn unpack(&self, archive: &str) {
+        let mut tar = Command::new("tar");
+        tar.args(["--no-same-owner", "-C", self.home, "-xJf"])
+            .arg(self.folder().join("..").join(archive));
+        Ended::of(&mut tar).expect(0, &[]);
+    }
+
+    fn collect_fields(&self, value: &Value, fields: &mut BTreeSet<String>) {
+        match value {
+            Value::Array(items) => items.iter().for_each(|item| self.collect_fields(item, fields)),
+            Value::Object(members) => {
+                for (key, value) in members {
+                    if self.fields.split(' ').any(|field| field == key) {
+                        fields.insert(format!("\"{key}\":{value}"));
+                    }
+                    self.collect_fields(value, fields);
+                }
+            }
+            _ => {}
         }
     }
-    assert!(!requests.is_empty(), "the section {name} has no requests");
-    requests
 }
 
 /// A frontend of this program, with a fresh copy of the release's warehouse.
 struct Release {
+    fixture: &'static Fixture,
     frontend: Frontend,
     /// The catalog that takes the place of the release's own in requests.
     catalog: String,
@@ -67,30 +98,38 @@ struct Release {
 }
 
 impl Release {
-    fn new() -> Self {
-        let lock = File::create(format!("{HOME}.lock")).expect("a test may write files");
+    fn new(fixture: &'static Fixture) -> Self {
+        let home = fixture.home;
+        let lock = File::create(format!("{home}.lock")).expect("a test may write files");
         lock.lock().expect("the file can be locked");
-        if Path::new(HOME).exists() {
-            files::remove(Path::new(HOME));
+        if Path::new(home).exists() {
+            files::remove(Path::new(home));
         }
-        let mut frontend = Frontend::new(Path::new(HOME), None, None);
+        let mut frontend = Frontend::new(Path::new(home), None, None);
         frontend.register_as("127.0.0.1");
-        frontend.configure("edit_log_port", EDIT_LOG_PORT);
+        frontend.configure("edit_log_port", fixture.edit_log_port);
         frontend.log_in("root", &password("root"));
-        unpack("49c0d13/warehouse.tar.xz");
-        Self { frontend, catalog: OWN_CATALOG.to_owned(), _lock: lock }
+        fixture.unpack(&format!("{}/warehouse.tar.xz", fixture.commit));
+        Self { fixture, frontend, catalog: OWN_CATALOG.to_owned(), _lock: lock }
     }
 
     fn with_data_directory() -> Self {
-        Self::with_archive("49c0d13/data.tar.xz")
+        Self::with_archive(&FIRST, "49c0d13/data.tar.xz")
     }
 
-    fn with_archive(archive: &str) -> Self {
-        let release = Self::new();
-        unpack(archive);
-        fs::rename(Path::new(HOME).join("data"), release.frontend.meta_dir())
+    fn with_archive(fixture: &'static Fixture, archive: &str) -> Self {
+        let release = Self::new(fixture);
+        fixture.unpack(archive);
+        fs::rename(Path::new(fixture.home).join("data"), release.frontend.meta_dir())
             .expect("the archive has the folder");
         release
+    }
+
+    fn restore_and_start(&mut self, backup: &str) {
+        let (meta_dir, port) = (self.meta_dir(), self.fixture.edit_log_port);
+        let place = ["--meta-dir", &meta_dir, "--host", "127.0.0.1", "--edit-log-port", port];
+        self.quorate(&[&["snapshot", "restore", backup], &place[..]].concat()).expect(0, &[]);
+        self.frontend.start_and_wait();
     }
 
     fn meta_dir(&self) -> String {
@@ -100,14 +139,14 @@ impl Release {
     /// Runs `quorate` as `root`, in the folder of the fixtures.
     fn quorate(&self, arguments: &[&str]) -> Ended {
         let mut command = Command::new(binary());
-        command.args(arguments).current_dir(fixtures());
+        command.args(arguments).current_dir(self.fixture.folder());
         command.env("QUORATE_ENDPOINTS", self.frontend.rpc());
         Ended::of(command.env("QUORATE_PASSWORD", password("root")))
     }
 
     /// Sends the requests of these sections and compares the answers.
     fn assert_answers(&self, sections: &[&str]) {
-        for (request, expected) in sections.iter().flat_map(|name| section(name)) {
+        for (request, expected) in sections.iter().flat_map(|name| self.fixture.section(name)) {
             assert_eq!(self.answer(&request), expected, "{request}");
         }
     }
@@ -115,6 +154,15 @@ impl Release {
     fn answer(&self, request: &str) -> Vec<String> {
         match request.splitn(3, ' ').collect::<Vec<_>>()[..] {
             ["sql", user, statements] => self.sql(user, statements),
+            ["run", user, statements] => {
+                self.frontend.mariadb().login(user, &password(user)).ok(statements);
+                Vec::new()
+            }
+            [kind, user, statements] if kind.starts_with("left") => {
+                let count = kind["left".len()..].parse().expect("a number of columns");
+                let left = |row: String| Vec::from_iter(row.split('\t').take(count)).join("\t");
+                self.sql(user, statements).into_iter().map(left).collect()
+            }
             ["http", user, path] => self.http(user, path),
             ["activate", OWN_CATALOG] => self.activate(&self.catalog),
             ["activate", module] => self.activate(module),
@@ -139,16 +187,17 @@ impl Release {
         }
     }
 
-    /// Returns the status, and the sorted [`FIELDS`] of the body.
+    /// Returns the status, and the sorted [`Fixture::fields`] of the body.
     fn http(&self, user: &str, path: &str) -> Vec<String> {
         let token = match user {
-            "token" => fixture("token.txt").trim().to_owned(),
+            "token" | "jwt" => self.fixture.read(&format!("{user}.txt")).trim().to_owned(),
             user => self.login_token(user),
         };
         let header = format!("Authorization: Bearer {token}\r\n");
         let (status, body) = self.frontend.ask_with("GET", path, &header, "");
         let mut fields = BTreeSet::new();
-        collect_fields(&serde_json::from_str(&body).expect("the body is JSON"), &mut fields);
+        let body = serde_json::from_str(&body).expect("the body is JSON");
+        self.fixture.collect_fields(&body, &mut fields);
         [status.to_string()].into_iter().chain(fields).collect()
     }
 
@@ -171,27 +220,6 @@ impl Release {
     }
 }
 
-fn unpack(archive: &str) {
-    let mut tar = Command::new("tar");
-    tar.args(["--no-same-owner", "-C", HOME, "-xJf"]).arg(fixtures().join("..").join(archive));
-    Ended::of(&mut tar).expect(0, &[]);
-}
-
-fn collect_fields(value: &Value, fields: &mut BTreeSet<String>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| collect_fields(item, fields)),
-        Value::Object(members) => {
-            for (key, value) in members {
-                if FIELDS.contains(&key.as_str()) {
-                    fields.insert(format!("\"{key}\":{value}"));
-                }
-                collect_fields(value, fields);
-            }
-        }
-        _ => {}
-    }
-}
-
 #[test]
 fn the_data_directory_of_a_release_replays_to_its_digests_and_gives_its_answers() {
     let mut release = Release::with_data_directory();
@@ -202,11 +230,8 @@ fn the_data_directory_of_a_release_replays_to_its_digests_and_gives_its_answers(
 
 #[test]
 fn the_backup_of_a_release_is_restored_and_gives_its_answers() {
-    let mut release = Release::new();
-    let meta_dir = release.meta_dir();
-    let place = ["--meta-dir", &meta_dir, "--host", "127.0.0.1", "--edit-log-port", EDIT_LOG_PORT];
-    release.quorate(&[&["snapshot", "restore", "backup.qbk"], &place[..]].concat()).expect(0, &[]);
-    release.frontend.start_and_wait();
+    let mut release = Release::new(&FIRST);
+    release.restore_and_start("backup.qbk");
     release.assert_answers(&["read", "backup", "write"]);
 }
 
@@ -300,7 +325,7 @@ fn a_module_of_the_new_level_is_checked_with_entries_from_before_the_level_rose(
 
 #[test]
 fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answers() {
-    let mut release = Release::with_archive("0.2.0/upgraded.tar.xz");
+    let mut release = Release::with_archive(&FIRST, "0.2.0/upgraded.tar.xz");
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     let folders = "SELECT Type, Role, Location FROM quorate.warehouse_folders \
@@ -308,7 +333,7 @@ fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answ
     let expected =
         [("DATABASE", "LOCATION", ""), ("TABLE", "LOCATION", "/items"), ("TABLE", "DATA", "/rows")]
             .map(|(kind, role, end)| {
-                format!("{kind}\t{role}\tfile://{HOME}/warehouse-2/chosen{end}")
+                format!("{kind}\t{role}\tfile://{}/warehouse-2/chosen{end}", FIRST.home)
             });
     assert_eq!(release.sql("root", folders), expected);
     release.sql("root", "ALTER TABLE second.shop.items ADD COLUMN later INT");
@@ -320,7 +345,7 @@ fn the_data_directory_of_release_0_2_0_replays_to_its_digests_and_gives_its_answ
 
 #[test]
 fn an_upgrade_of_release_0_2_0_brings_moments_and_the_answers_stay() {
-    let mut release = Release::with_archive("0.2.0/upgraded.tar.xz");
+    let mut release = Release::with_archive(&FIRST, "0.2.0/upgraded.tar.xz");
     release.frontend.start_and_wait();
     assert_eq!((release.level(), release.active("ShippedWith")), ("2".into(), "0.2.0".into()));
     assert_eq!(release.waiting(), [true; 2]);
@@ -344,7 +369,7 @@ fn an_upgrade_of_release_0_2_0_brings_moments_and_the_answers_stay() {
 
 #[test]
 fn the_data_directory_of_release_0_2_1_replays_to_its_digests_and_gives_its_answers() {
-    let mut release = Release::with_archive("0.2.1/upgraded.tar.xz");
+    let mut release = Release::with_archive(&FIRST, "0.2.1/upgraded.tar.xz");
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     let client = release.frontend.mariadb();
@@ -362,7 +387,7 @@ fn the_data_directory_of_release_0_2_1_replays_to_its_digests_and_gives_its_answ
 
 #[test]
 fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answers() {
-    let mut release = Release::with_archive("0.2.2/upgraded.tar.xz");
+    let mut release = Release::with_archive(&FIRST, "0.2.2/upgraded.tar.xz");
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     let client = release.frontend.mariadb();
@@ -374,7 +399,9 @@ fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answ
     release.catalog = "catalog@0.2.2".to_owned();
     // Lists of modules and of databases have gained rows since the answers were stored.
     let is_added = |row: &str| matches!(row.split('\t').next(), Some("kv" | "needs-owner"));
-    for (request, expected) in ["read", "data", "write"].into_iter().flat_map(section) {
+    for (request, expected) in
+        ["read", "data", "write"].into_iter().flat_map(|name| FIRST.section(name))
+    {
         let mut answer = release.answer(&request);
         answer.retain(|row| !is_added(row));
         assert_eq!(answer, expected, "{request}");
@@ -383,7 +410,7 @@ fn the_data_directory_of_release_0_2_2_replays_to_its_digests_and_gives_its_answ
 
 #[test]
 fn the_data_directory_of_release_0_2_3_replays_to_its_digests_and_gives_its_answers() {
-    let mut release = Release::with_archive("0.2.3/upgraded.tar.xz");
+    let mut release = Release::with_archive(&FIRST, "0.2.3/upgraded.tar.xz");
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     let client = release.frontend.mariadb();
