@@ -64,6 +64,7 @@ mod recover;
 mod refusals;
 mod releases;
 mod repair_guide;
+mod requests;
 mod rest;
 mod routing;
 mod secure_clients;
