@@ -36,7 +36,7 @@ use crate::proto::client::{
 };
 use crate::session::credentials::Client;
 use crate::session::{
-    self, AllOf, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, permit,
+    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, permit,
     while_allowed,
 };
 use login::Entrance;
@@ -207,8 +207,12 @@ impl Service for ClientService {
         request: Request<SaveSnapshotRequest>,
     ) -> Result<Response<Self::SaveSnapshotStream>, Status> {
         let login = self.permit(&*client(&request)?, SAVE, "SaveSnapshot").await?;
-        let parts = self.services.save_backup(request.into_inner().stale).await;
-        replies(parts.map(|parts| self.while_allowed(parts, login, SAVE)))
+        let time = hold_time(&request)?;
+        let begun = self.services.save_held_backup(request.into_inner().stale, time).await;
+        let (parts, hold) = begun.map_err(|failure| status(&failure))?;
+        let mut response = replies(Ok(self.while_allowed(parts, login, SAVE)))?;
+        hold.add_to(response.metadata_mut());
+        Ok(response)
     }
 
     type SubscribeStream = Replies<SubscribeResponse>;
@@ -244,6 +248,16 @@ impl ClientService {
         privileges: AllOf,
     ) -> Messages<T> {
         while_allowed(messages, self.services.logins(), login, privileges)
+    }
+}
+
+/// Returns the time for which a call wants the files of its backup to be kept.
+fn hold_time(request: &Request<SaveSnapshotRequest>) -> Result<Option<Duration>, Status> {
+    let key = BackupHold::SECONDS;
+    let Some(value) = request.metadata().get(key) else { return Ok(None) };
+    match value.to_str().ok().and_then(|text| text.parse::<u64>().ok()) {
+        Some(seconds @ 1..) => Ok(Some(Duration::from_secs(seconds))),
+        _ => Err(Status::invalid_argument(format!("{key} must be a number above 0"))),
     }
 }
 

@@ -71,7 +71,7 @@ use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 pub use crate::state_machine::ModuleStanding;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
-pub use backups::{BackupStatus, SAVE};
+pub use backups::{BackupHold, BackupStatus, SAVE};
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};

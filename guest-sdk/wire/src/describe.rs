@@ -24,8 +24,8 @@ pub struct Description {
     pub serves: Vec<u32>,
     /// The relations that SELECT can read.
     pub relations: Vec<Relation>,
-    /// The statements that the module understands, as information for people. The host does not use
-    /// them.
+    /// The statements that the module understands, as information for people. The host looks only
+    /// for those by which it announces backups and take-overs, such as `HOLD BACKUP`.
     pub statements: Vec<StatementKind>,
     /// The limits of each call. The host refuses a module whose limits exceed its own.
     pub limits: Limits,

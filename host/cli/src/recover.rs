@@ -105,6 +105,10 @@ pub(super) fn tell(begun: &StartedGeneration) -> Result<(), Exit> {
          in. All tokens were removed; create them again with CREATE TOKEN. Users: {}",
         users.join(", ")
     ));
+    table::print_error(
+        "note: scheduled backups wait until you run ALTER SYSTEM TAKE OVER WAREHOUSE, or set \
+         backup_location with ADMIN SET FRONTEND CONFIG. Do neither on a copy for a test",
+    );
     Ok(())
 }
 

@@ -85,6 +85,10 @@ enum Verb {
         /// Save even if no leader can confirm that all acknowledged writes are included
         #[arg(long)]
         stale: bool,
+        /// Let maintenance keep the files of Iceberg tables that the backup names for this time,
+        /// such as 30d
+        #[arg(long, value_name = "TIME", conflicts_with = "stale", value_parser = save::hold_time)]
+        hold: Option<Duration>,
         #[command(flatten)]
         keys: Keys,
     },
@@ -127,8 +131,8 @@ enum Verb {
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     match arguments.verb {
         Verb::Create(server) => create(&server).await,
-        Verb::Save { file, server, stale, keys } => {
-            save::save(&file, &server, stale, keys.transfers()).await
+        Verb::Save { file, server, stale, hold, keys } => {
+            save::save(&file, &server, save::Wishes { stale, hold }, keys.transfers()).await
         }
         Verb::Verify { path, keys } => {
             let transfers = keys.transfers();
@@ -204,6 +208,14 @@ impl Source {
         }
     }
 
+    /// Returns the backup if the user has named only its folder.
+    fn chosen_in(&self, named: &Place) -> Option<&Place> {
+        match self {
+            Self::Backup(found) if found != named => Some(found),
+            _ => None,
+        }
+    }
+
     fn name(&self) -> String {
         match self {
             Self::Input => "standard input".to_owned(),
@@ -230,9 +242,20 @@ fn no_backup(name: &str) -> Exit {
 /// from a pipe or a store to a file without a name, which exists as long as the result.
 fn fetch(options: &mut RestoreOptions, transfers: &Transfers) -> Result<Option<File>, Exit> {
     let source = Source::find(&options.file, transfers)?;
+    let named = Place::parse(&options.file).map_err(failure)?;
+    let check = |copy: &mut dyn Write| {
+        let Checked { manifest, .. } = source.check(transfers, copy)?;
+        match source.chosen_in(&named) {
+            Some(newest) => transfers.check_succession(&named, newest, &manifest).map_err(failure),
+            None => Ok(()),
+        }
+    };
     if let Source::Backup(Place::Disk(path)) = &source
         && (path.is_file() || !path.exists())
     {
+        if source.chosen_in(&named).is_some() {
+            check(&mut std::io::sink())?;
+        }
         options.file.clone_from(path);
         return Ok(None);
     }
@@ -241,7 +264,7 @@ fn fetch(options: &mut RestoreOptions, transfers: &Transfers) -> Result<Option<F
     let copy = tempfile::tempfile_in(near.unwrap_or(Path::new(".")));
     let copy = copy.or_else(|_| tempfile::tempfile());
     let mut copy = copy.context("cannot create a temporary file in --meta-dir or TMPDIR")?;
-    source.check(transfers, &mut copy)?;
+    check(&mut copy)?;
     options.file = format!("/proc/self/fd/{}", copy.as_raw_fd()).into();
     Ok(Some(copy))
 }
@@ -293,8 +316,15 @@ fn facts(Checked { manifest, bytes }: &Checked) -> Vec<(&'static str, String)> {
 }
 
 fn restored(options: &RestoreOptions) -> Result<(), Exit> {
-    let (_, begun) = restore(options).map_err(refusal)?;
+    let (manifest, begun) = restore(options).map_err(refusal)?;
     tell(&begun)?;
+    if begun.kept.0 < manifest.last.index {
+        table::print_error(&format!(
+            "warning: maintenance keeps no files for LSN {}, only for the last LSN of a backup. If \
+             the cluster has a warehouse, run `quorate lake check`",
+            begun.kept
+        ));
+    }
     if let Some(digest) = begun.kept_digest {
         table::print(&format!("the state at LSN {} has digest {digest}", begun.kept))?;
     }

@@ -21,6 +21,7 @@ mod layout;
 mod names;
 mod read;
 mod save;
+mod succession;
 mod transfer;
 
 pub use layout::{ArchiveManifest, BLOCK_BYTES_MAX};

@@ -22,8 +22,9 @@ mod proc;
 mod relations;
 mod select;
 mod show;
+mod take_over;
 
-pub(super) use folders::watch_folders;
+pub(super) use folders::{has_folders, offers, watch_folders};
 
 use std::sync::{Arc, OnceLock, Weak};
 

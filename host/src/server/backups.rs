@@ -2,6 +2,7 @@
 //!
 //! The simulation does not run this task, because it needs threads and real stores.
 
+mod holds;
 mod record;
 
 use std::time::Duration;
@@ -17,11 +18,18 @@ use super::tuning;
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::documents::{Location, Stores};
-use crate::maintenance::backup::{Backups, Name, Place, Saving, TransferError, Transfers};
+use crate::maintenance::backup::{Name, Place, Saving, TransferError, Transfers};
+use crate::session::BackupHold;
 use crate::types::{Caller, HostCommand};
 use crate::wasm::lower_priority;
 
+pub(super) use holds::Holds;
 pub(super) use record::Record;
+
+/// The reason why a new generation takes no backups yet.
+pub(super) const WAITING: &str = "this cluster was restored or recovered, and takes no scheduled \
+    backup until it is told that it is the real one: run ALTER SYSTEM TAKE OVER WAREHOUSE, or set \
+    backup_location with ADMIN SET FRONTEND CONFIG";
 
 /// Pause between two looks at the schedule.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
@@ -35,10 +43,10 @@ const DELETIONS_MAX: usize = 1000;
 const NICENESS: i32 = 10;
 
 /// Adds the task.
-pub(super) fn schedule(tasks: &mut Tasks, cluster: &Cluster, backups: &Backups) {
+pub(super) fn schedule(tasks: &mut Tasks, holds: &Holds) {
+    let (cluster, holds) = (holds.cluster.clone(), holds.clone());
     let stores = Stores::of_frontend(&cluster.config().get());
-    let (cluster, backups) = (cluster.clone(), backups.clone());
-    tasks.add("backups", |stop| Schedule { cluster, backups, stores, last: None }.run(stop));
+    tasks.add("backups", |stop| Schedule { cluster, holds, stores, last: None }.run(stop));
 }
 
 /// Checks that this frontend can keep backups in a folder.
@@ -50,21 +58,33 @@ pub(super) async fn check_location(config: &Config, url: &str) -> Result<(), Str
 
 struct Schedule {
     cluster: Cluster,
-    backups: Backups,
+    holds: Holds,
     stores: Stores,
     /// The folder and the beginning of the last backup of this process. Unlike the record, it does
     /// not depend on the wall clock, so a clock that jumps cannot replace all backups in a moment.
     last: Option<(String, Instant)>,
 }
 
+/// A backup that was written and checked.
+struct Saved {
+    folder: Place,
+    name: Name,
+    bytes: u64,
+    hold: BackupHold,
+}
+
 impl Schedule {
     async fn run(mut self, stop: CancellationToken) {
-        let mut pause = LOOK_INTERVAL;
+        let (mut pause, mut has_warned) = (LOOK_INTERVAL, false);
         while stop.run_until_cancelled(sleep(pause)).await.is_some() {
             pause = LOOK_INTERVAL;
             let mut leadership = self.cluster.node().watch();
             let is_leader = leadership.borrow().is_leader;
-            if !is_leader || self.due().is_none() {
+            let Some((_, record)) = is_leader.then(|| self.due()).flatten() else { continue };
+            if record.waits {
+                if !std::mem::replace(&mut has_warned, true) {
+                    tracing::warn!("{WAITING}");
+                }
                 continue;
             }
             // The attempt is not dropped, so that it can abort its upload.
@@ -118,27 +138,58 @@ impl Schedule {
             self.write(&record, end).await?;
         }
         let (began, time) = (Instant::now(), self.now());
-        let done = match self.save(&folder, &record, time, end).await {
-            Ok((place, name, bytes)) => {
-                tracing::info!("saved the backup {folder}/{name}");
-                self.last = Some((folder.clone(), began));
-                record.succeed(&folder, (time, name.lsn, bytes));
-                self.write(&record, end).await?;
-                let keep = self.cluster.config().get().backups.keep;
-                let thin = move |transfers: &Transfers| thin(transfers, &place, name, bytes, keep);
-                let kept = on_thread(&self.stores, end, thin).await;
-                kept.map_err(|why| format!("the backup is saved, but older ones stay: {why}"))
-            }
-            Err(reason) => Err(reason),
+        let saved = match self.save(&folder, &record, time, end).await {
+            Ok(saved) => saved,
+            Err(reason) => return self.fail(record, &folder, &reason, end).await,
         };
-        match done {
-            Ok(kept) if kept == record.saved => return Ok(()),
-            Ok(kept) => record.saved = kept,
-            Err(reason) => {
-                tracing::warn!("the scheduled backup has failed: {reason}");
-                record.fail(&folder, self.now(), &reason);
-            }
+        let name = saved.name;
+        tracing::info!("saved the backup {folder}/{name}");
+        self.last = Some((folder.clone(), began));
+        record.succeed(&folder, (time, name.lsn, saved.bytes));
+        record.note_hold(name.lsn, &saved.hold);
+        if let Some(warning) = record.warning(name.lsn, true) {
+            tracing::warn!("{name}: {warning}");
         }
+        self.write(&record, end).await?;
+        let before = record.saved.clone();
+        match self.retire(saved, &mut record, end).await {
+            Ok(()) if record.saved == before => Ok(()),
+            Ok(()) => self.write(&record, end).await,
+            Err(reason) => self.fail(record, &folder, &reason, end).await,
+        }
+    }
+
+    /// Deletes the oldest backups after a new one, and then ends their holds.
+    async fn retire(
+        &self,
+        Saved { folder, name, bytes, hold }: Saved,
+        record: &mut Record,
+        end: &CancellationToken,
+    ) -> Result<(), String> {
+        let keep = self.cluster.config().get().backups.keep;
+        let thin = move |transfers: &Transfers| thin(transfers, &folder, name, bytes, keep);
+        let kept = on_thread(&self.stores, end, thin).await;
+        record.saved =
+            kept.map_err(|why| format!("the backup is saved, but older ones stay: {why}"))?;
+        // Until the series is full, people still need those of an earlier folder or generation.
+        if keep == 0 || record.saved.len() < keep || hold == BackupHold::Needless {
+            return Ok(());
+        }
+        let oldest = record.saved.last().map_or(0, |(_, lsn, _)| *lsn);
+        let released = end.run_until_cancelled(self.holds.release_before(oldest)).await;
+        let stay = |why: String| format!("the backup is saved, but older holds stay: {why}");
+        released.unwrap_or(Ok(())).map_err(stay)
+    }
+
+    async fn fail(
+        &self,
+        mut record: Record,
+        folder: &str,
+        reason: &str,
+        end: &CancellationToken,
+    ) -> Result<(), String> {
+        tracing::warn!("the scheduled backup has failed: {reason}");
+        record.fail(folder, self.now(), reason);
         self.write(&record, end).await
     }
 
@@ -152,27 +203,48 @@ impl Schedule {
         }
     }
 
-    /// Saves and checks a backup. Returns its folder, its name and its size in bytes.
+    /// Holds, saves and checks a backup.
     async fn save(
         &self,
         folder: &str,
         record: &Record,
         time: i64,
         end: &CancellationToken,
-    ) -> Result<(Place, Name, u64), String> {
-        // A warehouse may have been created around the folder since it was set.
-        let url = folder.to_owned();
-        let place = on_thread(&self.stores, end, move |transfers| transfers.prepare(&url)).await?;
+    ) -> Result<Saved, String> {
+        let (url, has_failed) = (folder.to_owned(), record.failure.is_some());
+        let prepare = move |transfers: &Transfers| {
+            // A warehouse may have been created around the folder since it was set.
+            let folder = transfers.prepare(&url)?;
+            // Each failed upload may leave a hold, so a store that fails for days gets none.
+            if has_failed && matches!(folder, Place::Bucket(_)) {
+                transfers.try_out(&folder)?;
+            }
+            Ok(folder)
+        };
+        let folder = on_thread(&self.stores, end, prepare).await?;
         // This frontend has just applied everything that was acknowledged.
-        let saving = begin_saving(&self.cluster, &self.backups, true).await;
-        let saving = saving.map_err(|failure| failure.message)?;
+        let saving = begin_saving(&self.cluster, &self.holds.backups, true).await;
+        let mut saving = saving.map_err(|failure| failure.message)?;
+        let hold = end.run_until_cancelled(self.holds.hold(&mut saving, None)).await;
+        let hold = hold.ok_or("this frontend no longer leads")?;
         let name = record.name(time, saving.manifest().last.index);
         let rate = self.cluster.config().get().snapshots.bytes_per_second;
+        let file = folder.join(&name.to_string());
         let save = move |transfers: &Transfers| {
-            let bytes = save_slowly(transfers, &place.join(&name.to_string())?, saving, rate)?;
-            Ok((place, name, bytes))
+            let is_absent = |file: &Place| match file {
+                Place::Disk(path) => matches!(path.try_exists(), Ok(false)),
+                // An upload without an answer may still take effect.
+                Place::Bucket(_) => false,
+            };
+            let place = file.as_ref().ok().cloned();
+            let saved = file.and_then(|file| save_slowly(transfers, &file, &mut saving, rate));
+            Ok((saved, !saving.is_complete() || place.as_ref().is_some_and(is_absent)))
         };
-        on_thread(&self.stores, end, save).await
+        let (saved, has_no_file) = on_thread(&self.stores, end, save).await?;
+        if saved.is_err() && has_no_file && hold == BackupHold::Kept(name.lsn) {
+            end.run_until_cancelled(self.holds.release(name.lsn)).await;
+        }
+        Ok(Saved { folder, name, bytes: saved.map_err(|error| error.to_string())?, hold })
     }
 }
 
@@ -180,7 +252,7 @@ impl Schedule {
 fn save_slowly(
     transfers: &Transfers,
     file: &Place,
-    mut saving: Saving,
+    saving: &mut Saving,
     rate: u64,
 ) -> Result<u64, TransferError> {
     let (began, mut bytes) = (Instant::now(), 0_u64);

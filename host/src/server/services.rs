@@ -4,6 +4,7 @@ mod backup;
 mod subscribe;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -13,20 +14,19 @@ use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
 use super::backend::interrupted;
-use super::backups::Record;
+use super::backups::{Holds, Record};
 use super::readiness::Readiness;
 use crate::cluster::Health;
 use crate::cluster::health::report::LatestReport;
 use crate::cluster::modules::install;
 use crate::config::Config;
 use crate::incoming::ConnectionLimits;
-use crate::maintenance::backup::Backups;
 use crate::proto::client::{
     Acknowledgement, InstallModuleResponse, SaveSnapshotResponse, SubscribeRequest,
     SubscribeResponse,
 };
 use crate::security::Tls;
-use crate::session::{FrontendServices, FrontendStatus, Messages, Sessions};
+use crate::session::{BackupHold, FrontendServices, FrontendStatus, Messages, Sessions};
 use crate::storage::Log;
 use crate::types::Caller;
 
@@ -41,7 +41,7 @@ pub(super) struct LocalServices {
     pub log: Log,
     pub connection_limits: Arc<ConnectionLimits>,
     pub tls: Arc<Tls>,
-    pub backups: Backups,
+    pub backups: Holds,
     pub subscriptions: Subscriptions,
     pub readiness: Readiness,
     pub added_metrics: Arc<Mutex<String>>,
@@ -110,7 +110,15 @@ impl FrontendServices for LocalServices {
         &self,
         stale: bool,
     ) -> BoxFuture<'_, Result<Messages<SaveSnapshotResponse>, Failure>> {
-        backup::begin(self.health.cluster(), &self.backups, stale).boxed()
+        self.save_held_backup(stale, None).map(|begun| begun.map(|(parts, _)| parts)).boxed()
+    }
+
+    fn save_held_backup(
+        &self,
+        stale: bool,
+        hold: Option<Duration>,
+    ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>> {
+        backup::begin(&self.backups, stale, hold).boxed()
     }
 
     fn subscribe(

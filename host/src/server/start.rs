@@ -17,6 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::probes::Probes;
 use super::accounts::warn_of_open_access;
 use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble};
+use super::backups::Holds;
 use super::client_runtime::ClientRuntime;
 use super::enter::{Entered, pid_file, refuse_second, warn_of_exposure};
 use super::flush::{flush_state, recover_state};
@@ -170,8 +171,8 @@ impl Frontend {
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
         let protected = protection::begin(options.root_password, &cluster, &mut tasks);
         let (readiness, draining) = (Readiness::new(&health, &protected), CancellationToken::new());
-        let backups = scheduled_backups(&mut tasks, &cluster, snapshots, &log);
         let local = Local::new(&cluster, &sessions, clients.handle());
+        let backups = scheduled_backups(&mut tasks, &cluster, snapshots, &log, &local);
         let services: Arc<dyn FrontendServices> = Arc::new(LocalServices {
             sessions: Arc::clone(&sessions),
             health: health.clone(),
@@ -315,11 +316,13 @@ fn scheduled_backups(
     cluster: &Cluster,
     snapshots: Arc<dyn Snapshots>,
     log: &Log,
-) -> Backups {
+    local: &Local,
+) -> Holds {
     let (machine, address) = (cluster.machine().clone(), cluster.frontend().address());
     let backups = Backups::new(snapshots, machine, log.clone(), address, VERSION.to_owned());
-    super::backups::schedule(tasks, cluster, &backups);
-    backups
+    let holds = Holds { cluster: cluster.clone(), backups, local: local.clone() };
+    super::backups::schedule(tasks, &holds);
+    holds
 }
 
 /// Returns the failure of a disk if there is one, because it caused the other error.

@@ -88,7 +88,7 @@ use crate::proto::client::{
 use crate::proto::cluster::StatusResponse;
 use crate::raft::{NodeStatus, StageCounts};
 use crate::security::{Tls, TlsStatus};
-use crate::session::Sessions;
+use crate::session::{BackupHold, Sessions};
 use crate::storage::log::WriteCounters;
 use crate::types::{Caller, ClusterId, Frontend, Level, NodeId, Rejection};
 
@@ -180,6 +180,17 @@ pub trait FrontendServices: Send + Sync + 'static {
         &self,
         stale: bool,
     ) -> BoxFuture<'_, Result<Messages<SaveSnapshotResponse>, Failure>>;
+
+    /// Works as [`save_backup`](Self::save_backup). With a time, asks the module to keep the files
+    /// of the backup for so long. Also returns whether it does.
+    fn save_held_backup(
+        &self,
+        stale: bool,
+        _hold: Option<Duration>,
+    ) -> BoxFuture<'_, Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure>> {
+        let hold = BackupHold::Missing("this frontend cannot hold backups".to_owned());
+        Box::pin(async move { self.save_backup(stale).await.map(|parts| (parts, hold)) })
+    }
 
     /// Streams the change feed: for each committed log entry, the keys that it changed, the events
     /// of the module and the commands of the host.

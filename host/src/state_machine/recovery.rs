@@ -39,6 +39,11 @@ impl Recovery {
         Ok(rows::map(view, keys::RECOVERIES, rows::number)?.into_values().collect())
     }
 
+    /// Returns the last LSN that the recovery has kept of the generation before.
+    pub(crate) fn kept(&self) -> u64 {
+        self.lsn.0.saturating_sub(RECOVERY_ENTRIES)
+    }
+
     /// Returns whether the recovery discarded the entry at `position`. This is so if the entry
     /// belongs to an earlier generation and comes after the last entry that the recovery kept.
     pub fn has_removed(&self, position: &LogPosition) -> bool {

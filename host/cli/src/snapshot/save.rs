@@ -12,9 +12,10 @@ use quorate::maintenance::backup::{
     Checked, NextPart, Place, TransferError, Transfers, check_parts,
 };
 use quorate::proto::client::SaveSnapshotRequest;
+use quorate::session::BackupHold;
 
 use super::{Server, blocking, failure};
-use crate::client::{Client, message};
+use crate::client::{Client, execute, message};
 use crate::signals::StopSignals;
 use crate::{Exit, table};
 
@@ -23,10 +24,26 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The names of standard output.
 const STANDARD_OUTPUT: [&str; 4] = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 
+/// Time limit for ending the hold of a backup that has failed.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The options that the frontend gets.
+#[derive(Clone, Copy)]
+pub struct Wishes {
+    pub stale: bool,
+    pub hold: Option<Duration>,
+}
+
+/// Parses the value of `--hold`.
+pub fn hold_time(text: &str) -> Result<Duration, &'static str> {
+    let time = humantime::parse_duration(text).ok().filter(|time| time.as_secs() > 0);
+    time.ok_or("write a time of at least a second, such as 30d or 12h")
+}
+
 pub async fn save(
     target: &Path,
     server: &Server,
-    stale: bool,
+    wishes: Wishes,
     transfers: Transfers,
 ) -> Result<(), Exit> {
     let place = Place::parse(target).map_err(failure)?;
@@ -37,9 +54,10 @@ pub async fn save(
     let pipe = blocking(move || path.map_or(Ok(None), |path| pipe(&path))).await?;
     if let Some(pipe) = pipe {
         let client = server.connect().await?;
-        let write = move || to_pipe(pipe, parts(client, stale, &transfers)?).map_err(failure);
-        table::print_error(&saved("the backup", &blocking(write).await?));
-        return Ok(());
+        let write = move || receive(client, wishes, &transfers, |next| to_pipe(pipe, next));
+        let (checked, hold) = blocking(write).await?;
+        table::print_error(&saved("the backup", &checked));
+        return tell_hold(wishes, hold);
     }
     let is_bucket = matches!(&place, Place::Bucket(location) if location.path().is_empty());
     if is_bucket || target.as_os_str().as_encoded_bytes().ends_with(b"/") {
@@ -59,13 +77,55 @@ pub async fn save(
         stop.cancel();
         signals.next().await;
     };
-    let write = move || transfers.save(&place, parts(client, stale, &transfers)?).map_err(failure);
-    let checked = tokio::select! {
+    let write = move || receive(client, wishes, &transfers, |next| transfers.save(&place, next));
+    let (checked, hold) = tokio::select! {
         checked = blocking(write) => checked?,
         () = signalled => return Err(anyhow!("the backup was interrupted").into()),
     };
     table::print(&saved(&name, &checked))?;
+    tell_hold(wishes, hold)
+}
+
+/// Says whether the files of a saved backup are kept. Fails if they should be and are not.
+fn tell_hold(wishes: Wishes, hold: Option<BackupHold>) -> Result<(), Exit> {
+    const UNHELD: &str = "maintenance keeps no files for this backup";
+    match (wishes.hold.map(humantime::format_duration), hold) {
+        (Some(time), Some(BackupHold::Kept(lsn))) => table::print_error(&format!(
+            "maintenance keeps the files of LSN {lsn} for {time}, or until RELEASE BACKUP {lsn}"
+        )),
+        (None, Some(BackupHold::Missing(_))) => {
+            table::print_error(&format!("note: {UNHELD}; --hold 30d would keep them for 30 days"));
+        }
+        (Some(_), Some(BackupHold::Missing(why))) => return Err(anyhow!("{UNHELD}: {why}").into()),
+        (Some(_), None) => return Err(anyhow!("{UNHELD}: upgrade the frontend to 0.3.0").into()),
+        _ => {}
+    }
     Ok(())
+}
+
+/// Passes the parts of a new backup to `write`. Ends its hold if they do not all get there. Blocks.
+fn receive(
+    mut client: Client,
+    wishes: Wishes,
+    transfers: &Transfers,
+    write: impl FnOnce(&mut dyn FnMut() -> NextPart) -> Result<Checked, TransferError>,
+) -> Result<(Checked, Option<BackupHold>), Exit> {
+    let (mut next, hold) = parts(&mut client, wishes, transfers)?;
+    let mut is_complete = false;
+    let written = write(&mut || next().inspect(|part| is_complete = part.is_none()));
+    // Unread parts would hold up the connection.
+    drop(next);
+    if let (Err(_), Some(BackupHold::Kept(lsn))) = (&written, &hold) {
+        let statement = format!("RELEASE BACKUP {lsn}");
+        let release = async {
+            let sent = execute(&mut client, &statement, RELEASE_TIMEOUT);
+            matches!(tokio::time::timeout(RELEASE_TIMEOUT, sent).await, Ok(Ok(_)))
+        };
+        if is_complete || !transfers.runtime.block_on(release) {
+            table::print_error(&format!("note: if the backup does not exist, run {statement}"));
+        }
+    }
+    Ok((written.map_err(failure)?, hold))
 }
 
 fn saved(name: &str, Checked { manifest, .. }: &Checked) -> String {
@@ -109,19 +169,24 @@ fn to_pipe(mut pipe: File, mut next: impl FnMut() -> NextPart) -> Result<Checked
     Ok(checked)
 }
 
-/// Asks the frontend for a backup. Returns a function that waits for the next part. Both block.
+/// Asks the frontend for a backup. Returns a function that waits for the next part, and the hold.
+/// Both functions block.
 fn parts(
-    mut client: Client,
-    stale: bool,
+    client: &mut Client,
+    wishes: Wishes,
     transfers: &Transfers,
-) -> Result<impl FnMut() -> NextPart + use<>, Exit> {
+) -> Result<(impl FnMut() -> NextPart + use<>, Option<BackupHold>), Exit> {
     let (runtime, stop) = (transfers.runtime.clone(), transfers.stop.clone());
-    let stream = runtime.block_on(client.save_snapshot(SaveSnapshotRequest { stale }));
-    let mut stream = stream.map_err(|status| anyhow!(message(&status)))?.into_inner();
+    let mut request = tonic::Request::new(SaveSnapshotRequest { stale: wishes.stale });
+    if let Some(time) = wishes.hold {
+        request.metadata_mut().insert(BackupHold::SECONDS, time.as_secs().into());
+    }
+    let answer = runtime.block_on(client.save_snapshot(request));
+    let answer = answer.map_err(|status| anyhow!(message(&status)))?;
+    let hold = BackupHold::from_metadata(answer.metadata());
+    let mut stream = answer.into_inner();
     let progress = table::progress_bar("{bar:40} {bytes}/{total_bytes} {eta}");
-    Ok(move || -> NextPart {
-        // The client keeps the connection open.
-        let _ = &client;
+    let next = move || -> NextPart {
         let failed = |reason: &str| TransferError::Failed(reason.to_owned());
         let next = async { tokio::time::timeout(IDLE_TIMEOUT, stream.message()).await };
         let next = runtime.block_on(stop.run_until_cancelled(next));
@@ -134,5 +199,6 @@ fn parts(
         progress.inc(response.part.len() as u64);
         progress.set_length(response.size_estimate.max(progress.position()));
         Ok(Some(response.part))
-    })
+    };
+    Ok((next, hold))
 }

@@ -43,6 +43,8 @@ pub struct Backup {
     pub location: Option<String>,
     /// The error of the last attempt, if that has failed.
     pub error: Option<String>,
+    /// The reason why the schedule waits, or why no files are kept for the backup.
+    pub warning: Option<String>,
 }
 
 /// Returns the views that arrive within the time limit. Fails if there is none.
@@ -181,11 +183,18 @@ impl Answers {
         };
         let Some(Body::Rows(rows)) = response.into_inner().body else { return Backup::default() };
         let last = rows.rows.iter().find(|row| text(&rows, row, "Error").is_none());
+        // An error without a time is that of no attempt.
+        let error = |is_attempt: bool| {
+            let first = rows.rows.first()?;
+            text(&rows, first, "Error")
+                .filter(|_| text(&rows, first, "Time").is_some() == is_attempt)
+        };
         Backup {
             known: true,
             age_seconds: last.and_then(|row| number(&rows, row, "AgeSeconds")),
             location: last.and_then(|row| text(&rows, row, "Location")),
-            error: rows.rows.first().and_then(|row| text(&rows, row, "Error")),
+            error: error(true),
+            warning: error(false).or_else(|| text(&rows, last?, "Warning")),
         }
     }
 }

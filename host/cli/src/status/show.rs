@@ -95,10 +95,8 @@ fn last_backup(backup: &Backup) -> String {
         None if backup.known => "none known".to_owned(),
         None => "unknown".to_owned(),
     };
-    match &backup.error {
-        Some(error) => format!("{last}; the last attempt failed: {error}"),
-        None => last,
-    }
+    let error = backup.error.as_ref().map(|error| format!("the last attempt failed: {error}"));
+    [Some(last), backup.warning.clone(), error].into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// Returns a text behind a label, wrapped between words.
@@ -134,7 +132,7 @@ mod tests {
     fn a_failed_backup_does_not_hide_the_last_good_one() {
         assert_eq!(last_backup(&Backup::default()), "unknown");
         let (age_seconds, error) = (Some(3660), Some("no space".to_owned()));
-        let backup = Backup { known: true, age_seconds, location: None, error };
+        let backup = Backup { known: true, age_seconds, error, ..Backup::default() };
         assert_eq!(last_backup(&backup), "1h 1m ago; the last attempt failed: no space");
     }
 }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use crc32fast::Hasher;
 use quorate_wire::{Codec, DecodeError, codec};
 
+use crate::maintenance::backup::succession::Origin;
 use crate::storage::snapshots::Manifest;
 use crate::types::{Entry, LogId, RaftType, StateDigest};
 
@@ -52,11 +53,21 @@ codec!(struct ArchiveManifest {
 
 /// Separates the version of the program from the time in [`ArchiveManifest::version`].
 pub const TAKEN: &str = " taken_us=";
+/// Stands between both after the first generation, followed by its [`Origin`] as `kept@time`.
+pub(super) const ORIGIN: &str = " origin=";
 
 impl ArchiveManifest {
     /// Returns the version of the program that made the backup.
     pub fn release(&self) -> &str {
-        self.version.split(TAKEN).next().unwrap_or_default()
+        let head = self.version.split(TAKEN).next().unwrap_or_default();
+        head.split(ORIGIN).next().unwrap_or_default()
+    }
+
+    /// Returns the beginning of the generation. Backups of releases up to 0.2.3 do not have it.
+    pub(super) fn origin(&self) -> Option<Origin> {
+        let (_, origin) = self.version.split(TAKEN).next()?.split_once(ORIGIN)?;
+        let (kept, time) = origin.split_once('@')?;
+        Some(Origin { kept: kept.parse().ok()?, time: time.parse().ok()? })
     }
 
     /// Returns the time at which the backup was begun, in microseconds since 1970. Backups of

@@ -11,14 +11,14 @@ use quorate_wire::Codec;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::maintenance::backup::layout::{
-    ArchiveManifest, Chunk, Kind, TAKEN, Trailer, block, header, pack_entries,
+    ArchiveManifest, Chunk, Kind, ORIGIN, TAKEN, Trailer, block, header, pack_entries,
 };
 use crate::maintenance::error::MaintenanceError;
-use crate::state_machine::Machine;
+use crate::state_machine::{Machine, MachineView};
 use crate::storage::Log;
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::snapshots::{Snapshots, StoredSnapshot};
-use crate::types::wall_clock_us;
+use crate::types::{Lsn, wall_clock_us};
 
 /// Number of backups that one frontend can make at the same time. More are refused.
 pub const SAVES_MAX: usize = 2;
@@ -70,18 +70,17 @@ impl Backups {
         let snapshot = self.snapshots.newest().ok_or(MaintenanceError::Nothing)?;
         // Read everything from one view, so that module and digest belong to the last entry.
         let view = self.machine.view();
-        let module = view.active().map_or_else(String::new, |active| {
-            let description = active.module.description();
-            format!("{}@{} {}", description.name, description.version, active.digest)
+        let origin = view.recoveries()?.last().map_or_else(String::new, |recovery| {
+            format!("{ORIGIN}{}@{}", recovery.kept(), recovery.time_us / 1_000_000)
         });
         let end = view.log_id().ok_or(MaintenanceError::Nothing)?;
         let manifest = ArchiveManifest {
             snapshot: snapshot.manifest().clone(),
             last: end,
             digest: view.digest(),
-            module,
+            module: module_of(&view),
             frontend: self.frontend.clone(),
-            version: format!("{}{TAKEN}{now_us}", self.version),
+            version: format!("{}{origin}{TAKEN}{now_us}", self.version),
         };
         let next = manifest.snapshot.last.index + 1;
         Ok(Saving {
@@ -96,6 +95,34 @@ impl Backups {
             _turn: turn,
         })
     }
+
+    /// Returns the manifest of the same backup with the log up to a later, applied entry. Blocks.
+    pub(crate) fn extended(
+        &self,
+        manifest: ArchiveManifest,
+        lsn: Lsn,
+    ) -> Result<ArchiveManifest, String> {
+        let view = self.machine.view();
+        if lsn.0 < manifest.last.index {
+            return Err("the backup has later entries".to_owned());
+        }
+        if module_of(&view) != manifest.module {
+            return Err("another module was activated".to_owned());
+        }
+        let digest = view.digest_at(lsn).map_err(|error| error.to_string())?;
+        let entries = self.log.read(lsn.0..lsn.0 + 1, READ_BYTES_MAX);
+        let last = entries.map_err(|error| error.to_string())?.first().map(|entry| entry.log_id);
+        let (last, digest) = last.zip(digest).ok_or("this frontend no longer has the entry")?;
+        Ok(ArchiveManifest { last, digest, ..manifest })
+    }
+}
+
+/// Returns the active module, as a manifest names it.
+fn module_of(view: &MachineView) -> String {
+    view.active().map_or_else(String::new, |active| {
+        let description = active.module.description();
+        format!("{}@{} {}", description.name, description.version, active.digest)
+    })
 }
 
 /// A backup in progress.
@@ -131,6 +158,18 @@ impl Saving {
     /// Returns the manifest of the backup.
     pub fn manifest(&self) -> &ArchiveManifest {
         &self.manifest
+    }
+
+    /// Replaces the manifest by an [extended](Backups::extended) one.
+    pub(crate) fn set_manifest(&mut self, manifest: ArchiveManifest) {
+        assert!(matches!(self.step, Step::Header), "no part was returned yet");
+        assert_eq!(manifest.snapshot, self.manifest.snapshot);
+        self.manifest = manifest;
+    }
+
+    /// Returns whether the last part was returned. Before, no complete file can exist.
+    pub(crate) fn is_complete(&self) -> bool {
+        matches!(self.step, Step::End)
     }
 
     /// Returns the next bytes of the backup, or `None` when it is complete. Blocks.

@@ -43,10 +43,7 @@ impl Services {
                 let lsn = raise_level(&self.cluster, caller, Level(level), deadline).await?;
                 Ok(Answer::new(Reply::done(), lsn.0))
             }
-            ClusterStatement::TakeOverWarehouse(folder) => {
-                self.documents.take_over(&folder, context.deadline).await?;
-                Ok(Answer::new(Reply::done(), self.cluster.machine().lsn().0))
-            }
+            ClusterStatement::TakeOverWarehouse(folder) => self.take_over(&context, &folder).await,
             ClusterStatement::CreateImage => {
                 self.cluster.machine().usable()?;
                 let taken = self.cluster.node().take_snapshot().await;

@@ -57,12 +57,15 @@ impl Services {
             let key = config.check_set(&property.key, &property.value).map_err(refused)?;
             Ok((key.name.to_owned(), key.normal(&property.value)))
         };
-        let checked = properties.into_iter().map(check).collect::<Result<Vec<_>, Failure>>()?;
+        let mut checked = properties.into_iter().map(check).collect::<Result<Vec<_>, Failure>>()?;
         let mut names = BTreeSet::new();
         if let Some((twice, _)) = checked.iter().find(|(key, _)| !names.insert(key)) {
             return Err(failed(format!("'{twice}' is set twice")));
         }
         self.check_backups(context, &checked).await?;
+        if backup_location(&checked).is_some() {
+            checked.extend(backups::Record::of(&self.cluster.machine().view()).confirmation());
+        }
         let mut set = match checked.is_empty() {
             true => self.wait(context.clone()).await?,
             false => self.set_settings(context.clone(), checked).await?,
@@ -86,9 +89,7 @@ impl Services {
         for privilege in SAVE {
             self.check_privilege(context, std::slice::from_ref(privilege)).await?;
         }
-        let location =
-            settings.iter().find(|(key, url)| key == "backup_location" && !url.is_empty());
-        let Some((_, url)) = location else { return Ok(()) };
+        let Some(url) = backup_location(settings) else { return Ok(()) };
         let config = self.cluster.config().get();
         let checked = timeout_at(context.deadline, backups::check_location(&config, url)).await;
         checked.unwrap_or_else(|_| Err(format!("{url} does not answer in time"))).map_err(failed)
@@ -105,6 +106,12 @@ impl Services {
         let lsn = self.cluster.run(&context.caller, set, context.deadline).await?;
         Ok(Answer::new(Reply::done(), lsn.0))
     }
+}
+
+/// Returns the folder for backups that a statement names.
+fn backup_location(settings: &[(String, String)]) -> Option<&str> {
+    let found = settings.iter().find(|(key, url)| key == "backup_location" && !url.is_empty());
+    found.map(|(_, url)| url.as_str())
 }
 
 /// Removes the keys that only StarRocks has, and returns a warning for each.

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::blocking;
 use super::relations::Snapshot;
-use crate::cluster::Health;
+use crate::cluster::{Cluster, Health};
 use crate::query::{HOST_DATABASE, Relations};
 use crate::session::StatementContext;
 
@@ -27,7 +27,7 @@ const FOLDERS_MAX: usize = 1000;
 /// Checks the folders regularly. Never returns.
 pub async fn watch_folders(health: Health) {
     loop {
-        match folders(&health).await {
+        match folders(health.cluster()).await {
             Ok(folders) => health.documents().look_for(&folders).await,
             Err(failure) => tracing::debug!("cannot list the folders of documents: {failure}"),
         }
@@ -35,15 +35,30 @@ pub async fn watch_folders(health: Health) {
     }
 }
 
+/// Returns false if the active module surely has no folders.
+pub async fn has_folders(cluster: &Cluster) -> bool {
+    !folders(cluster).await.is_ok_and(|folders| folders.is_empty())
+}
+
+/// Returns whether the description of the active module lists a statement that begins with these
+/// words. By such statements, the host asks it to keep files in its folders.
+pub fn offers(cluster: &Cluster, words: &str) -> bool {
+    let view = cluster.machine().view();
+    let Some(active) = view.active() else { return false };
+    let statements = &active.module.description().statements;
+    let mut rests = statements.iter().filter_map(|kind| kind.syntax.strip_prefix(words));
+    rests.any(|rest| rest.is_empty() || rest.starts_with(' '))
+}
+
 /// Returns the URLs of the folders. A module without the relation has none.
-async fn folders(health: &Health) -> Result<Vec<String>, Failure> {
-    let view = health.cluster().machine().view();
+async fn folders(cluster: &Cluster) -> Result<Vec<String>, Failure> {
+    let view = cluster.machine().view();
     if view.active().is_none() {
         return Ok(Vec::new());
     }
     let context = StatementContext::without_session(Instant::now() + READ_TIMEOUT);
     let state = Snapshot::of_module(view, None, &context, std::time::Instant::now() + READ_TIMEOUT);
-    blocking(health.cluster(), move || {
+    blocking(cluster, move || {
         let Some(relation) = state.find(&RelationName::new(HOST_DATABASE, RELATION))? else {
             return Ok(Vec::new());
         };

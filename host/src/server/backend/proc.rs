@@ -26,7 +26,6 @@ use quorate_wire::{Column, Failure, Rows, Value, errors};
 use self::schema::{Overview, Schema};
 use super::relations::Snapshot;
 use super::{Services, blocking};
-use crate::server::backups::Record;
 use crate::session::{Answer, Request, StatementContext};
 
 /// Entries of the root that exist if the module has databases.
@@ -75,8 +74,7 @@ impl Services {
             Place::Frontends => return self.show_frontends(context).await,
             Place::Backups => {
                 self.barrier.wait(&context).await?;
-                let record = Record::of(&self.cluster.machine().view());
-                return Ok(self.here(backups::rows(&record, self.cluster.clock_us() / 1_000_000)));
+                return Ok(self.here(backups::rows(&self.cluster).await));
             }
             Place::Empty(columns) => return Ok(self.here(rows(columns, Vec::new()))),
             Place::Queries { global } => return Ok(self.here(self.queries(&context, global)?)),

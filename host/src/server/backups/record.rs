@@ -7,17 +7,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::BackupConfig;
 use crate::maintenance::backup::{Name, Series};
-use crate::session::BackupStatus;
+use crate::session::{BackupHold, BackupStatus};
 use crate::state_machine::MachineView;
 
 /// The name of the setting. It is no configuration key, so no statement can change it.
 pub(super) const SETTING: &str = "backup_record";
+/// The setting with the last generation that an operator has called the real one.
+const CONFIRMED: &str = "backup_generation";
 /// Maximum size of the setting in bytes, as for all settings.
 const BYTES_MAX: usize = 4 << 10;
 /// Maximum number of backups that are remembered.
 const SAVED_MAX: usize = 100;
 /// Maximum length of the reason of a failure, in bytes.
 const REASON_BYTES_MAX: usize = 600;
+/// The same for a missing hold.
+const HOLD_REASON_BYTES_MAX: usize = 200;
 /// Pause after the first failure. It doubles with each further one.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
@@ -38,6 +42,13 @@ pub(in crate::server) struct Record {
     pub failure: Option<Failed>,
     /// The number of all failures.
     failures: u64,
+    /// The LSNs in `saved` that got a hold, or needed none.
+    held: Vec<u64>,
+    /// The LSN of the last backup that got no hold, and the reason.
+    unheld: Option<(u64, String)>,
+    /// True after a restore or a recovery, until an operator says that this is no copy for a test.
+    #[serde(skip)]
+    pub waits: bool,
 }
 
 /// The last of some failures in a row.
@@ -57,13 +68,24 @@ impl Record {
         let (cluster, generation) = (cluster.0, generation.0);
         let found = view.setting(SETTING).and_then(|text| serde_json::from_str::<Self>(text).ok());
         let own = found.filter(|found| (found.cluster, found.generation) == (cluster, generation));
-        own.unwrap_or_else(|| Self { cluster, generation, ..Self::default() })
+        // A generation with a record takes backups already, perhaps since an earlier release.
+        own.unwrap_or_else(|| {
+            let confirmed = view.setting(CONFIRMED).and_then(|text| text.parse::<u64>().ok());
+            let waits = generation > 1 && confirmed != Some(generation);
+            Self { cluster, generation, waits, ..Self::default() }
+        })
+    }
+
+    /// Returns the setting that lets the schedule begin, if it waits.
+    pub fn confirmation(&self) -> Option<(String, String)> {
+        self.waits.then(|| (CONFIRMED.to_owned(), self.generation.to_string()))
     }
 
     /// Returns the text of the setting. Leaves out the oldest backups if they do not fit.
     pub fn pack(mut self) -> String {
         self.saved.truncate(SAVED_MAX);
         loop {
+            self.held.retain(|held| self.saved.iter().any(|(_, lsn, _)| lsn == held));
             let text = serde_json::to_string(&self).expect("numbers and texts are valid JSON");
             if text.len() <= BYTES_MAX || self.saved.pop().is_none() {
                 return text;
@@ -90,12 +112,30 @@ impl Record {
         self.failure = None;
     }
 
+    /// Adds the hold of the backup that ends at `lsn`.
+    pub fn note_hold(&mut self, lsn: u64, hold: &BackupHold) {
+        match hold {
+            BackupHold::Needless | BackupHold::Kept(_) => self.held.push(lsn),
+            BackupHold::Missing(why) => self.unheld = Some((lsn, line(why, HOLD_REASON_BYTES_MAX))),
+        }
+    }
+
+    /// Returns a warning if the hold of the backup that ends at `lsn` has failed, or if backups
+    /// need holds and this one is not known to have any.
+    pub fn warning(&self, lsn: u64, needs_hold: bool) -> Option<String> {
+        let reason = match &self.unheld {
+            Some((unheld, reason)) if *unheld == lsn => reason.as_str(),
+            _ if needs_hold && !self.held.contains(&lsn) => "no hold is recorded",
+            _ => return None,
+        };
+        Some(format!("maintenance keeps no files for this backup: {reason}"))
+    }
+
     /// Adds a failure.
     pub fn fail(&mut self, folder: &str, time: i64, reason: &str) {
         let before = self.failure.take().filter(|failed| failed.folder == folder);
         let in_a_row = before.map_or(0, |failed| failed.in_a_row).saturating_add(1);
-        let mut reason = reason.replace(char::is_control, " ");
-        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+        let reason = line(reason, REASON_BYTES_MAX);
         self.failure = Some(Failed { folder: folder.to_owned(), time, reason, in_a_row });
         self.failures += 1;
     }
@@ -122,6 +162,12 @@ impl Record {
             failures: self.failures,
         }
     }
+}
+
+fn line(text: &str, bytes_max: usize) -> String {
+    let mut line = text.replace(char::is_control, " ");
+    line.truncate(line.floor_char_boundary(bytes_max));
+    line
 }
 
 #[cfg(test)]
@@ -156,7 +202,9 @@ mod tests {
         let (mut record, folder) = (Record::default(), "f".repeat(1024));
         for lsn in 0..500 {
             record.succeed(&folder, (i64::MAX, lsn, u64::MAX));
+            record.note_hold(lsn, &BackupHold::Kept(lsn));
         }
+        record.note_hold(u64::MAX, &BackupHold::Missing("\"".repeat(5000)));
         record.fail(&folder, 0, &"\"".repeat(5000));
         let text = record.pack();
         assert!(text.len() <= BYTES_MAX && text.contains(",499,"), "{text}");

@@ -16,7 +16,8 @@ use crate::cluster::Cluster;
 use crate::maintenance::MaintenanceError;
 use crate::maintenance::backup::{Backups, Saving};
 use crate::proto::client::SaveSnapshotResponse;
-use crate::session::Messages;
+use crate::server::backups::Holds;
+use crate::session::{BackupHold, Messages};
 
 /// The maximum number of parts that are read ahead of the client.
 const PARTS_MAX: usize = 4;
@@ -26,16 +27,20 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// this frontend has applied that LSN.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Streams the archive that [`begin_saving`] starts.
-pub async fn begin(
-    cluster: &Cluster,
-    backups: &Backups,
+/// Streams the archive that [`begin_saving`] starts. With a time, holds its files for so long.
+pub(super) async fn begin(
+    holds: &Holds,
     stale: bool,
-) -> Result<Messages<SaveSnapshotResponse>, Failure> {
-    let saving = begin_saving(cluster, backups, stale).await?;
+    time: Option<Duration>,
+) -> Result<(Messages<SaveSnapshotResponse>, BackupHold), Failure> {
+    let mut saving = begin_saving(&holds.cluster, &holds.backups, stale).await?;
+    let hold = match time {
+        Some(_) => holds.hold(&mut saving, time).await,
+        None => holds.lacking("no hold was asked for").await,
+    };
     let (parts, stream) = channel(PARTS_MAX);
     tokio::spawn(send(saving, parts));
-    Ok(ReceiverStream::new(stream).boxed())
+    Ok((ReceiverStream::new(stream).boxed(), hold))
 }
 
 /// Starts an archive of the applied state. Takes a snapshot first if there is none. Unless `stale`

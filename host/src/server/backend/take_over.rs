@@ -1,0 +1,73 @@
+//! Executes `ALTER SYSTEM TAKE OVER WAREHOUSE`.
+//!
+//! The previous owner may have committed what this cluster lacks. Writers come in as soon as the
+//! folder has its new marker, and their commits hide that. So the module hears of it first.
+
+use std::sync::Weak;
+
+use quorate_sql::quote_string;
+use quorate_wire::{Failure, Reply, errors};
+use tokio::time::Instant;
+
+use super::{Services, offers};
+use crate::documents::Location;
+use crate::server::backups::Record;
+use crate::session::{Answer, Consistency, StatementContext};
+use crate::types::{Caller, HostCommand};
+
+const HOLD: &str = "HOLD WAREHOUSE";
+/// The most that a module without [`HOLD`] can do.
+const PAUSE: &str = "PAUSE MAINTENANCE";
+
+const HELD: &str = "the previous owner may have made commits that this cluster lacks; run `quorate \
+                    lake check`. Their files stay until you register them, or run RELEASE WAREHOUSE";
+const PAUSED: &str = "maintenance is paused, because this module cannot protect the commits of the \
+                      previous owner. Keep writers out, run `quorate lake check`, register what it \
+                      names, and then run RESUME MAINTENANCE";
+
+impl Services {
+    pub(super) async fn take_over(
+        &self,
+        context: &StatementContext,
+        url: &str,
+    ) -> Result<Answer, Failure> {
+        let (folder, deadline) = (Location::parse(url)?, context.deadline);
+        self.barrier.catch_up(deadline).await?;
+        let is_own = self.documents.check_owner(&folder, deadline).await.is_ok();
+        let (mut reply, mut remains) = (Reply::done(), "");
+        if !is_own && offers(&self.cluster, HOLD) {
+            self.announce(&format!("{HOLD} {}", quote_string(folder.as_str())), deadline).await?;
+            reply = reply.with_warning(errors::OTHER.number, HELD);
+        } else if !is_own && offers(&self.cluster, PAUSE) {
+            self.announce(PAUSE, deadline).await?;
+            reply = reply.with_warning(errors::OTHER.number, PAUSED);
+            remains = ". Maintenance stays paused until RESUME MAINTENANCE";
+        }
+        let taken = self.documents.take_over(url, deadline).await;
+        taken.map_err(|failure| with_remark(failure, remains))?;
+        let confirmation = Record::of(&self.cluster.machine().view()).confirmation();
+        if let Some(setting) = confirmation {
+            let (host, set) = (Caller::HOST, HostCommand::Set(vec![setting]));
+            let remark = ". The folder is taken over, but backups still wait; repeat the statement";
+            let confirmed = self.cluster.run(&host, set, deadline).await;
+            confirmed.map_err(|failure| with_remark(failure, remark))?;
+        }
+        Ok(Answer::new(reply, self.cluster.machine().lsn().0))
+    }
+
+    /// Sends a statement to the default module, as the host.
+    async fn announce(&self, sql: &str, deadline: Instant) -> Result<(), Failure> {
+        let stopping = || Failure::of(errors::SHUTTING_DOWN, "this frontend is shutting down");
+        let sessions = self.sessions.get().and_then(Weak::upgrade).ok_or_else(stopping)?;
+        let time = deadline.saturating_duration_since(Instant::now());
+        let sent =
+            sessions.execute_local("take-over", sql, (Consistency::Linearizable, time)).await;
+        let remark = format!(". Nothing was taken over, because {sql} must succeed first");
+        sent.map(drop).map_err(|failure| with_remark(failure, &remark))
+    }
+}
+
+fn with_remark(mut failure: Failure, remark: &str) -> Failure {
+    failure.message.push_str(remark);
+    failure
+}
