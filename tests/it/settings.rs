@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_tests::{Daemon, Ended, binary};
+use quorate_tests::{Daemon, Ended, binary, modules};
 
 fn write(dir: &Path, name: &str, content: impl AsRef<[u8]>) -> String {
     fs::write(dir.join(name), content).expect("a test may write files");
@@ -126,4 +126,28 @@ fn the_doctor_works_before_and_beside_a_frontend_and_leaves_nothing() {
     for text in ["held by this frontend", "it agrees with", "can be written, read"] {
         assert!(beside.contains(text), "{beside}");
     }
+}
+
+#[test]
+fn the_doctor_does_not_succeed_without_a_check_that_applies() {
+    let dir = crate::folder();
+    let daemon = Daemon::new(&dir.path().join("fe"));
+    let left_out = |more: &[&str]| {
+        let ended = Ended::of(daemon.command("doctor", more).arg("--json"));
+        let all: serde_json::Value = serde_json::from_str(&ended.out).expect("it prints JSON");
+        // A busy machine may fail the check of fsyncs, and a container may hide its clock.
+        let has_failed = ended.out.contains(r#""status":"failed""#);
+        let mut names: Vec<String> =
+            serde_json::from_value(all["left_out"].clone()).expect("a list");
+        let code = if names.is_empty() { 0 } else { 4 };
+        assert_eq!(ended.code, Some(if has_failed { 1 } else { code }), "{}", ended.out);
+        assert_eq!(all["ok"], ended.code == Some(0));
+        names.retain(|name| name != "clock");
+        names.join(" ")
+    };
+    assert_eq!(left_out(&[]), "");
+    assert_eq!(left_out(&["--endpoints", &daemon.rpc()]), "cluster warehouse");
+    // This module has no warehouses.
+    daemon.started(&["--module", modules::KV]);
+    assert_eq!(left_out(&[]), "");
 }

@@ -228,6 +228,39 @@ fn what_is_damaged_is_told_and_the_next_base_is_used() {
 }
 
 #[test]
+fn entries_before_the_base_are_not_called_equal() {
+    let prepared = Prepared::stopped();
+    let (meta_dir, to) = (prepared.meta_dir(), (prepared.snapshot - 5).to_string());
+    let said = verify(&meta_dir, &["--to", &to], 4, &["was left out", "add --from"]);
+    assert!(!said.contains("equal up to"), "{said}");
+    verify(&meta_dir, &["--from", "1", "--to", &to], 0, &[&format!("equal up to LSN {to},")]);
+}
+
+#[test]
+fn damage_is_found_in_each_snapshot_even_if_no_replay_needs_it() {
+    let mut prepared = Prepared::new(&[]);
+    let older = files(&prepared.meta_dir().join("snapshots"), "").remove(0);
+    let aside = prepared.dir.path().join("aside");
+    copy(&older, &aside);
+    prepared.frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE; PUT after 1");
+    prepared.frontend.stop();
+    // A crash can leave the older snapshot beside the new one.
+    copy(&aside, &older);
+    for at in 0..2 {
+        let meta_dir = prepared.spoilt(&format!("snapshot-{at}"));
+        let table = &files(&files(&meta_dir.join("snapshots"), "")[at], ".sst")[0];
+        let own = table.with_extension("copy");
+        std::fs::copy(table, &own)
+            .and_then(|_| std::fs::rename(&own, table))
+            .expect("it is replaced");
+        flip(table, 1, 2);
+        verify(&meta_dir, &[], 65, &["damaged: the snapshot in"]);
+        let path = meta_dir.display().to_string();
+        run_program(["snapshot", "verify", &path]).expect(65, &["the snapshot in"]);
+    }
+}
+
+#[test]
 fn a_log_that_does_not_reach_back_is_a_clear_error() {
     let mut prepared = Prepared::new(&[("log_retention_entries", 1)]);
     eventually("the log is purged", || {

@@ -262,7 +262,8 @@ pub async fn latest_rows(
     result_set(response, statement)
 }
 
-fn result_set(response: ExecuteResponse, statement: &str) -> anyhow::Result<Rows> {
+/// Returns the rows of the response to a statement.
+pub fn result_set(response: ExecuteResponse, statement: &str) -> anyhow::Result<Rows> {
     match response.body {
         Some(execute_response::Body::Rows(rows)) => Ok(rows),
         _ => bail!("'{statement}' did not return a result set"),

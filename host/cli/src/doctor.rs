@@ -9,11 +9,13 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, stream};
 use quorate::config::Config;
+use quorate::proto::client::{ExecuteRequest, execute_request};
 use quorate::server::RootPassword;
 use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
+use quorate_wire::errors;
 use serde_json::json;
 
-use super::client::{Client, rows};
+use super::client::{Client, message, result_set, rows};
 use super::lake::worker::inside;
 use super::login::LoginArguments;
 use super::{Exit, exit, start, table};
@@ -44,33 +46,47 @@ pub struct Arguments {
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let (findings, code) = match start::settings(&arguments.start) {
-        Ok((config, warnings)) => (findings(&arguments, &config, warnings).await?, exit::FAILED),
+    let mut needless = Vec::new();
+    let (mut findings, code) = match start::settings(&arguments.start) {
+        Ok((config, warnings)) => {
+            (findings(&arguments, &config, warnings, &mut needless).await?, exit::FAILED)
+        }
         Err(Exit { code, error }) => {
             (vec![Verdict::Failed.of("configuration", format!("{error:#}"))], code)
         }
     };
     let failed = findings.iter().filter(|one| one.verdict == Verdict::Failed).count();
+    let skipped = findings.iter().filter(|one| one.verdict == Verdict::Skipped);
+    let left_out: Vec<_> = skipped.map(|one| one.check).collect();
+    findings.append(&mut needless);
     let word = |one: &Finding| format!("{:?}", one.verdict).to_lowercase();
     if arguments.json {
         let object = |one: &Finding| json!({"check": one.check, "status": word(one), "message": one.message});
         let all: Vec<_> = findings.iter().map(object).collect();
-        table::print(&json!({"ok": failed == 0, "findings": all}).to_string())?;
+        let is_ok = failed == 0 && left_out.is_empty();
+        table::print(&json!({"ok": is_ok, "left_out": left_out, "findings": all}).to_string())?;
     } else {
         for one in &findings {
             table::print(&format!("{:<8} {:<14} {}", word(one), one.check, one.message))?;
         }
     }
     match failed {
-        0 => Ok(()),
+        0 if left_out.is_empty() => Ok(()),
+        0 => {
+            let error =
+                anyhow!("no check failed, but these were left out: {}", left_out.join(", "));
+            Err(Exit::new(exit::LEFT_OUT, error))
+        }
         _ => Err(Exit::new(code, anyhow!("{failed} of {} checks failed", findings.len()))),
     }
 }
 
+/// Makes the checks. Adds those that have nothing to look at to `needless`: they are not left out.
 async fn findings(
     arguments: &Arguments,
     config: &Config,
     warnings: Vec<String>,
+    needless: &mut Vec<Finding>,
 ) -> Result<Vec<Finding>, Exit> {
     let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
     found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
@@ -85,7 +101,7 @@ async fn findings(
     let endpoints = endpoints(arguments, config);
     if endpoints.is_empty() {
         let text = "no frontend runs here; to compare clocks and find warehouses, name one with --endpoints";
-        found.push(Verdict::Skipped.of("cluster", text));
+        needless.push(Verdict::Skipped.of("cluster", text));
     } else {
         let connector = arguments.login.connector().await?;
         for address in &endpoints {
@@ -105,12 +121,13 @@ async fn findings(
             if let Err(error) = asked {
                 let text =
                     format!("cannot ask {address}: {error:#}; check --endpoints and the login");
-                found.push(Verdict::Warning.of("cluster", text));
+                found.push(Verdict::Skipped.of("cluster", text));
             }
         }
     }
     if warehouses.is_empty() {
-        found.push(Verdict::Skipped.of("warehouse", "none is known; name one with --warehouse"));
+        let list = if is_listed || endpoints.is_empty() { needless } else { &mut found };
+        list.push(Verdict::Skipped.of("warehouse", "none is known; name one with --warehouse"));
     }
     let probes = stream::iter(&warehouses).map(|url| check_warehouse(config, url));
     found.extend(probes.buffered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
@@ -192,7 +209,23 @@ async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
     Ok(problems)
 }
 
+/// Returns the warehouses of the cluster. A module without the relation has none.
 async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Vec<String>> {
-    let found = rows(client, "SELECT DISTINCT Location FROM quorate.warehouses", TIMEOUT).await?;
+    let statement = "SELECT DISTINCT Location FROM quorate.warehouses";
+    let request = ExecuteRequest {
+        request: Some(execute_request::Request::Statement(statement.to_owned())),
+        timeout_ms: u32::try_from(TIMEOUT.as_millis())?,
+        ..ExecuteRequest::default()
+    };
+    let number = |status: &tonic::Status| -> Option<u16> {
+        status.metadata().get("mysql-errno")?.to_str().ok()?.parse().ok()
+    };
+    let found = match client.execute(request).await {
+        Ok(response) => result_set(response.into_inner(), statement)?,
+        Err(status) if number(&status) == Some(errors::UNKNOWN_TABLE.number) => {
+            return Ok(Vec::new());
+        }
+        Err(status) => return Err(anyhow!(message(&status))),
+    };
     Ok(found.rows.iter().filter_map(|row| table::cell(&found, row, "Location")).collect())
 }

@@ -277,6 +277,9 @@ fn verify(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
         source.check(transfers, &mut std::io::sink())?;
     }
     table::print(&format!("{} is intact", source.name()))?;
+    if source.chosen_in(&Place::parse(path).map_err(failure)?).is_some() {
+        table::print_error("note: a folder means its newest backup; name an older one to check it");
+    }
     Ok(())
 }
 

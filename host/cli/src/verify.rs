@@ -84,9 +84,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         let verified = verify(&options, (from.map(Lsn), to.map(Lsn)), &progress);
         bar.finish_and_clear();
         let verified = verified.map_err(failure)?;
-        tell(&verified)?;
+        let left_out = left_out(&verified, to);
+        tell(&verified, left_out.is_none())?;
         if verified.is_equal() {
-            return Ok(());
+            return left_out.map_or(Ok(()), |what| Err(Exit::new(exit::LEFT_OUT, anyhow!(what))));
         }
         let error = anyhow!("the stored data is damaged or differs from the replayed state");
         Err(Exit::new(exit::DAMAGE, error))
@@ -94,7 +95,23 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     .await?
 }
 
-fn tell(verified: &Verified) -> Result<(), Exit> {
+/// Describes the part of the requested entries that was compared with nothing, if there is one. An
+/// equal digest proves all entries before it.
+fn left_out(verified: &Verified, to: Option<u64>) -> Option<String> {
+    let Verified { entries, digests, traces, last, rows, .. } = verified;
+    if let Some(to) = to.filter(|to| *to < last.0) {
+        return Some(format!("LSN {to} was left out, because it lies before the base; add --from"));
+    }
+    let is_proven = *digests > 0 || rows.is_some() || (*entries > 0 && traces == entries);
+    (!is_proven).then(|| {
+        format!(
+            "entries up to LSN {last} were left out, because the state no longer has their \
+             results; repeat the command without --to"
+        )
+    })
+}
+
+fn tell(verified: &Verified, is_whole: bool) -> Result<(), Exit> {
     for damaged in &verified.damaged {
         table::print_error(&format!("damaged: {damaged}"));
     }
@@ -134,7 +151,9 @@ fn tell(verified: &Verified) -> Result<(), Exit> {
             return Ok(());
         }
     }
-    table::print(&format!("equal up to LSN {last}, digest {digest}"))?;
+    if is_whole {
+        table::print(&format!("equal up to LSN {last}, digest {digest}"))?;
+    }
     Ok(())
 }
 
@@ -178,4 +197,19 @@ fn differs(disagreement: &Disagreement) -> Result<(), Exit> {
         table::print(&format!("  {change}"))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_left_out_unless_a_later_digest_or_their_own_results_were_compared() {
+        let is_left_out = |(digests, traces)| {
+            let done =
+                Verified { entries: 9, digests, traces, last: Lsn(9), ..Verified::default() };
+            left_out(&done, Some(9)).is_some()
+        };
+        assert_eq!([(1, 0), (0, 9), (0, 8)].map(is_left_out), [false, false, true]);
+    }
 }

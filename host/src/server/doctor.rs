@@ -5,6 +5,7 @@ mod machine;
 mod ports;
 mod warehouse;
 
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -19,6 +20,8 @@ pub use warehouse::check_warehouse;
 
 /// Number of days before the end of a certificate from which it should be replaced.
 const RENEWAL_DAYS: i64 = 30;
+/// The remedy for a check that could not be made.
+const AS_ITS_USER: &str = "run this command as the user of the frontend";
 
 /// The weight of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +61,12 @@ pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
     found.extend(certificates(config));
     found.extend(folders(config));
     found.push(ports::address(config));
-    found.extend(ports::check(config, user(&config.meta_dir).ok().flatten()));
+    let process = user(&config.meta_dir).unwrap_or_else(|error| {
+        let text = format!("cannot find out whether a frontend runs: {error}; {AS_ITS_USER}");
+        found.push(Verdict::Skipped.of("cluster", text));
+        None
+    });
+    found.extend(ports::check(config, process));
     found.extend(machine::check(config));
     found
 }
@@ -84,22 +92,36 @@ fn files(config: &Config, joins: bool) -> Vec<Finding> {
 
 /// Checks the modes of the files with secrets.
 fn secrets(config: &Config) -> Vec<Finding> {
-    let named = [&config.root_password_file, &config.storage_keys_file, &config.engine_keys_file];
+    let named = [
+        &config.root_password_file,
+        &config.storage_keys_file,
+        &config.engine_keys_file,
+        &config.lake_worker.engines_file,
+    ];
     let of_tls = config.tls.dir.iter();
     let of_tls = of_tls.flat_map(|dir| [NODE.1, "server.key", SECRET].map(|name| dir.join(name)));
     let all = named.into_iter().flatten().cloned().chain(of_tls);
-    let open = all.filter(|path| path.metadata().is_ok_and(|found| found.mode() & 0o006 != 0));
-    let advice = open.map(|path| {
-        format!(
-            "every user of this machine has access to a secret; run chmod o= {}",
-            path.display()
-        )
-    });
-    advice.map(|text| Verdict::Warning.of("modes", text)).collect()
+    let finding = |path: &Path| match (path.metadata(), path.display()) {
+        (Ok(found), shown) if found.mode() & 0o006 != 0 => {
+            let text =
+                format!("every user of this machine has access to a secret; run chmod o= {shown}");
+            Some(Verdict::Warning.of("modes", text))
+        }
+        (Err(error), shown) if error.kind() != ErrorKind::NotFound => {
+            let text = format!("cannot look at {shown}: {error}; {AS_ITS_USER}");
+            Some(Verdict::Skipped.of("modes", text))
+        }
+        _ => None,
+    };
+    all.filter_map(|path| finding(&path)).collect()
 }
 
 fn certificates(config: &Config) -> Vec<Finding> {
-    let Ok(tls) = Tls::new(config) else { return Vec::new() };
+    let Ok(tls) = Tls::new(config) else {
+        return vec![
+            Verdict::Skipped.of("certificates", "they cannot be loaded; mend tls_dir first"),
+        ];
+    };
     let mut found = Vec::new();
     if tls.mode(Port::EditLog) != TlsMode::Require && !config.bind_address.is_loopback() {
         let text = "edit_log_port recognises other frontends by their addresses only; allow nobody \
@@ -150,7 +172,15 @@ fn folders(config: &Config) -> Vec<Finding> {
     let owner = meta_dir.metadata().map(|found| found.uid()).ok();
     let inside = walkdir::WalkDir::new(meta_dir).into_iter();
     let inside = inside.filter_entry(|entry| entry.file_name() != "lost+found");
-    let mut owners = inside.flatten().filter_map(|entry| entry.metadata().ok());
+    let inside: Vec<_> = inside.map(|entry| entry.and_then(|entry| entry.metadata())).collect();
+    // A running frontend deletes files, and a new one has no folder yet.
+    let mut errors = inside.iter().filter_map(|one| one.as_ref().err());
+    let unread =
+        errors.find(|one| one.io_error().map(io::Error::kind) != Some(ErrorKind::NotFound));
+    found.extend(
+        unread.map(|error| Verdict::Skipped.of("owners", format!("{error}; {AS_ITS_USER}"))),
+    );
+    let mut owners = inside.iter().flatten();
     // A volume may belong to root, and the files in it to the user of the frontend.
     if let Some(owner) = owner.filter(|owner| *owner != 0 && owners.any(|one| one.uid() != *owner))
     {

@@ -9,7 +9,7 @@ use crate::maintenance::error::{MaintenanceError, show};
 use crate::state_machine::StateSummary;
 use crate::storage::{
     DataDirectory, Identity, Log, LogOptions, RocksLogDevice, RocksStateOptions, StateDirectories,
-    StateStore,
+    StateStore, snapshots,
 };
 use crate::types::{FrontendKind, LogId, Pages, Range, StateDigest, View, ViewError, Vote};
 use crate::wasm::{Runtime, RuntimeOptions};
@@ -129,13 +129,21 @@ impl Opened {
     }
 }
 
-/// Reads and checks every record of a data directory, in the log and in the state.
+/// Reads and checks every record of a data directory, in the log, the state and the snapshots.
 ///
 /// # Errors
 /// If a record is damaged, or the directory is in use.
 pub fn verify_directory(path: &Path) -> Result<Survey, MaintenanceError> {
     let opened = Opened::open(path)?;
     read_all(&*opened.ground.state.view())?;
+    let folder = opened.ground.directory.snapshots();
+    let (found, unusable) = snapshots::stored(&folder, opened.survey.applied.as_ref())?;
+    if let Some(error) = unusable.into_iter().next() {
+        return Err(error.into());
+    }
+    for snapshot in found {
+        snapshot.verify()?;
+    }
     Ok(opened.survey)
 }
 

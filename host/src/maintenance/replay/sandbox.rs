@@ -244,14 +244,17 @@ fn restore_base(
 ) -> Result<(Base, Vec<String>), MaintenanceError> {
     let first = log.positions().purged.map_or(0, |purged| purged.index + 1);
     let mut earliest = (first == 0).then_some(0);
+    let mut intact = Vec::new();
     for snapshot in found {
+        match snapshot.verify() {
+            Ok(()) => intact.push(snapshot),
+            Err(error) => damaged.push(error.to_string()),
+        }
+    }
+    for snapshot in intact {
         let manifest = snapshot.manifest();
         let next = manifest.last.index + 1;
         if next < first {
-            continue;
-        }
-        if let Err(error) = snapshot.verify() {
-            damaged.push(error.to_string());
             continue;
         }
         if next <= before {

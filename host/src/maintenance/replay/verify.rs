@@ -99,6 +99,10 @@ pub fn verify(
 ) -> Result<Verified, MaintenanceError> {
     in_sandbox(options, from.map(|lsn| lsn.0), |sandbox| {
         let last = Lsn(sandbox.applied());
+        if from.is_none() && to.is_none() {
+            // The replay reads no entries before its base, and none that the state lacks.
+            sandbox.copy.log.each_portion(0, |_| Ok::<_, MaintenanceError>(()))?;
+        }
         let to = to.unwrap_or(last);
         let what = "the applied part of the log";
         if to > last || from.is_some_and(|from| from > to) {
