@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launch, Tab } from "./browser.js";
 import { Cluster, eventually, python, setting } from "./cluster.js";
+import { showsHolds } from "./holds.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
 
 const cluster = new Cluster();
@@ -42,10 +43,8 @@ function step(name, steps) {
       tab.assertQuiet();
     } catch (error) {
       hasFailed = true;
-      for (const [at, page] of browser
-        .contexts()
-        .flatMap((one) => one.pages())
-        .entries()) {
+      const pages = browser.contexts().flatMap((one) => one.pages());
+      for (const [at, page] of pages.entries()) {
         await page.screenshot({ path: join(setting("PICTURES"), `failure-${at}.png`) });
       }
       console.error(tab.errors);
@@ -206,11 +205,8 @@ step("a change shows up by itself with its difference, and a restore takes it ba
   await tab.go("changes", "bin");
   await tab.press("Recover…", tab.row("searches"));
   await tab.answer({}, "Recover", "searches was recovered");
-  assert.deepEqual((await cluster.sql("SHOW TABLES FROM lake.web")).flat(), [
-    "clicks",
-    "searches",
-    "sessions",
-  ]);
+  const tables = await cluster.sql("SHOW TABLES FROM lake.web");
+  assert.deepEqual(tables.flat(), ["clicks", "searches", "sessions"]);
 });
 
 step("a task runs, and Maintenance lists its result", async () => {
@@ -226,6 +222,8 @@ step("a task runs, and Maintenance lists its result", async () => {
   await tab.press("Resume");
   await tab.answer({}, "Resume", "Maintenance goes on");
 });
+
+step("Maintenance and a table say why files are kept", () => showsHolds(cluster, tab));
 
 step("a module is uploaded, checked, activated and rolled back, and a rule is bound", async () => {
   const active = async () =>

@@ -6,6 +6,8 @@ import { recall, remember, Shared } from "./view.js";
 const PROBE_MS = 2000;
 /** The errors for a missing privilege, and for a position that a restore has removed. */
 const [DENIED, POSITION_GONE] = [5203, 1789];
+/** The error for a relation that does not exist. */
+const UNKNOWN_TABLE = 5502;
 
 /**
  * @typedef {object} About
@@ -56,6 +58,9 @@ export class Refusal extends Error {
 
 /** @param {unknown} error */
 export const isDenied = (error) => error instanceof Refusal && error.code === DENIED;
+
+/** @param {unknown} error */
+export const isUnknownTable = (error) => error instanceof Refusal && error.code === UNKNOWN_TABLE;
 
 /** @param {unknown} error */
 export const reason = (error) => (error instanceof Error ? error.message : String(error));

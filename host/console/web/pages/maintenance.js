@@ -7,7 +7,6 @@ import { name, text, whole } from "../core/sql.js";
 import { html } from "../core/view.js";
 import { ask } from "../parts/ask.js";
 import {
-  anchor,
   badge,
   button,
   card,
@@ -19,7 +18,7 @@ import {
   when,
 } from "../parts/basics.js";
 import { grid } from "../parts/grid.js";
-import { lakeLink } from "./lake/names.js";
+import { Holds, target } from "./lake/holds.js";
 
 /** The number of open tasks, of results and of tables with advice that are listed. */
 const ROWS_MAX = 100;
@@ -54,7 +53,7 @@ export function runTask(names) {
   const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
   ask({
     title: `Run a task for ${names.join(".")}`,
-    text: "Expired snapshots and deleted files do not come back. What a tag keeps stays.",
+    text: "Expired snapshots and deleted files do not come back. What a tag or another hold keeps stays.",
     verb: "Run task",
     destroys: true,
     fields: [
@@ -97,12 +96,6 @@ function switchAll(verb) {
     statement: () => `${verb.toUpperCase()} MAINTENANCE`,
     done: verb === "Pause" ? "Maintenance is paused" : "Maintenance goes on",
   });
-}
-
-/** @param {Row} row */
-function target(row) {
-  const names = [row.Catalog, row.Database, row.Table].filter(Boolean);
-  return anchor(names.join("."), lakeLink(...names));
 }
 
 /**
@@ -198,5 +191,6 @@ export function Maintenance() {
       { title: "Results" },
       loaded(ended, (all) => tasks(all, ["Ended", "EndTime"], "No task has ended yet.")),
     )}
+    <${Holds} />
   </div>`;
 }

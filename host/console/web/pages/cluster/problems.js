@@ -74,6 +74,7 @@ export function problems({ frontends, warnings, backups, metrics }) {
     metric("backup_last_success_timestamp_seconds"),
   ];
   const expiry = metric("certificate_expiry_seconds");
+  const unheld = backups.find((row) => !row.Error)?.Warning;
   const hasLeader = frontends.some((row) => row.Role === "LEADER");
   const upgrade = frontends.find((row) => row.Upgrade)?.Upgrade;
   const versions = new Set(frontends.map((row) => row.Version).filter(Boolean));
@@ -98,7 +99,19 @@ export function problems({ frontends, warnings, backups, metrics }) {
       "Save a backup, and run “quorate upgrade” when you trust the new program. It shows its plan first.",
     ],
     [
-      backups[0]?.Error,
+      backups[0]?.Error && !backups[0].Time,
+      "warn",
+      "Scheduled backups wait, because this cluster was restored or recovered",
+      "If it is the real one, take over its warehouses, or set backup_location with a statement.",
+    ],
+    [
+      unheld,
+      "warn",
+      `The last backup is at risk: ${unheld}`,
+      "Until backups get holds, give each catalog a history.retention that is as long as they are kept.",
+    ],
+    [
+      backups[0]?.Time && backups[0].Error,
       "warn",
       `The last backup has failed: ${backups[0]?.Error}`,
       "Check the folder and the keys of its store.",

@@ -28,6 +28,7 @@ import { restore } from "../changes/restore.js";
 import { runTask } from "../maintenance.js";
 import { Privileges, Properties, Rules, setProperty } from "./definition.js";
 import { Engines } from "./engines.js";
+import { Holds } from "./holds.js";
 import { INTERNAL, lakeLink } from "./names.js";
 import { columnHistory, columns, metadata, partitioning, SummaryColumns } from "./schemas.js";
 
@@ -180,6 +181,7 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
         ]),
       isIceberg && html`<${Growth} names=${names} />`,
       beside(card({ title: "Columns" }, fields()), state && health(names, state)),
+      isIceberg && html`<${Holds} names=${names} />`,
     ],
     History: () => [
       isIceberg &&

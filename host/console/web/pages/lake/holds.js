@@ -1,0 +1,69 @@
+// The reasons for which maintenance keeps snapshots and files.
+
+import { counted } from "../../core/format.js";
+import { useLoad } from "../../core/load.js";
+import { isDenied, isUnknownTable, rows } from "../../core/server.js";
+import { text } from "../../core/sql.js";
+import { anchor, badge, card, loaded, muted, when } from "../../parts/basics.js";
+import { grid } from "../../parts/grid.js";
+import { lakeLink } from "./names.js";
+
+/** The number of holds that are listed. */
+const HOLDS_MAX = 100;
+/** Pause between two looks at the holds, in milliseconds. */
+const REFRESH_MS = 30_000;
+
+/** @import { Row } from "../../core/server.js" */
+
+/**
+ * Returns a link to the catalog, database or table of a row.
+ * @param {Row} row
+ */
+export function target(row) {
+  const names = [row.Catalog, row.Database, row.Table].filter(Boolean);
+  return anchor(names.join(".") || "all catalogs", lakeLink(...names));
+}
+
+/**
+ * Returns the holds on an object and on all that contains it. Scheduled backups share one row.
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ */
+function holds(names, signal) {
+  const places = ["`Catalog`", "`Database`", "`Table`"];
+  const around = names.map((one, at) => `COALESCE(${places[at]}, '') IN ('', ${text(one)})`);
+  const where = names.length > 0 ? `WHERE ${around.join(" AND ")}` : "";
+  const same = `${places.join(", ")}, Kind, \`Until\``;
+  return rows(
+    `SELECT ${same}, MIN(Name) AS Name, MIN(Since) AS Since, MIN(Reason) AS Reason, COUNT(*) AS Holds
+     FROM quorate.holds ${where}
+     GROUP BY ${same}, CASE WHEN Kind = 'BACKUP' THEN '' ELSE Name END
+     ORDER BY COALESCE(\`Table\`, '') <> '', ${same} LIMIT ${HOLDS_MAX + 1}`,
+    signal,
+  );
+}
+
+/** @param {{names?: string[]}} props the table; all holds without one */
+export function Holds({ names = [] }) {
+  const state = useLoad(JSON.stringify(names), (signal) => holds(names, signal), REFRESH_MS);
+  // Catalogs before release 0.3.0 lack the relation.
+  if (isUnknownTable(state.error) || isDenied(state.error)) return null;
+  const label = (/** @type {Row} */ row) =>
+    row.Kind === "BACKUP" && Number(row.Holds) > 1 ? counted(row.Holds, "backup") : row.Name;
+  const list = (/** @type {Row[]} */ all) =>
+    grid(
+      all.slice(0, HOLDS_MAX),
+      [
+        ["Hold", (row) => badge(row.Kind.toLowerCase())],
+        ["Name", label, "name"],
+        ["For", target, "name"],
+        ["Since", (row) => when(row.Since), "titled"],
+        ["Until", (row) => when(row.Until), "titled"],
+        ["Reason", (row) => muted(row.Reason), "wide"],
+      ],
+      "Nothing holds snapshots or files beyond their age.",
+    );
+  const isCut = (state.data?.length ?? 0) > HOLDS_MAX;
+  const note = isCut ? `The first ${HOLDS_MAX}; quorate.holds has all.` : undefined;
+  return card({ title: "Why files are kept", note }, loaded(state, list));
+}
