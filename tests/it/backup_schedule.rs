@@ -9,12 +9,12 @@ use crate::backup_places::script;
 
 const LAST_SUCCESS: &str = "quorate_backup_last_success_timestamp_seconds";
 
-fn set(key: &str, value: impl std::fmt::Display) -> String {
+pub fn set(key: &str, value: impl std::fmt::Display) -> String {
     format!("ADMIN SET FRONTEND CONFIG ('{key}' = '{value}')")
 }
 
 /// Returns the locations of the backups that a frontend shows, the newest first.
-fn saved(frontend: &Frontend) -> Vec<String> {
+pub fn saved(frontend: &Frontend) -> Vec<String> {
     let Ok(shown) = frontend.mariadb().run("SHOW PROC '/backups'") else { return Vec::new() };
     let rows = shown.rows();
     rows.iter().map(|row| row[0].to_owned()).filter(|first| first.ends_with(".qbk")).collect()

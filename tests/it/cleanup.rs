@@ -24,6 +24,17 @@ pub fn core_module(folder: &str, imports: &str, evaluate: &str) -> Vec<u8> {
 
 /// Works as [`core_module`], with another reply.
 pub fn core_module_with(folder: &str, imports: &str, evaluate: &str, reply: &Reply) -> Vec<u8> {
+    core_module_as(&Description::new("cleaner", "1.0.0", 1), folder, imports, evaluate, reply)
+}
+
+/// Works as [`core_module_with`], with another description.
+pub fn core_module_as(
+    description: &Description,
+    folder: &str,
+    imports: &str,
+    evaluate: &str,
+    reply: &Reply,
+) -> Vec<u8> {
     let escaped =
         |bytes: &[u8]| bytes.iter().map(|b| format!("\\{b:02x}")).collect::<Vec<_>>().concat();
     let words = |words: &[usize]| {
@@ -31,7 +42,7 @@ pub fn core_module_with(folder: &str, imports: &str, evaluate: &str, reply: &Rep
             words.iter().flat_map(|word| u32::try_from(*word).expect("small").to_le_bytes());
         escaped(&bytes.collect::<Vec<_>>())
     };
-    let (description, reply) = (Description::new("cleaner", "1.0.0", 1).pack(), reply.pack());
+    let (description, reply) = (description.pack(), reply.pack());
     let data = [
         // The results of `describe`, `evaluate`, `apply` (twice) and `check`, and the claims.
         (100, words(&[1000, description.len()])),

@@ -5,6 +5,7 @@ mod access;
 mod accounts;
 mod alerts;
 mod backup;
+mod backup_holds;
 mod backup_places;
 mod backup_schedule;
 mod bench;
