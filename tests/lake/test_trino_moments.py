@@ -6,7 +6,7 @@ import boto3
 import test_moments
 from botocore.exceptions import ClientError
 from clients import pyiceberg, rows
-from test_moments import data_files
+from test_moments import age, data_files, local
 from tools import sql
 from trino import Trino, TrinoError
 
@@ -39,6 +39,22 @@ class Moments(Case):
         for moment in moments:
             self.assert_rows("t", [1, 2], moment)
         self.assert_rows("t", [1], total=False)
+
+    def test_the_maintenance_of_trino_deletes_nothing_through_a_moment(self):
+        table, name = self.create("t", 1), self.name("t")
+        table.append(rows(2))
+        moment = self.tag()
+        table.append(rows(3))
+        age(table)
+        folder, past = local(table.location()), Trino(warehouse=moment)
+        files, execute = set(folder.rglob("*")), f"ALTER TABLE {name} EXECUTE"
+        past(f"{execute} remove_orphan_files(retention_threshold => '0s')")
+        self.assertEqual(files - set(folder.rglob("*")), set())
+        for procedure in ("expire_snapshots(retention_threshold => '0s')", "optimize"):
+            self.assertRaises(TrinoError, past, f"{execute} {procedure}")
+        self.assertEqual(files - set(folder.rglob("*")), set())
+        self.assert_rows("t", [1, 2], moment)
+        self.assert_rows("t", [1, 2, 3])
 
     def test_a_tag_outlives_the_maintenance_of_trino(self):
         table, name = self.create("t", 1, 2), self.name("t")

@@ -8,6 +8,9 @@ use super::metadata::json::Output;
 use super::model::{Namespace, Object};
 use super::refusal::{Reason, Refusal};
 
+/// The end of an answer after the keys of its last credential.
+const CREDENTIALS_END: &[u8] = b"}}]}";
+
 /// Returns the answer to a refused request.
 pub fn refused(refusal: &Refusal) -> HttpAnswer {
     let (status, exception, _) = refusal.reason.forms();
@@ -56,6 +59,24 @@ pub fn shown(
     with_config(vec![BodyPart::Bytes(out.into_bytes())], etag, keys)
 }
 
+/// Returns the metadata of a table at a moment. DuckDB uses a single credential only below the
+/// `location`, where a moment has no files. With a second one, it follows their prefixes.
+pub(crate) fn of_moment(
+    location: &str,
+    json: &str,
+    etag: String,
+    keys: Option<&Keys>,
+) -> HttpAnswer {
+    let mut answer = shown(Some(location), json, Some(etag), keys);
+    if keys.is_some() {
+        let end = answer.body.pop();
+        assert_eq!(end, Some(BodyPart::Bytes(CREDENTIALS_END.to_vec())));
+        let second = br#"}},{"prefix":"quorate-moment","config":{"quorate.moment":"true""#;
+        answer.body.push(BodyPart::Bytes([second, CREDENTIALS_END].concat()));
+    }
+    answer
+}
+
 /// Returns the first metadata of a staged table, which the host inserts from a document.
 pub fn staged(document: &str, keys: Option<&Keys>) -> HttpAnswer {
     let head = BodyPart::Bytes(b"{\"metadata\":".to_vec());
@@ -94,7 +115,7 @@ fn credential(begin: &str, keys: &Keys) -> [BodyPart; 3] {
     prefix.string(keys.folder());
     let head =
         format!("{begin}\"storage-credentials\":[{{\"prefix\":{},\"config\":{{", prefix.finish());
-    [BodyPart::Bytes(head.into_bytes()), keys.part(), BodyPart::Bytes(b"}}]}".to_vec())]
+    [BodyPart::Bytes(head.into_bytes()), keys.part(), BodyPart::Bytes(CREDENTIALS_END.to_vec())]
 }
 
 /// Returns the `ETag` of an object's metadata. Metadata without old snapshots has another one.

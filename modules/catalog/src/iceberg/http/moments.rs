@@ -6,7 +6,7 @@ use super::routes::Operation;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::delegation::{self, Keys};
 use crate::iceberg::model::Object;
-use crate::iceberg::moments::shown::{Shown, read_only};
+use crate::iceberg::moments::shown::{Shown, fence, read_only};
 use crate::iceberg::prepare::{Found, SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::{answer, digest};
@@ -34,8 +34,8 @@ impl Call<'_> {
         }
     }
 
-    /// Answers with a table that has changed since a moment. With `is_partial`, it has only the
-    /// snapshots of its branches and tags.
+    /// Answers with a table of a moment. With `is_partial`, it has only the snapshots of its
+    /// branches and tags.
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
@@ -45,7 +45,15 @@ impl Call<'_> {
         let Found::Content(document) = self.scope.metadata(&source).map_err(unreadable)? else {
             return Ok(Evaluation::Read(vec![source.location]));
         };
-        let table = shown.table(then, &document)?;
+        let mut table = shown.table(then, &document)?;
+        fence(&mut table);
+        // Java's library asks the store for the length of this file, and some engines read it. The
+        // newest document has other rows. That of the moment may be gone, and a table that is
+        // registered from it takes all later files for orphans. But the manifest list stays as long
+        // as the moment, and no engine can read it as metadata.
+        let list = table.current_snapshot_id.filter(|_| source != then.metadata);
+        let list = list.and_then(|id| table.list_of(id));
+        let location = list.unwrap_or_else(|| then.metadata.location.clone());
         let json = if is_partial { table.without_history() } else { table }.to_json()?;
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
@@ -61,11 +69,7 @@ impl Call<'_> {
         if keys.is_none() && self.knows(&etag) {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
-        // Engines cache by the location, and some read it. No file must answer with other content.
-        let (folder, number, lsn) = (&then.location, then.version, shown.past.lsn);
-        let whole = digest::text(&source.digest);
-        let location = format!("{folder}/metadata/{number:05}-moment-{lsn}-{whole}.metadata.json");
         let json = String::from_utf8(json).unwrap_or_default();
-        Ok(reply(answer::shown(Some(&location), &json, Some(etag), keys.as_ref())))
+        Ok(reply(answer::of_moment(&location, &json, etag, keys.as_ref())))
     }
 }

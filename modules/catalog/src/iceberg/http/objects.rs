@@ -51,7 +51,7 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
-        if let Some(shown) = self.moment.filter(|shown| shown.source(&object) != object.metadata) {
+        if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
             return self.load_at(shown, &object, is_partial);
         }
         let keys = delegation::is_wanted(self.request).then(|| self.keys(&object)).flatten();

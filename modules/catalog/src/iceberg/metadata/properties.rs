@@ -42,7 +42,7 @@ pub const CHECK_APPENDS: &str = "commit.check-appends";
 /// The property that switches the merging of appends on.
 pub const MERGE_APPENDS: &str = "commit.merge-appends";
 /// The property that says whether files of the table may be deleted.
-const GC: &str = "gc.enabled";
+pub(crate) const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.
 const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
 /// The property with the compression of metadata files.

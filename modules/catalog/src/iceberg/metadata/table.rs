@@ -129,6 +129,11 @@ impl Table<'_> {
         }
     }
 
+    /// Returns the manifest list of a snapshot, if the table has it and it is not encrypted.
+    pub(crate) fn list_of(&self, snapshot: i64) -> Option<String> {
+        self.snapshot(snapshot).ok()??.list()
+    }
+
     /// Returns whether the table may lack cold items.
     pub fn is_thin(&self) -> bool {
         self.cold_snapshots.is_some()

@@ -7,6 +7,7 @@ use super::undo::decoded;
 use super::{Moment, Past, newest, resolve, table_at};
 use crate::iceberg::keys::{self, OBJECTS};
 use crate::iceberg::metadata::Table;
+use crate::iceberg::metadata::properties::{GC, PATHS};
 use crate::iceberg::model::{Object, Pointer, Warehouse};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
@@ -14,6 +15,9 @@ use crate::shared::keys::{GRANTS, tag};
 
 /// The text between the catalog and the position in the prefix of a moment.
 const AT: &str = "-at-";
+/// The folder in that of a table which moments show as its location. It is not hidden, so that a
+/// clean removes the files of refused writes.
+const FENCE: &str = "quorate-moment";
 
 /// The store with which clients read a moment. It has only one catalog.
 pub struct Shown<'a> {
@@ -98,6 +102,30 @@ impl<'a> Shown<'a> {
         let today = self.moved(then.id, then.namespace);
         today.is_none_or(|on| access.may(ObjectPrivilege::Select, on))
     }
+}
+
+/// Changes a table of a moment so that engines delete no file. They remove orphans without
+/// a commit, and all later files are orphans to them. Spark obeys the property, and Trino lists the
+/// location. An unchanged table needs this too: it may change while an engine has it in its cache.
+pub(crate) fn fence(table: &mut Table<'_>) {
+    table.location = format!("{}/{FENCE}", table.location);
+    table.properties.retain(|name, _| !PATHS.contains(&name.as_str()));
+    table.properties.insert(GC.to_owned(), "false".to_owned());
+}
+
+/// Checks that a new folder is not the location of a table at a moment, which a user may have
+/// copied from an engine's `SHOW CREATE TABLE`.
+pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
+    let below = url.strip_prefix(&warehouse.location).unwrap_or_default();
+    // The first folder is in no table, and a database may have this name.
+    if below.split('/').skip(2).all(|name| name != FENCE) {
+        return Ok(());
+    }
+    let message = format!(
+        "Cannot use {url}: engines that read a moment may delete all files in a folder {FENCE}. \
+         Choose another location"
+    );
+    Err(Refusal::new(Reason::Argument, message))
 }
 
 /// Returns the refusal for a change, if `name` is that of a moment.

@@ -7,6 +7,7 @@ use crate::iceberg::folders;
 use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
 use crate::iceberg::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
 use crate::iceberg::model::{Kind, Pointer, Properties, Warehouse};
+use crate::iceberg::moments::shown::check_unfenced;
 use crate::iceberg::random::{Random, parse_uuid};
 use crate::iceberg::refusal::{Reason, Refusal};
 
@@ -219,6 +220,9 @@ impl<'a> Metadata<'a> {
             Before::Replaced(kept) => (None, Some(kept)),
         };
         let paths = self.paths(warehouse, properties)?;
+        let moved = old.is_none_or(|old| old.location() != self.location()).then_some(&folder);
+        let new = paths.iter().filter(|path| path.is_new).map(|path| &path.url);
+        new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
         let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
         let mut swap = Swap { target, metadata, uuid, location: folder, summary };
         effects(&mut swap).paths = paths;

@@ -7,6 +7,7 @@ use super::client::{Client, JACK, ORDERS, TABLES, append, request, set, update};
 use crate::shared::keys::tag;
 
 mod bytes;
+mod fence;
 mod keeping;
 mod model;
 
@@ -35,6 +36,13 @@ fn grow(client: &mut Client, ids: std::ops::RangeInclusive<i64>) {
 
 fn metadata(client: &mut Client, path: &str) -> Value {
     client.done("GET", path, &Value::Null).body["metadata"].take()
+}
+
+/// Returns the metadata of the present as a moment shows it.
+fn fenced(mut table: Value) -> Value {
+    table["location"] = format!("{}/quorate-moment", table["location"].as_str().unwrap()).into();
+    table["properties"]["gc.enabled"] = "false".into();
+    table
 }
 
 fn snapshots(metadata: &Value) -> Vec<i64> {
@@ -69,7 +77,7 @@ fn rows_of_moments(client: &Client) -> usize {
 #[test]
 fn a_tag_shows_no_later_snapshot_column_or_property() {
     let mut client = with_snapshots(2);
-    let mut before = metadata(&mut client, ORDERS);
+    let mut before = fenced(metadata(&mut client, ORDERS));
     client.run_as_root(&[TAG]);
     assert_eq!(metadata(&mut client, &at("t", "orders")), before);
     pass(&mut client, DAY_US);

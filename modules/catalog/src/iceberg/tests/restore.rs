@@ -133,14 +133,19 @@ fn essence(document: &Value) -> Value {
     }
     let mut refs = document["refs"].as_object().cloned().unwrap_or_default();
     refs.retain(|name, _| !name.starts_with("quorate-"));
+    // A moment always has this property, and a restore makes no column required.
+    let mut properties = document["properties"].as_object().cloned().unwrap_or_default();
+    properties.remove("gc.enabled");
+    let mut columns = chosen("schemas", "schema-id", "current-schema-id")["fields"].take();
+    columns.as_array_mut().into_iter().flatten().for_each(|column| _ = column["required"].take());
     json!({
         "uuid": [document["table-uuid"], document["view-uuid"]],
         "refs": refs,
-        "schema": chosen("schemas", "schema-id", "current-schema-id"),
+        "columns": columns,
         "spec": chosen("partition-specs", "spec-id", "default-spec-id"),
         "order": chosen("sort-orders", "order-id", "default-sort-order-id"),
         "query": chosen("versions", "version-id", "current-version-id")["representations"],
-        "properties": document["properties"],
+        "properties": properties,
     })
 }
 

@@ -33,6 +33,9 @@ fn content(client: &mut Client, prefix: &str) -> Content {
             for one in list(client, &format!("{namespace}/{kind}"), "identifiers") {
                 let path = format!("{namespace}/{kind}/{}", one["name"].as_str().unwrap());
                 let mut found = metadata(client, &format!("/v1/{prefix}/{path}"));
+                if (prefix, kind) == ("lake", "tables") {
+                    found = fenced(found);
+                }
                 let fields = found.as_object_mut().unwrap();
                 if let Some(Value::Object(refs)) = fields.get_mut("refs") {
                     refs.retain(|name, _| !name.starts_with("quorate-moment-"));
