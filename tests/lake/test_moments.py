@@ -4,6 +4,7 @@ The tests change the whole catalog, so they run one after the other.
 """
 
 import os
+import shutil
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -13,10 +14,12 @@ from pathlib import Path
 
 import clients
 import duckdb
+import pyarrow as pa
 import requests
 from clients import COLUMNS, URIS, duck, pyiceberg, rows
 from pyiceberg.exceptions import ForbiddenError, RESTError
-from tools import applied_lsn, becomes_true, quorate, sql
+from pyiceberg.types import LongType
+from tools import SqlError, applied_lsn, becomes_true, quorate, sql
 
 WEEK_SECONDS = 7 * 24 * 60 * 60
 
@@ -193,6 +196,33 @@ class Restoring(Case):
         for table, ids in (("t", [1, 2, 3]), ("dropped", [4])):
             self.assert_rows(table, ids)
             self.assert_rows(table, ids + self.write(self.name(table), 10))
+
+    def test_a_writer_with_wider_columns_goes_on_after_a_restore(self):
+        name = self.name("t")
+        sql(f"CREATE TABLE lake.{name} (id INT NOT NULL)")
+        duck(0).sql(f"INSERT INTO lake.{name} VALUES (1)")
+        self.tag()
+        table = self.lakes[0].load_table(name)
+        table.update_schema().update_column("id", LongType(), required=False).commit()
+        table.append(pa.table({"id": [2]}))
+        table.update_schema().add_column("later", LongType()).commit()
+        sql(f"RESTORE TABLE lake.{name} TO 'good'")
+        table.refresh().append(pa.table({"id": [2**40, None]}))
+        for engine, found in self.read(name, "lake").items():
+            self.assertCountEqual(found, [(1,), (2**40,), (None,)], engine)
+
+    def test_a_table_that_an_engine_has_purged_does_not_replace_its_successor(self):
+        tables = {"t": self.create("t", 1), "empty": self.create("empty")}
+        self.tag()
+        for name, table in tables.items():
+            restore = f"RESTORE TABLE lake.{self.name(name)} TO 'good'"
+            self.lakes[0].drop_table(self.name(name))
+            # The frontend has in its cache what this statement has read.
+            self.assertEqual([row["Change"] for row in sql(f"EXPLAIN {restore}")], ["bring back"])
+            shutil.rmtree(local(table.location()))
+            self.create(name, 2)
+            self.assertRaisesRegex(SqlError, "its files are gone", sql, restore)
+            self.assert_rows(name, [2])
 
     def test_a_restore_is_undone(self):
         self.create("t", 1, 2)

@@ -28,6 +28,7 @@ mod expiry;
 mod given;
 mod load;
 mod metadata;
+mod probe;
 mod register;
 mod restore;
 mod source;
@@ -37,6 +38,7 @@ mod transaction;
 pub use documents::obsolete_documents;
 pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 pub use load::SHOWN_BYTES_MAX;
+pub(crate) use probe::Probe;
 
 /// The maximum size of a metadata document, in bytes. The old and the new one must fit into the
 /// memory of a call.

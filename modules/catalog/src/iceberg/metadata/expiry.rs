@@ -220,7 +220,7 @@ fn after(time_ms: i64, age_ms: i64) -> i64 {
 }
 
 /// Returns a text that is equal for all snapshots of one streaming writer, and `None` for others.
-fn writer(snapshot: &Snapshot<'_>) -> Result<Option<String>> {
+pub(super) fn writer(snapshot: &Snapshot<'_>) -> Result<Option<String>> {
     if !WRITER_IDS.iter().chain(&[OFFSETS]).any(|name| snapshot.json.contains(name)) {
         return Ok(None);
     }

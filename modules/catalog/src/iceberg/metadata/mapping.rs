@@ -95,6 +95,32 @@ impl Mapping {
         Ok(())
     }
 
+    /// Returns the mapping with the present names of fields.
+    pub(super) fn of(fields: &[Field]) -> Self {
+        Self(fields.iter().map(|field| Mapped::of(field.id, &field.name, &field.kind)).collect())
+    }
+
+    /// Adds the names of another mapping. Returns false if it has left one out, because that means
+    /// another field here.
+    pub(super) fn unite(&mut self, other: &Self) -> bool {
+        let names = self.0.iter().flat_map(|own| own.names.iter().map(|it| (it.clone(), own.id)));
+        let owners: BTreeMap<_, _> = names.collect();
+        let places: BTreeMap<_, _> = self.0.iter().map(|own| own.id).zip(0_usize..).collect();
+        let mut is_whole = true;
+        for Mapped { id, names, fields } in other.0.iter().filter(|one| one.id.is_some()) {
+            is_whole &= names.iter().all(|name| owners.get(name).is_none_or(|owner| owner == id));
+            let names =
+                Vec::from_iter(names.iter().filter(|it| !owners.contains_key(*it)).cloned());
+            if let Some(own) = places.get(id).map(|at| &mut self.0[*at]) {
+                own.names.extend(names);
+                is_whole &= own.fields.unite(fields);
+            } else if !names.is_empty() {
+                self.0.push(Mapped { id: *id, names, fields: fields.clone() });
+            }
+        }
+        is_whole
+    }
+
     /// Gives the fields other numbers, and removes those that get none.
     pub fn renumber(&mut self, numbers: &BTreeMap<i32, i32>) {
         self.0.retain(|mapped| mapped.id.is_none_or(|id| numbers.contains_key(&id)));
@@ -134,9 +160,7 @@ impl Mapped {
     fn of(id: i32, name: &str, kind: &Type) -> Self {
         let fields = match kind {
             Type::Primitive(_) => Vec::new(),
-            Type::Struct(fields) => {
-                fields.iter().map(|f| Self::of(f.id, &f.name, &f.kind)).collect()
-            }
+            Type::Struct(fields) => Mapping::of(fields).0,
             Type::List(item) => vec![Self::of(item.id, "element", &item.kind)],
             Type::Map(key, value) => {
                 vec![Self::of(key.id, "key", &key.kind), Self::of(value.id, "value", &value.kind)]

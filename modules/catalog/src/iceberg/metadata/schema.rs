@@ -8,8 +8,10 @@ use super::types::{Field, Part, Primitive, Type};
 
 mod index;
 mod read;
+mod widen;
 
 pub(super) use index::Index;
+pub(super) use widen::Narrower;
 
 /// The number of columns of a table or view.
 const COLUMNS_MAX: usize = 50_000;

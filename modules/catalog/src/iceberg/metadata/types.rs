@@ -129,6 +129,16 @@ impl Primitive {
         }
     }
 
+    /// Returns whether all engines read values of this type as `new`.
+    pub(crate) fn may_become(&self, new: &Self) -> bool {
+        use Primitive::{Decimal, Double, Float, Int, Long};
+        match (self, new) {
+            (Int, Long) | (Float, Double) => true,
+            (Decimal(digits, scale), Decimal(wider, same)) => digits <= wider && scale == same,
+            _ => self == new,
+        }
+    }
+
     /// Returns the first format version that has this type.
     pub(super) fn since_version(&self) -> u8 {
         use Primitive::{Geography, Geometry, TimestampNs, TimestamptzNs, Unknown, Variant};

@@ -7,7 +7,8 @@ use quorate_guest::{Codec, Page, ReadStore};
 
 use super::undo::{self, decoded, id_in, is_recorded};
 use super::{ERASED, UNDO_ORDER};
-use crate::iceberg::model::Entry;
+use crate::iceberg::keys::NAMESPACES;
+use crate::iceberg::model::{Entry, Namespace};
 use crate::shared::keys::tag;
 
 /// The length of the ends of a range in the undo rows, before their tag and an LSN are added.
@@ -38,6 +39,13 @@ impl<'a> Past<'a> {
     pub fn is_erased(&self, id: u64) -> bool {
         self.has_erased
             && ERASED.get(self.present, &(self.warehouse, id)).is_some_and(|lsn| self.lsn < lsn)
+    }
+
+    /// Returns the record with which a namespace of the moment was dropped.
+    pub(crate) fn last_of_dropped(&self, id: u64) -> Option<Namespace> {
+        let key = NAMESPACES.stored_key(&id);
+        let (_, last) = undo::near(self.present, &key, (u64::MAX, true), 1).pop()?;
+        last.value.map(|record| decoded(&record))
     }
 
     fn is_shown(&self, key: &[u8], value: &[u8]) -> bool {

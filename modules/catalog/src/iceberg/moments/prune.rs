@@ -85,12 +85,17 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
 /// and whether a held document has become garbage.
 fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> (usize, bool) {
     let before = undo::near(store, key, (lsn.saturating_sub(1), true), 1).pop();
+    // While a moment has a dropped database, a restore needs the guards that it had last.
+    let has_last_guards = key[0] == tag::NAMESPACES
+        && before.as_ref().is_some_and(|(_, row)| row.value.is_some())
+        && store.get(key).is_none()
+        && undo::after(store, key, lsn).is_none();
     let (mut from, bytes) =
         before.map_or((0, 0), |(at, row)| (at, row.value.map_or(0, |v| v.len())));
     if matches!(key[0], tag::LAKE_OBJECTS | tag::DEFINITIONS | tag::DOCUMENT_PARTS) {
         from = from.max(ERASED.get(store, &(warehouse, id_in(key))).unwrap_or(0));
     }
-    if has_tag(store, warehouse, from, lsn) {
+    if has_last_guards || has_tag(store, warehouse, from, lsn) {
         return (bytes, false);
     }
     let own = undo::key(key, lsn);

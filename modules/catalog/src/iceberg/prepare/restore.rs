@@ -30,6 +30,10 @@ impl<'a> Scope<'a> {
         [now, then, source]: [&Object; 3],
         random: &mut Random,
     ) -> Result<Restored<Written>, Refusal> {
+        if then.metadata == now.metadata {
+            let (needs, warnings, parts) = Default::default();
+            return Ok(Restored { document: None, needs, warnings, parts });
+        }
         let (id, version, now_ms) = (now.id, now.version, self.now_ms());
         let (target, json) = (Target::Existing { id, version }, self.content(now)?);
         let other = (source.metadata != now.metadata).then(|| self.content(source)).transpose()?;

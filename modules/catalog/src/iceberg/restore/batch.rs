@@ -8,14 +8,14 @@ use super::model::Rewound;
 use super::plan::Item;
 use crate::iceberg::keys::RECENT;
 use crate::iceberg::metadata::Restored;
-use crate::iceberg::model::Warehouse;
+use crate::iceberg::model::{Object, Warehouse};
 use crate::iceberg::moments::{Past, newest};
-use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::{Probe, Scope};
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::Refusal;
 
-/// The number of objects in a batch. The host reads 256 documents, and an object needs up to two.
-const OBJECTS_MAX: usize = 128;
+/// The number of reads for the objects in a batch. The host makes no more for a request.
+const READS_MAX: usize = 256;
 /// The number of snapshots in their documents. Each has about 1 KB.
 const SNAPSHOTS_MAX: u64 = 16_000;
 /// The size of their drafts, in bytes. A command must hold them.
@@ -41,27 +41,33 @@ pub enum Batch {
 
 /// Prepares the first of the objects, and at least one.
 pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&Item]) -> Batch {
-    let (mut snapshots, mut chosen) = (0, Vec::new());
-    for item in pending.iter().take(OBJECTS_MAX) {
+    let (mut snapshots, mut reads, mut chosen) = (0, 0, Vec::new());
+    let mut unread = BTreeSet::new();
+    for item in pending {
+        let (now, then) = (&item.now.object, &item.then.as_ref().unwrap_or(&item.now).object);
+        let source = newest(scope.store, then);
+        let probe = probe(item, then, &source);
         snapshots += RECENT.get(scope.store, &item.id()).unwrap_or_default().snapshots;
-        if snapshots > SNAPSHOTS_MAX && !chosen.is_empty() {
+        reads += probe.reads_max() + usize::from(source.history.0 != now.history.0);
+        if (snapshots > SNAPSHOTS_MAX || reads > READS_MAX) && !chosen.is_empty() {
             break;
         }
-        let then = &item.then.as_ref().unwrap_or(&item.now).object;
-        chosen.push((item, then, newest(scope.store, then)));
+        if scope.documents.iter().all(|read| read.location != now.metadata.location) {
+            unread.insert(now.metadata.location.clone());
+        }
+        let has_files = probe.next_read(scope).map(|next| unread.extend(next));
+        chosen.push((item, then, source, has_files));
     }
-    let objects = chosen.iter().flat_map(|(item, _, source)| [&item.now.object, source]);
-    let mut unread: BTreeSet<_> = objects.map(|object| &object.metadata.location).collect();
-    scope.documents.iter().for_each(|read| _ = unread.remove(&read.location));
     if !unread.is_empty() {
-        return Batch::Read(unread.into_iter().cloned().collect());
+        return Batch::Read(unread.into_iter().collect());
     }
     let past = Past::new(scope.store, warehouse.id, lsn);
     let (mut made, mut bytes) = (Vec::new(), 0);
     let mut random = Random::new(&scope.context.seed());
-    for (item, then, source) in chosen {
+    for (item, then, source, has_files) in chosen {
         let now = &item.now.object;
-        let restored = scope.rewind((warehouse, &past), [now, then, &source], &mut random);
+        let restored = has_files
+            .and_then(|()| scope.rewind((warehouse, &past), [now, then, &source], &mut random));
         let ready = restored.map(|Restored { document, parts, warnings, .. }| {
             let (swap, document) = document.unzip();
             let location = swap.as_ref().map(|swap| swap.metadata.location.clone());
@@ -75,4 +81,12 @@ pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&I
         made.push(ready);
     }
     Batch::Made(made)
+}
+
+/// Returns the probe for the files of an object at the moment.
+fn probe<'o>(item: &Item, then: &Object, source: &'o Object) -> Probe<'o> {
+    let now = &item.now.object;
+    let was_away = item.is_dropped || source.history.0 != now.history.0;
+    let snapshot = then.current.filter(|_| was_away || then.current != now.current);
+    Probe { source, snapshot, was_away }
 }

@@ -68,7 +68,8 @@ pub struct Item {
     pub is_dropped: bool,
     /// The object at the moment, if it existed.
     pub then: Option<Placed>,
-    /// True if its document must be read to give it the content of the moment.
+    /// True if its document must be read: to give it the content of the moment, or to find its
+    /// files before it comes back.
     pub rewinds: bool,
     /// The reason why it cannot be restored.
     pub obstacle: Option<String>,
@@ -255,9 +256,9 @@ impl Sides<'_> {
         let then = self.then_database(&levels);
         let on = Securable::database(self.warehouse, now.as_ref().or(then.as_ref())?.id);
         let mut warnings = Vec::new();
-        let wanted = then.map(|then| match &now {
-            Some(now) => restored(&now.properties, &then.properties, &mut warnings),
-            None => then.properties,
+        let wanted = then.map(|then| {
+            let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));
+            restored(&last.as_ref().unwrap_or(&then).properties, &then.properties, &mut warnings)
         });
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
@@ -276,7 +277,8 @@ impl Sides<'_> {
                 (then, None) => (then.clone(), true, Some(LOST.to_owned())),
             },
         };
-        let rewinds = then.as_ref().is_some_and(|then| then.object.metadata != now.object.metadata);
+        let rewinds = is_dropped
+            || then.as_ref().is_some_and(|then| then.object.metadata != now.object.metadata);
         let item = Item { now, is_dropped, then, rewinds, obstacle };
         (item.changes_name() || item.rewinds).then_some(item)
     }

@@ -211,11 +211,5 @@ pub fn is_named(old: &Type, stated: &Type) -> bool {
 /// of the table specification. Files with the old type stay as they are. No transform gives other
 /// values for the wider type, so the column may be the source of a partition field.
 pub fn may_become(old: &Type, new: &Type) -> bool {
-    use Primitive::{Decimal, Double, Float, Int, Long};
-    let (Type::Primitive(old), Type::Primitive(new)) = (old, new) else { return false };
-    match (old, new) {
-        (Int, Long) | (Float, Double) => true,
-        (Decimal(precision, scale), Decimal(wider, same)) => precision <= wider && scale == same,
-        _ => old == new,
-    }
+    matches!((old, new), (Type::Primitive(old), Type::Primitive(new)) if old.may_become(new))
 }

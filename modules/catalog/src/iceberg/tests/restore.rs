@@ -2,6 +2,7 @@
 
 mod content;
 mod format;
+mod later;
 mod names;
 mod random;
 mod steps;

@@ -1,18 +1,22 @@
 //! Gives a table the content that it had at an earlier moment.
 //!
 //! The new document is the present one with the branches, tags, schema, partitioning, order and
-//! properties of the moment. It keeps all snapshots, and none of its counters goes back.
+//! properties of the moment. It keeps all snapshots, and none of its counters goes back. [`later`]
+//! has the other exceptions.
 
 use std::collections::BTreeSet;
 
 use super::{Change, Json, Numbered, Requirement, Result, Table, ensure};
 use crate::iceberg::metadata::additions::LAST_ADDED;
 use crate::iceberg::metadata::holds::is_reserved;
+use crate::iceberg::metadata::mapping::MAPPING;
 use crate::iceberg::metadata::properties::restored;
-use crate::iceberg::metadata::schema::{Index, Schema};
+use crate::iceberg::metadata::schema::Schema;
 use crate::iceberg::metadata::snapshot::MAIN;
-use crate::iceberg::metadata::{Field, Need, Type, sources};
+use crate::iceberg::metadata::{Need, PartitionSpec};
 use crate::shared::model::Kind;
+
+mod later;
 
 /// A document with the content of a moment.
 #[derive(Debug)]
@@ -53,18 +57,35 @@ impl<'a> Table<'a> {
         location: &str,
         now_ms: i64,
     ) -> Result<Restored<Self>> {
+        let mut restored = self.restored_beside(then, None, location, now_ms)?;
+        if let Some(new) = &restored.document {
+            restored.warnings.extend(later::streams(self, new)?);
+        }
+        Ok(restored)
+    }
+
+    /// Makes that successor. Running writers may also use the schema `other`.
+    fn restored_beside(
+        &self,
+        then: &Table<'_>,
+        other: Option<Schema>,
+        location: &str,
+        now_ms: i64,
+    ) -> Result<Restored<Self>> {
         // The schema of the moment has old numbers of columns on purpose.
         let known = [Requirement::LastColumn(self.last_column_id)];
         let mut change = Change::of(self.clone(), &known, now_ms, i64::MIN);
         let mut warnings = Vec::new();
-        change.restore_layout(then, &mut warnings)?;
+        change.restore_layout(then, other, &mut warnings)?;
         change.restore_refs(then)?;
-        // No requirement of a writer names the schema with which it wrote. With a number left out,
-        // each snapshot that was made for the replaced content gets a conflict.
+        // With a number left out, a snapshot that was made for the replaced content gets a conflict
+        // even if its branch has not moved.
         if change.is_changed && self.format_version > 1 {
             change.table.last_sequence_number = self.last_sequence_number.saturating_add(1);
         }
         change.table.properties = restored(&self.properties, &then.properties, &mut warnings);
+        let mapping = later::mapping(self, then, &mut warnings)?;
+        change.table.properties.extend(mapping.map(|text| (MAPPING.to_owned(), text)));
         change.is_changed |= change.table.properties != self.properties;
         let mut document = change.finish(self.last_updated_ms, location)?;
         let needs = document.as_ref().map(|new| self.needs_for(new)).unwrap_or_default();
@@ -85,15 +106,23 @@ impl<'a> Table<'a> {
         now_ms: i64,
     ) -> Result<Restored<Self>> {
         source.location.clone_from(&self.location);
+        // A mapping has the field ids of its own history.
+        let mapping = source.properties.remove_entry(MAPPING);
         source.properties.clone_from(&self.properties);
+        source.properties.remove(MAPPING);
+        source.properties.extend(mapping);
         source.format_version = source.format_version.max(self.format_version);
         source.last_updated_ms = source.last_updated_ms.max(self.last_updated_ms).max(now_ms);
         source.last_sequence_number = source.last_sequence_number.max(self.last_sequence_number);
         source.last_column_id = source.last_column_id.max(self.last_column_id);
         source.last_partition_id = source.last_partition_id.max(self.last_partition_id);
         source.next_row_id = source.next_row_id.max(self.next_row_id);
-        let Restored { document, warnings, .. } = source.restored(then, "", now_ms)?;
+        // A writer of a table with another UUID cannot commit.
+        let other = (self.uuid == source.uuid).then(|| self.schema()).transpose()?;
+        let Restored { document, mut warnings, .. } =
+            source.restored_beside(then, other, "", now_ms)?;
         let mut new = document.unwrap_or(source);
+        warnings.extend(later::streams(self, &new)?);
         // A commit may delete the documents in this log, and moments still need that of `source`.
         new.metadata_log.clear();
         let needs = Need::of_replacement(Kind::Table).to_vec();
@@ -143,7 +172,12 @@ impl<'a> Table<'a> {
 }
 
 impl Change<'_> {
-    fn restore_layout(&mut self, then: &Table<'_>, warnings: &mut Vec<String>) -> Result<()> {
+    fn restore_layout(
+        &mut self,
+        then: &Table<'_>,
+        other: Option<Schema>,
+        warnings: &mut Vec<String>,
+    ) -> Result<()> {
         let table = &mut self.table;
         let old = (table.current_schema_id, table.default_spec_id, table.default_sort_order_id);
         let (spec, order) = then.layout()?;
@@ -156,19 +190,15 @@ impl Change<'_> {
         }
         table.default_spec_id = then.default_spec_id;
         table.default_sort_order_id = then.default_sort_order_id;
-        let wanted = then.schema()?;
-        let is_kept = |item: &Numbered<'_>| {
+        let wanted = later::schema(table, then, other, warnings)?;
+        let is_kept = table.schemas.iter().any(|item| {
             item.id == then.current_schema_id
                 && Schema::parse(&item.json).is_ok_and(|own| own == wanted)
-        };
-        if !(table.current_schema_id == then.current_schema_id && table.schemas.iter().any(is_kept))
-        {
-            let schema = with_sources(wanted.clone(), table, warnings)?;
-            self.table.current_schema_id =
-                match schema == wanted && table.schemas.iter().any(is_kept) {
-                    true => then.current_schema_id,
-                    false => self.number_of(schema)?,
-                };
+        });
+        self.table.current_schema_id =
+            if is_kept { then.current_schema_id } else { self.number_of(wanted)? };
+        if let Some(padded) = later::padded_spec(&self.table, spec)? {
+            self.table.default_spec_id = self.number_of_spec(padded)?;
         }
         let table = &self.table;
         let new = (table.current_schema_id, table.default_spec_id, table.default_sort_order_id);
@@ -187,6 +217,17 @@ impl Change<'_> {
             self.table.schemas.push(Numbered { id, json: Json::Owned(schema.to_json()) });
         }
         Ok(self.schemas.resolve(LAST_ADDED).unwrap_or(schema.id))
+    }
+
+    /// Works as [`number_of`](Self::number_of) for a partition spec.
+    fn number_of_spec(&mut self, mut spec: PartitionSpec) -> Result<i32> {
+        let fingerprint = |old: &str| Ok(PartitionSpec::parse(old)?.fingerprint());
+        let specs = &mut self.table.partition_specs;
+        if let Some(id) = self.specs.add(specs, 0, spec.fingerprint(), fingerprint)? {
+            spec.id = id;
+            specs.push(Numbered { id, json: Json::Owned(spec.to_json()) });
+        }
+        Ok(self.specs.resolve(LAST_ADDED).unwrap_or(spec.id))
     }
 
     fn restore_refs(&mut self, then: &Table<'_>) -> Result<()> {
@@ -211,57 +252,4 @@ impl Change<'_> {
         }
         Ok(())
     }
-}
-
-/// Adds the columns that later partition specs use. Later snapshots need those specs, and engines
-/// cannot read a table that has a spec without its columns.
-fn with_sources(
-    mut schema: Schema,
-    table: &Table<'_>,
-    warnings: &mut Vec<String>,
-) -> Result<Schema> {
-    let mut used = BTreeSet::new();
-    for spec in &table.partition_specs {
-        used.extend(sources(&spec.json)?.concat());
-    }
-    let index = Index::new(&schema)?;
-    used.retain(|id| index.get(*id).is_none());
-    if used.is_empty() {
-        return Ok(schema);
-    }
-    let present = table.schema()?;
-    let index = Index::new(&present)?;
-    for name in used.iter().filter_map(|id| Some(&index.get(*id)?.name)) {
-        warnings.push(format!("column {name} stays, because a later partition spec uses it"));
-    }
-    graft(&mut schema.fields, &present.fields, &used)?;
-    Ok(schema)
-}
-
-/// Copies the fields with the wanted ids, and the structs around them, as optional fields.
-fn graft(fields: &mut Vec<Field>, from: &[Field], wanted: &BTreeSet<i32>) -> Result<()> {
-    for field in from {
-        let mut kind = field.kind.clone();
-        if let Type::Struct(inner) = &field.kind {
-            let own = fields.iter_mut().find(|own| own.id == field.id);
-            if let Some(Field { kind: Type::Struct(own), .. }) = own {
-                graft(own, inner, wanted)?;
-                continue;
-            }
-            let mut own = Vec::new();
-            graft(&mut own, inner, wanted)?;
-            if own.is_empty() {
-                continue;
-            }
-            kind = Type::Struct(own);
-        } else if !wanted.contains(&field.id) {
-            continue;
-        }
-        let name = &field.name;
-        ensure(fields.iter().all(|own| !own.name.eq_ignore_ascii_case(name)), || {
-            format!("a later partition spec uses another column with the name {name}")
-        })?;
-        fields.push(Field::new(field.id, name, false, kind));
-    }
-    Ok(())
 }

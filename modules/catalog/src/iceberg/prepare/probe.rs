@@ -1,0 +1,117 @@
+//! Finds out whether the files of an earlier state of a table are still there. Engines delete them
+//! without telling the catalog, as Spark does for `DROP TABLE .. PURGE`.
+
+use quorate_avro::{Budget, lists};
+use quorate_guest::folders::{is_empty, survey};
+use quorate_guest::parts::{self, Reading};
+
+use super::{Found, Scope};
+use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::metadata::Table;
+use crate::iceberg::model::{Kind, Object};
+use crate::iceberg::refusal::{Reason, Refusal};
+
+/// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// A state of a table or view that is about to become the present one.
+pub(crate) struct Probe<'o> {
+    /// The record whose document has that state.
+    pub source: &'o Object,
+    /// The snapshot that becomes current, unless it is so already.
+    pub snapshot: Option<i64>,
+    /// True if the table was dropped or replaced, so that an engine may have deleted all its files.
+    /// The files that the catalog has written prove nothing then, because frontends cache them.
+    pub was_away: bool,
+}
+
+impl Probe<'_> {
+    /// Returns the number of reads that the probe takes at most, with that of the document.
+    pub fn reads_max(&self) -> usize {
+        if self.was_away && self.snapshot.is_some() { 4 } else { 2 }
+    }
+
+    /// Returns the next location that the host must read, or `None` if no file is missing.
+    ///
+    /// # Errors
+    /// Fails if the metadata file, the manifest list or the last manifest in it is gone.
+    pub fn next_read(&self, scope: &Scope<'_>) -> Result<Option<String>, Refusal> {
+        let document = &self.source.metadata.location;
+        if !has_read(scope, document)? {
+            return Ok(Some(document.clone()));
+        }
+        let Some(list) = self.list(scope)? else {
+            if !self.was_away || self.source.kind == Kind::View {
+                return Ok(None);
+            }
+            return match is_empty(scope.documents, self.home()) {
+                None => Ok(Some(survey(scope.store, self.home()))),
+                Some(true) => Err(gone(document)),
+                Some(false) => Ok(None),
+            };
+        };
+        if !has_read(scope, &list)? {
+            return Ok(Some(list));
+        }
+        let manifest = self.was_away.then(|| self.own(&last_manifest(scope, &list)?)).flatten();
+        let Some(manifest) = manifest else { return Ok(None) };
+        // An optional read leaves nothing in the cache, but takes a slow store for a missing file.
+        let mut reads = scope.documents.iter().filter(|read| read.location == manifest);
+        let optional_bytes_max = match (reads.next(), reads.next()) {
+            (None, _) => Some(FILE_BYTES_MAX),
+            (Some(first), None) if first.content.is_none() => None,
+            (_, Some(second)) if second.content.is_none() => return Err(gone(&manifest)),
+            _ => return Ok(None),
+        };
+        parts::read_as(scope.store, &manifest, Reading { is_held: true, optional_bytes_max });
+        Ok(Some(manifest))
+    }
+
+    /// Returns the manifest list of the snapshot, if the catalog may read it.
+    fn list(&self, scope: &Scope<'_>) -> Result<Option<String>, Refusal> {
+        let Some(id) = self.snapshot.filter(|_| self.source.kind == Kind::Table) else {
+            return Ok(None);
+        };
+        let Found::Content(json) = scope.metadata(&self.source.metadata)? else { return Ok(None) };
+        Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(&list)))
+    }
+
+    /// Returns the folder of the metadata file.
+    fn home(&self) -> &str {
+        self.source.metadata.location.rsplit_once('/').map_or("", |(folder, _)| folder)
+    }
+
+    /// Returns a location in normal form, if it is in a folder of the table.
+    fn own(&self, location: &str) -> Option<String> {
+        let folders = self.source.left.iter().chain([&self.source.location]).map(String::as_str);
+        let url = folders::resolve(location).ok()?;
+        folders.chain([self.home()]).any(|folder| is_in(&url, folder)).then_some(url)
+    }
+}
+
+/// Returns whether the host has read a file. If not, the file will stay with the host.
+fn has_read(scope: &Scope<'_>, url: &str) -> Result<bool, Refusal> {
+    let Some(read) = scope.documents.iter().find(|read| read.location == url) else {
+        scope.hold(url);
+        return Ok(false);
+    };
+    read.content.as_ref().map(|_| true).ok_or_else(|| gone(url))
+}
+
+fn last_manifest(scope: &Scope<'_>, list: &str) -> Option<String> {
+    let bytes = parts::size(scope.store, list).filter(|bytes| *bytes <= FILE_BYTES_MAX)?;
+    let (file, mut last) = (parts::slice(scope.store, list, 0..bytes), None);
+    let read = lists::read(&file, &mut Budget::small(FILE_BYTES_MAX), |entry| {
+        last = Some(entry.path.clone());
+        Ok(())
+    });
+    read.ok().and(last)
+}
+
+fn gone(url: &str) -> Refusal {
+    let message = format!(
+        "its files are gone, as after a purge by an engine. Put them back from a copy, or leave it \
+         out. The store lacks {url}"
+    );
+    Refusal::new(Reason::NoFile, message)
+}
