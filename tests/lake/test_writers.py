@@ -6,6 +6,7 @@ from unittest.mock import patch
 from clients import Case, rows
 from crowd import MERGING, Crowd
 from pyiceberg.exceptions import BadRequestError
+from pyiceberg.io.pyarrow import _dataframe_to_data_files
 from pyiceberg.table.update.snapshot import _FastAppendFiles
 from writer import ACKNOWLEDGED
 
@@ -44,6 +45,17 @@ class Writers(Crowded):
             ).commit_transaction()
             table.append(rows(4))
         self.assertEqual(self.ids("t"), [4])
+
+    def test_an_append_keeps_the_rows_that_its_table_object_got_meanwhile(self) -> None:
+        for name, first, properties in [("a", [1], {}), ("b", [], {}), ("c", [1], MERGING)]:
+            with self.subTest(first=first, properties=properties):
+                table = self.create(name, *first, properties=properties)
+                with table.transaction() as slow, slow.update_snapshot().fast_append() as append:
+                    for file in _dataframe_to_data_files(table.metadata, rows(3), table.io):
+                        append.append_data_file(file)
+                    # Another thread uses the same object.
+                    table.append(rows(2))
+                self.assertEqual(self.ids(name), [*first, 2, 3])
 
 
 if __name__ == "__main__":

@@ -45,6 +45,8 @@ pub(super) struct Change<'a> {
     new_snapshots: BTreeMap<i64, i64>,
     /// The new snapshots that were the current one for a moment.
     new_currents: Vec<i64>,
+    /// The snapshots to which the commit has set a branch or tag so far.
+    placed: BTreeSet<i64>,
     /// Snapshots to remove. They are removed together, because a client may send an update for each
     /// of thousands.
     leaving: BTreeSet<i64>,
@@ -92,6 +94,7 @@ impl<'a> Change<'a> {
             is_layout_changed: false,
             new_snapshots: BTreeMap::new(),
             new_currents: Vec::new(),
+            placed: BTreeSet::new(),
             leaving: BTreeSet::new(),
             removed: BTreeSet::new(),
             parents: Parents::default(),

@@ -172,11 +172,17 @@ impl Table<'_> {
     /// Returns the snapshot of a tag, or those of a branch from its head backwards.
     pub(super) fn ancestry(&self, name: &str) -> impl Iterator<Item = i64> {
         let found = self.refs.get(name);
+        let steps = if found.is_some_and(|found| found.is_branch) { usize::MAX } else { 1 };
+        self.lineage(found.map(|found| found.snapshot_id)).take(steps)
+    }
+
+    /// Returns a snapshot and its ancestors.
+    pub(super) fn lineage(&self, snapshot: Option<i64>) -> impl Iterator<Item = i64> {
         let all: BTreeMap<_, _> = self.snapshots.iter().map(|one| (one.id, &*one.json)).collect();
         // The last step is to a parent that has expired.
-        let steps = if found.is_some_and(|found| found.is_branch) { all.len() + 1 } else { 1 };
+        let steps = all.len() + 1;
         let parent = move |id: &i64| find_number(all.get(id)?, "parent-snapshot-id").ok();
-        std::iter::successors(found.map(|found| found.snapshot_id), parent).take(steps)
+        std::iter::successors(snapshot, parent).take(steps)
     }
 
     /// Returns the locations of the earlier documents that the table remembers, the oldest first.

@@ -12,7 +12,7 @@ use crate::iceberg::keys::RECENT;
 use crate::iceberg::maintenance::settings::{self, SWITCH};
 use crate::iceberg::metadata::outline::Wanted;
 use crate::iceberg::metadata::properties::deletes_old_documents;
-use crate::iceberg::metadata::{Commit, Need, PropertyChange, Table};
+use crate::iceberg::metadata::{Commit, Error, Need, PropertyChange, Table};
 use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
@@ -307,13 +307,15 @@ impl Scope<'_> {
         // A writer that lost a race must learn that, and not that it may not go back.
         commit.check_requirements(table)?;
         let mut needs = commit.needs(table)?;
-        Need::check(&needs, &self.access(), on, &object.name)?;
         let recent = RECENT.get(self.store, &object.id).unwrap_or_default();
         let since_ms = recent.partitioned_us.max(object.created.time_us) / 1000;
         let (location, since_ms) = (&object.metadata.location, since_ms.cast_signed());
-        let Some(new) = commit.change_since(table, location, self.now_ms(), since_ms)? else {
-            return Ok(None);
-        };
+        let changed = commit.change_since(table, location, self.now_ms(), since_ms);
+        // The race may also show only in the parent of its snapshot.
+        if !(commit.adds_snapshots() && matches!(changed, Err(Error::Conflict(_)))) {
+            Need::check(&needs, &self.access(), on, &object.name)?;
+        }
+        let Some(new) = changed? else { return Ok(None) };
         // Even a document that differs only in its time is a change.
         if needs.is_empty() {
             needs.insert(Need::Alter);

@@ -10,6 +10,7 @@ use super::client::{Client, ORDERS, TABLES, TRANSACTION, new_table, request, set
 mod batches;
 mod check;
 mod conflicts;
+mod parents;
 mod purged;
 mod rules;
 mod slow;

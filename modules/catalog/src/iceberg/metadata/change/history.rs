@@ -100,6 +100,7 @@ impl<'a> Change<'a> {
             return outdated(message);
         }
         self.check_parent(&name, id)?;
+        self.placed.insert(id);
         if name == MAIN {
             ensure(reference.is_branch, || {
                 format!("Cannot set {MAIN} to a tag, it must be a branch")

@@ -15,21 +15,42 @@ const REF_AGE: &str = "history.expire.max-ref-age-ms";
 const WRITING_MS: i64 = 3 * 86_400_000;
 
 impl Change<'_> {
-    /// Fails if a branch gets new snapshots that do not continue its head, unless the client
-    /// has named the head in a requirement.
+    /// Fails if a branch gets new snapshots that do not continue its head. A requirement that names
+    /// the head does not prove that the client has built on it: PyIceberg takes the parent when a
+    /// write begins, and the requirement when it ends.
     pub(super) fn check_parent(&self, name: &str, id: i64) -> Result<()> {
         let branch = self.table.refs.get(name).filter(|found| found.is_branch);
         let Some(head) = branch.map(|branch| branch.snapshot_id) else { return Ok(()) };
-        if self.asserted.contains(name) || !self.new_snapshots.contains_key(&id) {
+        if !self.new_snapshots.contains_key(&id) {
             return Ok(());
         }
         match self.parents.base(id, Some(head)) {
-            Some(base) if base != head => {
+            Some(base) if base == head => Ok(()),
+            base if self.asserted.contains(name) && self.may_jump(head, id, base) => Ok(()),
+            Some(base) => {
                 outdated(format!("snapshot {id} continues {base}, but branch {name} is at {head}"))
             }
-            Some(_) => Ok(()),
             None => {
                 outdated(format!("snapshot {id} has no parent, but branch {name} is at {head}"))
+            }
+        }
+    }
+
+    /// Returns whether a client means to replace `head` by a new snapshot that has another `base`.
+    fn may_jump(&self, head: i64, id: i64, base: Option<i64>) -> bool {
+        // A transaction has written it, and now rolls back to it or gives it to another branch.
+        if self.placed.contains(&id) {
+            return true;
+        }
+        let mut line = self.table.lineage(Some(id));
+        match base {
+            // A fast-forward over staged snapshots.
+            Some(_) => line.any(|ancestor| ancestor == head),
+            // A new history. One that begins with an append was made for the empty table.
+            None => {
+                let first = line.filter(|id| self.new_snapshots.contains_key(id)).last();
+                let first = first.and_then(|id| self.table.snapshot(id).ok()??.facts().ok());
+                first.is_some_and(|first| first.operation() != "append")
             }
         }
     }
