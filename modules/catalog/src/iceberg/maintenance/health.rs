@@ -104,7 +104,8 @@ fn advice(
     if is_contended {
         parts.push(
             "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
-             to decide what they append.",
+             to decide what they append, as overwrite, upsert, MERGE and DELETE with INSERT do. \
+             Merging can double their rows.",
         );
     }
     parts.join(" ")

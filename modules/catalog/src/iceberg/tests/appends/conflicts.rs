@@ -31,6 +31,7 @@ fn many_conflicts_are_sampled_and_lead_to_advice() {
         advice.contains("commit.merge-appends") && (10..=20).contains(&conflicts),
         "{conflicts}"
     );
+    assert!(advice.contains("overwrite, upsert"), "{advice}");
     lake.client.run_as_root(&["ALTER CATALOG lake SET ('commit.merge-appends' = 'true')"]);
     assert_eq!((lake.send(&stale), lake.health()), (200, (String::new(), [conflicts, 1, 0])));
     lake.client.check();
