@@ -14,6 +14,10 @@ use crate::store::ReadStore;
 pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 /// The maximum number of parts in all splices of one call. More trap.
 pub const PARTS_MAX: usize = 1 << 16;
+/// A prefix for the location of an optional read. The document with this prefix exists, and is
+/// empty, only if the store has answered that it lacks the one without it. A store that fails gives
+/// no such proof, and neither does a host before release 0.3.0.
+pub const MISSING: &str = "missing:";
 
 /// The way in which the host reads a document. The default is an ordinary read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -80,13 +80,18 @@ impl MemoryDocuments {
             check_limits(documents.len(), 0);
             return Ok(survey);
         }
-        let is_claimed = self.is_claimed(&location);
+        let asked = how.optional_bytes_max.and(location.strip_prefix(parts::MISSING));
+        let is_claimed = self.is_claimed(asked.unwrap_or(&location));
         if !is_claimed && how.optional_bytes_max.is_none() {
             let message = format!("'{location}' is in no folder of this cluster");
             return Err(Failure::of(errors::OTHER_OWNER, message));
         }
         let bytes_max = how.optional_bytes_max.unwrap_or(u64::MAX);
-        let content = self.get(&location).filter(|all| is_claimed && all.len() as u64 <= bytes_max);
+        let content = match asked {
+            Some(asked) => self.get(asked).is_none().then_some(&[][..]),
+            None => self.get(&location),
+        };
+        let content = content.filter(|all| is_claimed && all.len() as u64 <= bytes_max);
         documents.push(Document { location: location.clone(), content: content.map(Vec::from) });
         let contents = documents.iter().map(|document| document.content.as_ref());
         check_limits(documents.len(), contents.map(|content| content.map_or(0, Vec::len)).sum());

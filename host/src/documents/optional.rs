@@ -13,22 +13,28 @@ use super::{DOCUMENT_BYTES_MAX, Documents, Location};
 
 /// Maximum time for the optional documents of one round of a request.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
+/// The prefix with which a module asks whether a document is missing.
+const MISSING: &str = "missing:";
 
 impl Documents {
     /// Returns whether a location is in a marked folder that this frontend has used.
     pub fn knows_folder_of(&self, location: &str) -> bool {
-        let location = Location::parse(location).ok();
+        let location = Location::parse(location.strip_prefix(MISSING).unwrap_or(location)).ok();
         location.is_some_and(|location| self.inner.folders.known(&location).is_some())
     }
 
     /// Returns a document, unless it is larger than `bytes_max`, is in no
-    /// [known folder](Self::knows_folder_of), or cannot be read until the deadline.
+    /// [known folder](Self::knows_folder_of), or cannot be read until the deadline. For a location
+    /// with the prefix `missing:`, returns an empty one if the store answers that it has none.
     pub async fn read_optional(
         &self,
         location: &str,
         bytes_max: usize,
         deadline: Instant,
     ) -> Option<Bytes> {
+        if let Some(location) = location.strip_prefix(MISSING) {
+            return self.prove_missing(location, deadline).await;
+        }
         let (inner, bytes_max) = (&*self.inner, bytes_max.min(DOCUMENT_BYTES_MAX));
         let location = Location::parse(location).ok()?;
         if inner.discards.lock().contains_key(&location) {
@@ -48,5 +54,12 @@ impl Documents {
         inner.counters.read.add(1);
         inner.counters.answered.add(1);
         Some(self.charged(content))
+    }
+
+    async fn prove_missing(&self, location: &str, deadline: Instant) -> Option<Bytes> {
+        let location = Location::parse(location).ok().filter(|_| Instant::now() < deadline)?;
+        let folder = self.inner.folders.known(&location.parent()?)?;
+        let get = || self.inner.store.get_small_in(&folder.location, &location, 0);
+        matches!(folder.calls.make(deadline, get).await, Ok(None)).then(Bytes::new)
     }
 }

@@ -237,3 +237,17 @@ async fn an_optional_document_is_read_anew_each_time_and_only_in_a_known_folder(
     assert_eq!(store.reads_of(&at(foreign)) + store.reads_of(&at("s3://other/.quorate.json")), 0);
     assert_eq!((documents.problem(), documents.counts().failed), (None, 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_an_answer_of_the_store_proves_that_a_document_is_missing() {
+    let store = Scripted::default();
+    let documents = cluster(1, Arc::new(store.clone()));
+    documents.claim(LAKE, soon()).await.unwrap();
+    store.memory.create(&at(&format!("{LAKE}/there")), "abc".into()).await.unwrap();
+    let [there, gone] = ["there", "gone"].map(|name| format!("missing:{LAKE}/{name}"));
+    assert_eq!(documents.read_optional(&gone, 0, soon()).await, Some("".into()));
+    assert_eq!(documents.read_optional(&there, 0, soon()).await, None);
+    assert_eq!(documents.read_optional("missing:s3://other/gone", 0, soon()).await, None);
+    store.hang();
+    assert_eq!(documents.read_optional(&gone, 0, soon()).await, None);
+}
