@@ -1,13 +1,15 @@
 """Processes with default settings append to one table at the same time."""
 
+import tempfile
 import unittest
 from unittest.mock import patch
 
-from clients import Case, rows
+from clients import Case, pyiceberg, rows
 from crowd import MERGING, Crowd
 from pyiceberg.exceptions import BadRequestError
 from pyiceberg.io.pyarrow import _dataframe_to_data_files
 from pyiceberg.table.update.snapshot import _FastAppendFiles
+from tools import becomes_true, sql
 from writer import ACKNOWLEDGED
 
 READERS = ["PyIceberg", "DuckDB"]
@@ -56,6 +58,37 @@ class Writers(Crowded):
                     # Another thread uses the same object.
                     table.append(rows(2))
                 self.assertEqual(self.ids(name), [*first, 2, 3])
+
+    def test_a_writer_whose_files_a_clean_has_deleted_is_refused(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        sql(
+            f"""CREATE EXTERNAL CATALOG hasty PROPERTIES ('type' = 'iceberg',
+                'iceberg.catalog.warehouse' = 'file:{folder}',
+                'maintenance.longest-write' = '1s', 'maintenance.min-file-age' = '1s')"""
+        )
+        self.addCleanup(sql, "DROP CATALOG hasty FORCE")
+        self.lakes = [pyiceberg(0, "hasty")]
+        self.lakes[0].create_namespace(self.space)
+        table = self.create("t", 1)
+        self.assertTrue(table.metadata_location.startswith(f"file:{folder}/"))
+        # After a 409, the first writer would name its deleted data file in a new list.
+        overtaken = self.lakes[0].load_table(self.name("t")).transaction()
+        overtaken.append(rows(2))
+        table.append(rows(3))
+        slow = table.transaction()
+        slow.overwrite(rows(4))
+        last = table.io.new_input(slow.table_metadata.current_snapshot().manifest_list)
+
+        def is_cleaned() -> bool:
+            sql(f"ALTER TABLE hasty.{self.name('t')} EXECUTE remove_orphan_files()")
+            return not last.exists()
+
+        self.assertTrue(becomes_true(is_cleaned, pause=0.5))
+        for writer in [overtaken, slow]:
+            with self.assertRaisesRegex(BadRequestError, "does not exist"):
+                writer.commit_transaction()
+        table.append(rows(5))
+        self.assertEqual(self.ids("t"), [1, 3, 5])
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 //! Many writers on one table.
 //!
 //! - [`check`] refuses an append whose manifest list provably lacks rows.
+//! - [`missing`] refuses a snapshot whose list a clean may have deleted.
 //! - [`merge`] puts appends that lost a race on the head of their branch, several in one commit. In
 //!   a table with merging, all commits take turns.
 //! - Any other commit that has lost already is refused here, from the state.
@@ -22,6 +23,7 @@ use super::refusal::{Reason, Refusal};
 mod check;
 mod files;
 mod merge;
+mod missing;
 pub mod model;
 mod queue;
 
@@ -57,6 +59,7 @@ pub struct Appends<'a> {
     counts: Counts,
     is_checking: bool,
     is_merging: bool,
+    is_maintained: bool,
 }
 
 /// Returns whether appends are merged.
@@ -86,11 +89,15 @@ impl<'a> Appends<'a> {
         let switches = NAMESPACES.get(store, &object.namespace).map(|namespace| {
             let around = Settings::of(store, warehouse, &namespace);
             let settings = around.table(store, object.id);
-            (settings.is_true(CHECK_APPENDS).unwrap_or(true), is_merging(&settings))
+            (
+                settings.is_true(CHECK_APPENDS).unwrap_or(true),
+                is_merging(&settings),
+                settings.is_on(store),
+            )
         });
-        let (is_checking, is_merging) = switches.unwrap_or_default();
+        let (is_checking, is_merging, is_maintained) = switches.unwrap_or_default();
         let counts = COUNTS.get(store, &object.id).unwrap_or_default();
-        Self { scope, warehouse, object, company, counts, is_checking, is_merging }
+        Self { scope, warehouse, object, company, counts, is_checking, is_merging, is_maintained }
     }
 
     /// Returns the refusal of a commit that has lost the race for `main`, and that is neither

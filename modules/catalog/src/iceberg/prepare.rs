@@ -25,6 +25,7 @@ mod commit;
 mod create;
 mod documents;
 mod expiry;
+mod foreign;
 mod given;
 mod load;
 mod metadata;

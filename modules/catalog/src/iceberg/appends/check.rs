@@ -55,11 +55,16 @@ impl Lists<'_> {
 }
 
 impl Appends<'_> {
+    /// Returns the number of documents that the table can read beside its metadata.
+    pub(super) fn share(&self) -> usize {
+        (DOCUMENTS_MAX / self.company.tables).saturating_sub(1)
+    }
+
     /// Makes room for the lists of some snapshots and of their parents. Each gets an equal share
     /// of the bytes, so that all can be asked for before the size of any is known.
-    fn lists(&self, snapshots: usize) -> Lists<'_> {
+    fn lists(&self, snapshots: usize, suspects: usize) -> Lists<'_> {
         let tables = self.company.tables;
-        let count = (DOCUMENTS_MAX / tables).saturating_sub(1).min(LISTS_MAX).min(2 * snapshots);
+        let count = (self.share() - suspects).min(LISTS_MAX).min(2 * snapshots);
         let bytes = BYTES_MAX / tables as u64;
         let known = self.counts.last.into_iter().collect();
         Lists { files: self.files(count, bytes), bytes_max: bytes / count.max(4) as u64, known }
@@ -69,7 +74,7 @@ impl Appends<'_> {
     /// knows the rows of the last append, which is the usual parent.
     pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
         let added = commit.added();
-        let (mut lists, mut parent) = (self.lists(added.len()), None);
+        let (mut lists, mut parent) = (self.lists(added.len(), self.suspects(commit).len()), None);
         for (snapshot, list) in added.iter().rev().filter(|_| self.is_checking) {
             let is_needed = is_append(snapshot) || parent == Some(snapshot.id);
             if let Some(list) = list.as_ref().filter(|_| is_needed) {
@@ -81,7 +86,7 @@ impl Appends<'_> {
     }
 
     /// Checks the appends of a commit that turns `old` into `new`. Returns `None` if it has none,
-    /// or if the check is off.
+    /// or if the check is off. A list that a clean may have deleted must exist in any case.
     ///
     /// # Errors
     /// Refuses with status 400. Clients then delete their files, and do not repeat the commit.
@@ -92,7 +97,8 @@ impl Appends<'_> {
         new: &Table<'_>,
     ) -> Result<Option<Appended>, Halt> {
         let added = if self.is_checking { commit.added() } else { Vec::new() };
-        let (mut lists, mut appended) = (self.lists(added.len()), None::<Appended>);
+        let suspects = self.suspects(commit);
+        let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
         for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {
             let appended = appended.get_or_insert_default();
             let own = list.as_ref().and_then(|list| lists.tally(list));
@@ -119,6 +125,7 @@ impl Appends<'_> {
             }
         }
         lists.files.need_all()?;
+        self.need(suspects.iter())?;
         Ok(appended)
     }
 }

@@ -145,6 +145,20 @@ impl Commit<'_> {
         self.all("add-snapshot").filter_map(read).collect()
     }
 
+    /// Returns the files that the new snapshots name, each with the id and time of its snapshot:
+    /// manifest lists, also encrypted ones, and the manifests that format 1 may have instead.
+    pub(crate) fn named_files(&self) -> Vec<(i64, i64, String)> {
+        let read = |fields: &Object<'_>| {
+            let snapshot = Object::parse(fields.raw("snapshot")?).ok()?;
+            let id: i64 = snapshot.need("snapshot-id").ok()?;
+            let time_ms: i64 = snapshot.need("timestamp-ms").ok()?;
+            let mut files: Vec<String> = snapshot.need("manifests").unwrap_or_default();
+            files.extend(snapshot.need::<String>("manifest-list").ok());
+            Some(files.into_iter().map(move |file| (id, time_ms, file)))
+        };
+        self.all("add-snapshot").filter_map(read).flatten().collect()
+    }
+
     /// Returns the request as an append that could be merged.
     pub fn as_append(&self) -> Option<Append<'_>> {
         let [add, set] = &self.updates[..] else { return None };

@@ -115,6 +115,11 @@ impl Scope<'_> {
             (kind == Kind::Table).then(|| Appends::of(self, (&warehouse, &object), company));
         let (appends, deletions_max) = (appends.as_ref(), company.deletions_max);
         if let Some(appends) = appends {
+            if let Some(step) =
+                appends.check_old_lists(commit).map_or_else(halted, |()| Ok(None))?
+            {
+                return Ok(step);
+            }
             match appends.lost(commit).filter(|_| !is_recent) {
                 Some(refusal) if appends.counts_conflict(commit) => {
                     let action = Action::CountConflict { table: object.id, refusal };
@@ -196,6 +201,7 @@ impl Scope<'_> {
         let (mut is_repartitioned, mut earlier, mut obsolete) = (false, None, Vec::new());
         let mut appended = None;
         if let (Metadata::Table(old), Metadata::Table(new)) = (old, &mut new) {
+            self.check_lists(Some(object.id), new, commit)?;
             match appends.map_or(Ok(None), |appends| appends.check(commit, old, new)) {
                 Ok(checked) => appended = checked,
                 Err(halt) => return halted(halt),

@@ -43,6 +43,7 @@ impl Scope<'_> {
         let location = self.new_location(place, None, name, random)?;
         let given = given(&place.warehouse);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        self.check_lists(None, &table, commit)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
         let (kind, namespace) = (Kind::Table, place.namespace.id);

@@ -10,6 +10,8 @@ use super::client::{Client, ORDERS, TABLES, TRANSACTION, new_table, request, set
 mod batches;
 mod check;
 mod conflicts;
+mod foreign;
+mod missing;
 mod parents;
 mod purged;
 mod rules;

@@ -9,7 +9,7 @@ use crate::iceberg::http::evaluate;
 
 /// Evaluates a request while the optional reads of some files time out. Returns the status of its
 /// answer, or `None` if it becomes a command.
-fn with_late(lake: &Lake, request: &HttpRequest, late: &[&str]) -> Option<u16> {
+pub(super) fn with_late(lake: &Lake, request: &HttpRequest, late: &[&str]) -> Option<u16> {
     let harness = &lake.client.harness;
     let context = Context {
         lsn: harness.lsn,
