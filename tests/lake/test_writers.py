@@ -70,7 +70,6 @@ class Writers(Crowded):
         self.lakes = [pyiceberg(0, "hasty")]
         self.lakes[0].create_namespace(self.space)
         table = self.create("t", 1)
-        self.assertTrue(table.metadata_location.startswith(f"file:{folder}/"))
         # After a 409, the first writer would name its deleted data file in a new list.
         overtaken = self.lakes[0].load_table(self.name("t")).transaction()
         overtaken.append(rows(2))
@@ -89,6 +88,7 @@ class Writers(Crowded):
                 writer.commit_transaction()
         table.append(rows(5))
         self.assertEqual(self.ids("t"), [1, 3, 5])
+        self.assertTrue(table.metadata_location.startswith(f"file:{folder}/"))
 
 
 if __name__ == "__main__":

@@ -21,47 +21,49 @@ const DOCUMENT_BYTES_MAX: usize = 2 * parts::DOCUMENT_BYTES_MAX;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemoryDocuments {
     folders: BTreeSet<String>,
-    documents: BTreeMap<String, Vec<u8>>,
+    /// Locations as they were written and contents, by the normal form of the locations.
+    documents: BTreeMap<String, (String, Vec<u8>)>,
 }
 
 impl MemoryDocuments {
     /// Returns locations and contents of all documents, in the order of the locations.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &[u8])> {
-        self.documents.iter().map(|(location, content)| (&**location, &content[..]))
+        self.documents.values().map(|(location, content)| (&**location, &content[..]))
     }
 
     /// Returns the content of a document.
     pub fn get(&self, location: &str) -> Option<&[u8]> {
-        self.documents.get(location).map(|content| &content[..])
+        self.documents.get(&normal(location)).map(|(_, content)| &content[..])
     }
 
     /// Adds or replaces a document, as another program would that uses the same storage.
     pub fn put(&mut self, location: &str, content: impl Into<Vec<u8>>) {
-        self.documents.insert(location.to_owned(), content.into());
+        self.documents.insert(normal(location), (location.to_owned(), content.into()));
     }
 
     /// Removes a document, as another program would that uses the same storage.
     pub fn remove(&mut self, location: &str) {
-        self.documents.remove(location);
+        self.documents.remove(&normal(location));
     }
 
     /// Claims a folder, as a module does with [`Writing::claims`](crate::Writing::claims).
     pub fn claim(&mut self, folder: &str) {
-        self.folders.insert(format!("{}/", folder.trim_end_matches('/')));
+        self.folders.insert(format!("{}/", normal(folder).trim_end_matches('/')));
     }
 
     pub(super) fn is_claimed(&self, location: &str) -> bool {
+        let location = normal(location);
         self.folders.iter().any(|folder| location.starts_with(folder))
     }
 
     /// A claimed folder itself is not empty, because the host keeps a marker in it.
     fn is_empty_folder(&self, folder: &str) -> bool {
-        let folder = folder.trim_end_matches('/');
+        let folder = &normal(folder.trim_end_matches('/'));
         let prefix = format!("{folder}/");
         let below = self.documents.range(prefix.clone()..);
         let mut below = below.take_while(|(location, _)| location.starts_with(&prefix));
         self.is_claimed(folder)
-            && below.all(|(location, content)| location.ends_with('/') && content.is_empty())
+            && below.all(|(location, (_, content))| location.ends_with('/') && content.is_empty())
     }
 
     /// Adds a document to those that the request has read, and returns it as the module gets it.
@@ -110,9 +112,19 @@ impl MemoryDocuments {
             if location.ends_with('/') && content.is_empty() {
                 continue;
             }
-            let previous = self.documents.insert(location.clone(), content.clone());
-            assert!(previous.is_none(), "'{location}' was written twice");
+            assert!(self.get(location).is_none(), "'{location}' was written twice");
+            self.put(location, content.clone());
         }
+    }
+}
+
+/// Returns the same text for all spellings of a scheme that the host takes for one.
+fn normal(location: &str) -> String {
+    match location.split_once(":/") {
+        Some(("s3a" | "s3n", rest)) => format!("s3:/{rest}"),
+        Some(("abfs", rest)) => format!("abfss:/{rest}"),
+        Some(("file", path)) if !path.starts_with('/') => format!("file:///{path}"),
+        _ => location.to_owned(),
     }
 }
 

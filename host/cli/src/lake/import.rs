@@ -219,7 +219,7 @@ async fn take(new: &Rest, object: &Object, document: &Place) -> anyhow::Result<O
         return Ok(Outcome::Taken);
     };
     // An attempt whose answer was lost may have registered it.
-    let is_own = |own: Loaded| own.document == document.as_str();
+    let is_own = |own: Loaded| Place::parse(&own.document).is_ok_and(|own| own == *document);
     if is(&error, StatusCode::CONFLICT) && new.load(object).await.is_ok_and(is_own) {
         return Ok(Outcome::Taken);
     }

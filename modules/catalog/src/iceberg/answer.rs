@@ -112,7 +112,7 @@ pub fn credentials(keys: &Keys) -> HttpAnswer {
 /// Returns the last field of an object: the list with the credential for a table.
 fn credential(begin: &str, keys: &Keys) -> [BodyPart; 3] {
     let mut prefix = Output::default();
-    prefix.string(keys.folder());
+    prefix.string(&keys.prefix());
     let head =
         format!("{begin}\"storage-credentials\":[{{\"prefix\":{},\"config\":{{", prefix.finish());
     [BodyPart::Bytes(head.into_bytes()), keys.part(), BodyPart::Bytes(CREDENTIALS_END.to_vec())]

@@ -168,6 +168,7 @@ impl Change<'_> {
             }
             Action::Stage { swap, metadata } => {
                 let keys = self.stage(&swap)?.filter(|_| wants_keys);
+                let keys = keys.map(|keys| keys.spelled(swap.metadata.spelling()));
                 let answer = |keys: Option<&Keys>| match &metadata {
                     Some(metadata) => answer::shown(None, metadata, None, keys),
                     None => answer::staged(&swap.metadata.location, keys),

@@ -9,7 +9,7 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
-use super::folders::is_in;
+use super::folders::{Spelling, is_in};
 use super::http::path;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Warehouse};
@@ -37,6 +37,7 @@ pub struct Keys {
     folders: Vec<String>,
     writes: bool,
     renewal: String,
+    spelling: Spelling,
 }
 
 /// Returns whether a client asks for keys.
@@ -90,7 +91,7 @@ impl Keys {
         if is_nameable(&object.location) {
             keys.folders.retain(|url| is_nameable(url));
         }
-        Some(keys)
+        Some(keys.spelled(object.metadata.spelling()))
     }
 
     /// Returns the keys for the last tables with this name that a user has staged, if there are
@@ -104,7 +105,9 @@ impl Keys {
             folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
         }
         let keys = Self::of_staged(access, place, name, folders.first()?.clone())?;
-        Some(Self { folders, ..keys })
+        let spelling =
+            owners::databases::spelling(access.store, &place.warehouse, &place.namespace);
+        Some(Self { folders, spelling, ..keys })
     }
 
     /// Returns the keys for a table that does not exist yet. The privileges of the caller on all
@@ -137,7 +140,7 @@ impl Keys {
             path::encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
-        Some(Self { folders, writes, renewal })
+        Some(Self { folders, writes, renewal, spelling: Spelling::default() })
     }
 
     /// Returns the keys for a table at a moment, which only read. Another table may have got one of
@@ -167,9 +170,19 @@ impl Keys {
         self.folders.first().map_or("", String::as_str)
     }
 
+    /// Returns the keys for a table whose location has this spelling.
+    pub(crate) fn spelled(self, spelling: Spelling) -> Self {
+        Self { spelling, ..self }
+    }
+
+    /// Returns the beginning of the locations for which an engine uses the keys.
+    pub(crate) fn prefix(&self) -> String {
+        self.spelling.write(self.folder())
+    }
+
     /// Returns the part of an answer in whose place the client gets the keys.
     pub fn part(&self) -> BodyPart {
-        let Self { folders, writes, renewal } = self;
+        let Self { folders, writes, renewal, .. } = self;
         BodyPart::Keys { folders: folders.clone(), writes: *writes, renewal: renewal.clone() }
     }
 }

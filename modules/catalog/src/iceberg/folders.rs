@@ -79,6 +79,33 @@ pub fn resolve(location: &str) -> Result<String, Refusal> {
     }
 }
 
+/// The beginning of a URL as a client writes it. Engines compare locations as texts and choose a
+/// file system by the scheme, so they get the spelling that was chosen.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Spelling(Option<(&'static str, &'static str)>);
+
+impl Spelling {
+    /// Returns the spelling of a location. One that the host cannot read counts as the normal one.
+    pub(crate) fn of(location: &str) -> Self {
+        Self(match location.split_once(":/") {
+            Some(("file", path)) if !path.starts_with('/') => Some(("file:", "file://")),
+            Some((scheme, _)) => ALIASES.into_iter().find(|(alias, _)| *alias == scheme),
+            None => None,
+        })
+    }
+
+    /// Returns a URL of the same storage in this spelling. `url` is in [`normal`] form.
+    pub(crate) fn write(self, url: &str) -> String {
+        let spell = |(own, normal): (&str, &str)| Some([own, url.strip_prefix(normal)?].concat());
+        self.0.and_then(spell).unwrap_or_else(|| url.to_owned())
+    }
+
+    /// Returns the normal form of a URL that [`write`](Self::write) has returned.
+    pub(crate) fn undo(url: &str) -> String {
+        Self(Self::of(url).0.map(|(own, normal)| (normal, own))).write(url)
+    }
+}
+
 /// Returns a new location in the default folder of a namespace: see [`new_folder`].
 pub fn new_location(warehouse: &str, levels: &[String], name: &str, random: &mut Random) -> String {
     new_folder(&of_namespace(warehouse, levels), name, random)

@@ -245,7 +245,7 @@ fn row(
     let catalog = WAREHOUSES.get(store, &warehouse)?.name;
     let name = format!("{catalog}.{name}");
     let (kind, location) = (object.kind.name().to_uppercase(), object.location);
-    let metadata = object.metadata.location;
+    let metadata = object.metadata.normal();
     Some(vec![
         catalog.into(),
         name.into(),

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
+use super::folders::Spelling;
 use super::metadata::outline::Outline;
 use super::metadata::{Column, Extent, Size, SnapshotSummary, columns};
 use crate::shared::grants::Securable;
@@ -106,7 +107,7 @@ codec!(struct Entry { id, kind });
 /// The place and the content of a metadata document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pointer {
-    /// The URL of the document.
+    /// The URL of the document, in the spelling of the location of its table or view.
     pub location: String,
     /// The [digest](super::metadata::outline::has_digest) of its content.
     pub digest: [u8; 16],
@@ -247,6 +248,28 @@ pub struct DroppedPlace {
     pub at: Stamp,
 }
 versioned!(struct DroppedPlace { 1 = { warehouse, catalog, levels, user, at } });
+
+impl Warehouse {
+    /// The property with the URL of the folder. It is stored only if it is not in normal form.
+    pub(crate) const FOLDER: &str = "iceberg.catalog.warehouse";
+
+    /// Returns the spelling with which the warehouse was created.
+    pub(crate) fn spelling(&self) -> Spelling {
+        Spelling::of(self.properties.get(Self::FOLDER).unwrap_or(&self.location))
+    }
+}
+
+impl Pointer {
+    /// Returns the URL of the document in normal form.
+    pub(crate) fn normal(&self) -> String {
+        Spelling::undo(&self.location)
+    }
+
+    /// Returns the spelling of its table or view.
+    pub(crate) fn spelling(&self) -> Spelling {
+        Spelling::of(&self.location)
+    }
+}
 
 impl Object {
     /// Returns the table or view as the object of privileges.

@@ -21,6 +21,7 @@ mod recovery;
 mod relations;
 mod restore;
 mod rules;
+mod spelling;
 mod staging;
 mod tables;
 mod updates;

@@ -52,7 +52,7 @@ impl<'a> Files<'a> {
     /// nothing about the files of other tables.
     pub fn own(&self, location: &str) -> Option<String> {
         let Object { id, location: folder, left, metadata, .. } = self.object;
-        let url = folders::resolve(location).ok().filter(|url| *url != metadata.location)?;
+        let url = folders::resolve(location).ok().filter(|url| *url != metadata.normal())?;
         let paths = || owners::own_paths(self.scope.store, *id, &self.warehouse.location);
         let has = |folder: &String| is_in(&url, folder);
         let is_own =

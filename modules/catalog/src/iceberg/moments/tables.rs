@@ -189,7 +189,7 @@ pub fn table_at<'a>(
     })?;
     table.format_version = u8::try_from(then.format).unwrap_or(table.format_version);
     if newest(past.present, then).location != then.location {
-        table.location.clone_from(&then.location);
+        table.location = then.metadata.spelling().write(&then.location);
     }
     Ok(table)
 }

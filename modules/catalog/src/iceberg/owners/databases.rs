@@ -3,8 +3,8 @@
 use quorate_guest::{ReadStore, WriteStore};
 
 use super::{Holder, OVERLAPS_MAX, Owner, Part, Role, migration, save};
-use crate::iceberg::folders::{self, is_in};
-use crate::iceberg::keys::{OWNERS, live_namespace};
+use crate::iceberg::folders::{self, Spelling, is_in};
+use crate::iceberg::keys::{NAMESPACES, OWNERS, live_namespace};
 use crate::iceberg::model::{Namespace, Warehouse};
 use crate::shared::draft::Draft;
 
@@ -28,11 +28,25 @@ pub fn folder(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &Namespac
     found.unwrap_or_else(|| folders::of_namespace(&warehouse.location, &namespace.levels))
 }
 
+/// Returns the spelling of the nearest chosen location: that of a database, of one around it,
+/// or of the warehouse.
+pub(crate) fn spelling(
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    namespace: &Namespace,
+) -> Spelling {
+    let parent = |one: &Namespace| NAMESPACES.get(store, &one.parent);
+    let mut all = std::iter::successors(Some(namespace.clone()), parent);
+    let chosen = all.find(|one| stored(warehouse, one).is_some());
+    chosen.map_or_else(|| warehouse.spelling(), |one| Spelling::of(&one.properties[LOCATION]))
+}
+
 /// Puts the folder of a database among its properties, where Trino and StarRocks need it. Keeps the
 /// spelling of a client.
 pub fn show_location(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &mut Namespace) {
     let folder = folder(store, warehouse, namespace);
     if stored(warehouse, namespace).as_ref() != Some(&folder) {
+        let folder = spelling(store, warehouse, namespace).write(&folder);
         namespace.properties.insert(LOCATION.to_owned(), folder);
     }
 }

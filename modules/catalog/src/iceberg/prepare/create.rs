@@ -4,7 +4,7 @@ use super::given::{given, with_given};
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::command::{Action, Swap, Target};
-use crate::iceberg::folders;
+use crate::iceberg::folders::{self, Spelling};
 use crate::iceberg::metadata::{NewTable, NewView, Origin, Table};
 use crate::iceberg::model::Kind;
 use crate::iceberg::names::check_name;
@@ -105,17 +105,18 @@ impl Scope<'_> {
         check_name(name)?;
         let Some(location) = wanted else {
             let database = databases::folder(self.store, warehouse, namespace);
-            return Ok(folders::new_folder(&database, name, random));
+            let spelling = databases::spelling(self.store, warehouse, namespace);
+            return Ok(spelling.write(&folders::new_folder(&database, name, random)));
         };
-        let normal = in_warehouse(warehouse, &location)?;
+        let tidy = Spelling::of(&location).write(&in_warehouse(warehouse, &location)?);
         let path = location.split_once("://").map_or(&*location, |(_, path)| path);
-        Ok(if path.trim_end_matches('/').contains("//") { normal } else { location })
+        Ok(if path.trim_end_matches('/').contains("//") { tidy } else { location })
     }
 }
 
 /// Returns the location of the metadata of a staged table that is too long for its command.
 pub(super) fn staged_document(swap: &Swap) -> String {
-    format!("{}.staged-{}.json", swap.location, swap.uuid)
+    format!("{}.staged-{}.json", swap.metadata.spelling().write(&swap.location), swap.uuid)
 }
 
 fn origin(wanted: Option<&String>) -> Origin {

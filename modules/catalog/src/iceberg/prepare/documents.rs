@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::folders::{self, Spelling, is_in};
 use crate::iceberg::metadata::Table;
 use crate::iceberg::metadata::properties::{METADATA_PATH, deletes_old_documents, is_compressed};
 use crate::iceberg::model::{Properties, Warehouse};
@@ -37,8 +37,9 @@ pub fn obsolete_documents(
         table.earlier_documents().filter_map(|url| folders::resolve(&url).ok()).collect()
     };
     let (before, after) = (logged(old), logged(new));
+    let replaced = Spelling::undo(replaced);
     let may_go = |url: &&String| {
-        *url != replaced
+        **url != replaced
             && [".metadata.json", ".metadata.json.gz"].iter().any(|end| url.ends_with(end))
             && own.iter().any(|folder| is_in(url, folder))
     };

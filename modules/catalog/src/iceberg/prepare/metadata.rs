@@ -3,7 +3,7 @@
 use super::{DOCUMENT_BYTES_MAX, documents, in_warehouse};
 use crate::iceberg::command::{Swap, Target};
 use crate::iceberg::digest::digest;
-use crate::iceberg::folders;
+use crate::iceberg::folders::{self, Spelling};
 use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
 use crate::iceberg::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
 use crate::iceberg::model::{Kind, Pointer, Properties, Warehouse};
@@ -202,7 +202,7 @@ impl<'a> Metadata<'a> {
     }
 
     /// Returns the exchange of the pointer to a document that exists. `folder` is the location in
-    /// normal form.
+    /// normal form. The pointer gets the spelling of the table or view.
     ///
     /// # Errors
     /// Fails if the content is invalid.
@@ -224,6 +224,8 @@ impl<'a> Metadata<'a> {
         let new = paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
         let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
+        let location = Spelling::of(self.location()).write(&metadata.normal());
+        let metadata = Pointer { location, ..metadata };
         let mut swap = Swap { target, metadata, uuid, location: folder, summary };
         effects(&mut swap).paths = paths;
         Ok(swap)

@@ -44,8 +44,8 @@ impl Probe<'_> {
             if !self.was_away || self.source.kind == Kind::View {
                 return Ok(None);
             }
-            return match is_empty(scope.documents, self.home()) {
-                None => Ok(Some(survey(scope.store, self.home()))),
+            return match is_empty(scope.documents, &self.home()) {
+                None => Ok(Some(survey(scope.store, &self.home()))),
                 Some(true) => Err(gone(document)),
                 Some(false) => Ok(None),
             };
@@ -76,16 +76,17 @@ impl Probe<'_> {
         Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(&list)))
     }
 
-    /// Returns the folder of the metadata file.
-    fn home(&self) -> &str {
-        self.source.metadata.location.rsplit_once('/').map_or("", |(folder, _)| folder)
+    /// Returns the folder of the metadata file in normal form.
+    fn home(&self) -> String {
+        folders::parent(&self.source.metadata.normal()).to_owned()
     }
 
     /// Returns a location in normal form, if it is in a folder of the table.
     fn own(&self, location: &str) -> Option<String> {
-        let folders = self.source.left.iter().chain([&self.source.location]).map(String::as_str);
+        let home = self.home();
+        let mut folders = self.source.left.iter().chain([&self.source.location, &home]);
         let url = folders::resolve(location).ok()?;
-        folders.chain([self.home()]).any(|folder| is_in(&url, folder)).then_some(url)
+        folders.any(|folder| is_in(&url, folder)).then_some(url)
     }
 }
 

@@ -116,7 +116,7 @@ impl Scope<'_> {
     fn kept(&self, object: &Object, location: &str, new: &Metadata<'_>) -> Properties {
         let stored = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().properties;
         let mut kept = new.properties().clone();
-        if location != object.metadata.location {
+        if location != object.metadata.normal() {
             kept.retain(|name, value| stored.get(name) == Some(value));
         }
         kept

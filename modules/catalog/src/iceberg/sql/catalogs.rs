@@ -21,7 +21,7 @@ use crate::shared::sql::show::{self, Gaps};
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
 /// The property with the URL of the catalog's folder.
-const WAREHOUSE: &str = "iceberg.catalog.warehouse";
+const WAREHOUSE: &str = Warehouse::FOLDER;
 /// Properties of StarRocks that name a catalog service elsewhere.
 const ELSEWHERE: [&str; 3] =
     ["iceberg.catalog.type", "iceberg.catalog.uri", "iceberg.catalog.hive.metastore.uris"];
@@ -66,7 +66,9 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         let example = "'s3://bucket/folder' or 'file:///folder'";
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
     })?;
-    let location = folders::normal(&location)?;
+    let (spelling, location) = (folders::Spelling::of(&location), folders::normal(&location)?);
+    let spelled = Some(spelling.write(&location)).filter(|spelled| *spelled != location);
+    properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
     log(scope, Action::CreateWarehouse { name, location, properties })
@@ -132,9 +134,12 @@ impl Lake<'_> {
         let comment = properties.get(COMMENT);
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
+        let location = &self.warehouse.spelling().write(location);
         let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
         let mut gaps = Gaps::default();
-        for (key, value) in properties.iter().filter(|(key, _)| *key != COMMENT) {
+        for (key, value) in
+            properties.iter().filter(|(key, _)| *key != COMMENT && *key != WAREHOUSE)
+        {
             match is_catalog_property(key) {
                 true => all.push(property(key, value)),
                 false => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),

@@ -5,6 +5,7 @@ use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn}
 
 use super::{Found, Lake, broken, definition, names};
 use crate::iceberg::command::Command;
+use crate::iceberg::folders::Spelling;
 use crate::iceberg::metadata::properties::COMMENT;
 use crate::iceberg::metadata::{Table, View};
 use crate::iceberg::model::{Kind, Object};
@@ -77,7 +78,8 @@ impl Lake<'_> {
 
 fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
     let (table, mut gaps) = (Table::parse(document).map_err(broken)?, Gaps::default());
-    let text = definition::statement(&object.name, &object.location, &table, &mut gaps)?;
+    let location = Spelling::of(&table.location).write(&object.location);
+    let text = definition::statement(&object.name, &location, &table, &mut gaps)?;
     show::table(&object.name, text, gaps)
 }
 

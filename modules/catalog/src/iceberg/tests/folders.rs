@@ -185,7 +185,7 @@ fn new_tables_follow_the_location_of_their_database() {
     client.done("POST", &properties, &to("s3a://bucket/lake/finance/"));
     assert_eq!(client.get(path).text("/properties/location"), "s3a://bucket/lake/finance/");
     let table = client.create("t");
-    assert!(table.text("/metadata/location").starts_with(&format!("{LAKE}/finance/t-")));
+    assert!(table.text("/metadata/location").starts_with("s3a://bucket/lake/finance/t-"));
     client.done("POST", &properties, &json!({ "removals": ["location"] }));
     assert_eq!(client.get(path).text("/properties/location"), format!("{LAKE}/shop"));
     client.check();

@@ -129,6 +129,15 @@ fn fields_go_by_id_and_only_bounded_files_of_the_table_are_read() {
 }
 
 #[test]
+fn a_merged_list_has_the_spelling_of_its_writer() {
+    let (mut lake, mut stale) = Lake::with_stale(2);
+    stale.snapshot["manifest-list"] = stale.list().replace("s3:", "s3a:").into();
+    assert_eq!((lake.send(&stale), lake.rows()), (200, vec![1, 3, 7]));
+    let list = lake.snapshots()[2]["manifest-list"].to_string();
+    assert!(list.contains("s3a://") && list.contains("-merged-"), "{list}");
+}
+
+#[test]
 fn only_the_requirement_for_the_head_departs_from_the_specification() {
     let (mut lake, stale) = Lake::with_stale(2);
     let commit = lake.write(&stale);
