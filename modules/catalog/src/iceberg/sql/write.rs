@@ -15,8 +15,7 @@ use crate::iceberg::maintenance::statements::execute;
 use crate::iceberg::metadata::outline::Thin;
 use crate::iceberg::metadata::{Commit, Table, plain};
 use crate::iceberg::model::{Kind, Properties};
-use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared, Probe};
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
 use crate::shared::names::is_system;
 use crate::shared::refusal::{self, noted_if};
 
@@ -225,15 +224,7 @@ impl Lake<'_> {
             return Err(refusal::invalid(message));
         };
         let (from, to) = ((namespace.levels, table.clone()), (namespace.id, table.clone()));
-        let source = &dropped.object;
-        // This checks the privileges, before the caller learns anything about files.
-        let recovery = log(self.scope, Action::Recover { id: source.id, warehouse, from, to })?;
-        let probe = Probe { source, snapshot: source.current, was_away: true };
-        let unread = probe.next_read(&prepare::Scope::of(self.scope)).map_err(|why| {
-            let name = self.full_name(name);
-            Refusal::new(why.reason, format!("Table '{name}' cannot be recovered: {}", why.message))
-        })?;
-        Ok(unread.map_or(recovery, |location| Evaluation::Read(vec![location])))
+        log(self.scope, Action::Recover { id: dropped.object.id, warehouse, from, to })
     }
 }
 

@@ -1,21 +1,21 @@
-//! No statement brings back a state whose files an engine has deleted.
+//! No restore brings back a state whose files an engine has deleted.
 
 use super::*;
 
 const RESTORE: &str = "RESTORE CATALOG lake TO 'm'";
 const TAG: &str = "CREATE TAG m ON CATALOG lake";
 
-/// Checks that a statement is refused without a file, and runs with it.
-fn assert_needs(client: &mut Client, statement: &str, file: &str) {
+/// Checks that the restore is refused without a file, and runs with it.
+fn assert_needs(client: &mut Client, file: &str) {
     let (store, documents) = (client.harness.store.clone(), client.harness.documents.clone());
     client.harness.documents.remove(file);
-    let message = client.harness.text(statement).unwrap_err().message;
+    let message = client.harness.text(RESTORE).unwrap_err().message;
     assert!(message.contains("its files are gone") && message.ends_with(file), "{message}");
     let explained = format!("{:?}", client.harness.text(&format!("EXPLAIN {RESTORE}")).unwrap());
     assert!(explained.contains("impossible") && explained.contains("would fail"), "{explained}");
     assert!(store == client.harness.store);
     client.harness.documents = documents;
-    client.run_as_root(&[statement]);
+    client.run_as_root(&[RESTORE]);
 }
 
 #[test]
@@ -25,12 +25,10 @@ fn a_dropped_table_comes_back_only_with_its_files() {
     assert_eq!(lake.send(&draft), 200);
     lake.client.run_as_root(&[TAG]);
     let document = lake.client.get(ORDERS).text("/metadata-location").to_owned();
-    for statement in [RESTORE, "RECOVER TABLE lake.shop.orders"] {
-        for file in [&document, draft.list(), &draft.entries[0].path] {
-            lake.client.run_as_root(&["DROP TABLE lake.shop.orders"]);
-            assert_needs(&mut lake.client, statement, file);
-            assert_eq!(lake.rows(), [1]);
-        }
+    for file in [&document, draft.list(), &draft.entries[0].path] {
+        lake.client.run_as_root(&["DROP TABLE lake.shop.orders"]);
+        assert_needs(&mut lake.client, file);
+        assert_eq!(lake.rows(), [1]);
     }
 }
 
@@ -41,7 +39,7 @@ fn a_table_returns_to_no_snapshot_whose_list_is_gone() {
     assert_eq!(lake.send(&draft), 200);
     lake.client.run_as_root(&[TAG]);
     lake.append(2);
-    assert_needs(&mut lake.client, RESTORE, draft.list());
+    assert_needs(&mut lake.client, draft.list());
     assert_eq!(lake.metadata()["current-snapshot-id"], draft.id);
 }
 
@@ -60,7 +58,7 @@ fn the_search_for_the_files_of_many_tables_stays_within_the_reads_of_a_request()
     harness.run_jobs().unwrap();
     let documents = harness.documents.clone();
     for (from, name) in [(0, "shop.t0"), (69, "shop.t69")] {
-        manifests[from..].iter().for_each(|file| _ = harness.documents.remove(file));
+        manifests[from..].iter().for_each(|file| harness.documents.remove(file));
         let message = harness.text_to_end(RESTORE).unwrap_err().message;
         assert!(message.contains(&format!("{name}: its files are gone")), "{message}");
         harness.documents = documents.clone();
