@@ -5,6 +5,7 @@
 //! says how to write the list of a release.
 
 mod commands;
+mod crates;
 mod header;
 mod names;
 mod proto;
@@ -29,7 +30,7 @@ const PROGRAM: &str = "QUORATE_PROGRAM";
 
 /// Kinds of lines, with what to do if one is gone.
 const ADVICE: [(&[&str], &str); 6] = [
-    (&["proto"], "Keep the name, number and type, and add a new field or method beside it."),
+    (&["proto"], "Keep the name, number and type, and add a new message or service beside it."),
     (&["wit"], "A released interface is frozen. Put additions into a new one, with a new version."),
     (&["command", "flag"], "Keep the old spelling, at least as a hidden alias."),
     (&["env", "key", "metric"], "Keep the old name beside the new one. A key can have aliases."),
@@ -91,6 +92,8 @@ fn write_list(version: &str) {
     let path = folder().join(format!("{version}.txt"));
     assert!(!path.exists(), "{} exists, and the list of a release never changes", path.display());
     let root = env::var_os(SOURCES).map_or_else(workspace, PathBuf::from);
+    let crates = crates::packed(&root);
+    fs::write(path.with_extension("crates"), crates).expect("the list can be written");
     let mut lines = surface(&root, &program());
     // Words that came with a higher level are in no digest.
     if root.join("host/src/state_machine/words.rs").exists() {

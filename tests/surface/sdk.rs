@@ -1,7 +1,8 @@
-//! Lists the public items of a crate of the SDK, under the paths by which modules reach them. Items
-//! can move between private modules without a change of the list.
+//! Lists the public items of a crate, under the paths by which other crates reach them. Items can
+//! move between private modules without a change of the list.
 
 mod items;
+mod macros;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -21,11 +22,16 @@ fn of_items(name: &str, items: Vec<Item>, folder: &Path) -> Lines {
     modules.load(&[], items, folder);
     let mut public = Public::default();
     modules.export(&[], name, &mut public);
-    let all = || modules.0.values().flatten();
-    let defined: BTreeSet<_> = all().filter_map(items::name).collect();
-    let is_private = |name: &str| defined.contains(name) && !public.names.contains(name);
-    let unnamed = all().flat_map(|item| items::unnamed(item, &is_private));
-    let unnamed = unnamed.map(|line| format!("{name} {line}"));
+    let mut unnamed = Vec::new();
+    for (module, items) in &modules.0 {
+        let is_private = |name: &str| {
+            let steps: Vec<_> = name.split("::").map(str::to_owned).collect();
+            let defined = modules.resolve(module, &steps, &mut Vec::new());
+            defined.is_some_and(|path| !public.paths.contains(&path))
+        };
+        unnamed.extend(items.iter().flat_map(|item| items::unnamed(item, &is_private)));
+    }
+    let unnamed = unnamed.iter().map(|line| format!("{name} {line}"));
     public.lines.iter().cloned().chain(unnamed).map(|line| format!("sdk {line}")).collect()
 }
 
@@ -37,8 +43,8 @@ struct Modules(BTreeMap<Vec<String>, Vec<Item>>);
 #[derive(Default)]
 struct Public {
     lines: Lines,
-    /// The names under which the items are defined.
-    names: BTreeSet<String>,
+    /// The paths at which the items are defined.
+    paths: BTreeSet<Vec<String>>,
 }
 
 fn child(path: &[String], name: &impl ToString) -> Vec<String> {
@@ -47,9 +53,11 @@ fn child(path: &[String], name: &impl ToString) -> Vec<String> {
 
 impl Modules {
     /// Adds a module and those in it. `folder` has the files of the latter.
-    fn load(&mut self, path: &[String], mut items: Vec<Item>, folder: &Path) {
+    fn load(&mut self, path: &[String], items: Vec<Item>, folder: &Path) {
+        let mut items: Vec<_> = items.into_iter().filter_map(macros::expand).collect();
         items.retain(|item| match item {
-            Item::Mod(it) => !has(&it.attrs, "cfg(test)") && !has(&it.attrs, "doc(hidden)"),
+            // Only the SDK's own macros use its glue.
+            Item::Mod(it) => !has(&it.attrs, "cfg(test)") && it.ident != "glue",
             _ => true,
         });
         for item in &items {
@@ -103,23 +111,64 @@ impl Modules {
                     self.export(&child(path, &name), &shown, public);
                 }
                 public.lines.extend(items::named(item).iter().map(|it| format!("{shown} {it}")));
-                public.names.insert(name);
+                public.paths.insert(child(path, &name));
             }
         }
     }
 
     /// Returns the module that `steps` lead to from the module `from`, if it is in this crate.
     fn find(&self, from: &[String], steps: &[String]) -> Option<Vec<String>> {
+        self.resolve(from, steps, &mut Vec::new()).filter(|path| self.0.contains_key(path))
+    }
+
+    /// Returns the path at which this crate defines the type or module that `steps` name in the
+    /// module `from`. `open` has the names that are being looked up, because imports form cycles.
+    fn resolve(
+        &self,
+        from: &[String],
+        steps: &[String],
+        open: &mut Vec<Vec<String>>,
+    ) -> Option<Vec<String>> {
         let mut path = from.to_vec();
         for step in steps {
             match step.as_str() {
                 "crate" => path.clear(),
                 "self" => {}
                 "super" => path.truncate(path.len().saturating_sub(1)),
-                _ => path.push(step.clone()),
+                _ => path = self.look_up(&path, step, open)?,
             }
         }
-        self.0.contains_key(&path).then_some(path)
+        Some(path)
+    }
+
+    /// Works like [`resolve`](Self::resolve) for one name.
+    fn look_up(
+        &self,
+        module: &[String],
+        name: &str,
+        open: &mut Vec<Vec<String>>,
+    ) -> Option<Vec<String>> {
+        let (items, path) = (self.0.get(module)?, child(module, &name));
+        let types = items.iter().filter(|item| !matches!(item, Item::Fn(_)));
+        if types.filter_map(items::name).any(|own| own == name) {
+            return Some(path);
+        }
+        if open.contains(&path) {
+            return None;
+        }
+        open.push(path);
+        let mut imports = items.iter().flat_map(|item| match item {
+            Item::Use(import) => leaves(&import.tree, &[]),
+            _ => Vec::new(),
+        });
+        let found = match imports.clone().find(|(.., alias)| alias == name) {
+            Some((from, own, _)) => self.resolve(module, &child(&from, &own), open),
+            None => imports.find_map(|(from, own, _)| {
+                (own == "*").then(|| self.resolve(module, &child(&from, &name), open))?
+            }),
+        };
+        open.pop();
+        found
     }
 }
 
@@ -129,6 +178,10 @@ fn leaves(tree: &UseTree, path: &[String]) -> Vec<(Vec<String>, String, String)>
     match tree {
         UseTree::Path(step) => leaves(&step.tree, &child(path, &step.ident)),
         UseTree::Group(group) => group.items.iter().flat_map(|tree| leaves(tree, path)).collect(),
+        UseTree::Name(it) if it.ident == "self" => {
+            let (name, parent) = path.split_last().expect("`self` follows a module");
+            vec![(parent.to_vec(), name.clone(), name.clone())]
+        }
         UseTree::Name(it) => leaf(it.ident.to_string(), it.ident.to_string()),
         UseTree::Rename(it) => leaf(it.ident.to_string(), it.rename.to_string()),
         UseTree::Glob(_) => leaf("*".to_owned(), "*".to_owned()),
@@ -155,6 +208,11 @@ fn only_changes_that_break_a_module_remove_a_line() {
         ("#[derive(Clone)] pub struct S;", "pub struct S; impl Clone for S {}", false),
         ("pub struct S; impl S { pub fn f() {} }", "pub struct S; impl S { fn f() {} }", true),
         ("struct S; impl S { pub fn f() {} }", "", false),
+        ("pub struct S; mod m { struct S; impl S { pub fn f() {} } }", "pub struct S;", false),
+        ("pub struct S; mod m { use super::*; impl S { pub fn f() {} } }", "pub struct S;", true),
+        ("struct S; mod m { use crate::S; impl S { pub fn f() {} } }", "", false),
+        ("keywords! { E { A = 1, } }", "keywords! { E { A = 1, B = 2, } }", true),
+        ("#[doc(hidden)] pub mod earlier {}", "", true),
         ("#[macro_export] macro_rules! m { (a) => {}; }", "macro_rules! m { (a) => {}; }", true),
     ] {
         assert_eq!(!list(before).is_subset(&list(after)), breaks, "{before} to {after}");

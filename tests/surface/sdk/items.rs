@@ -79,7 +79,8 @@ pub fn unnamed(item: &Item, is_private: &dyn Fn(&str) -> bool) -> Vec<String> {
         Item::Impl(it) if !has(&it.attrs, "cfg(test)") => {
             let of = it.trait_.as_ref().map(|(_, path, _)| text(path)).unwrap_or_default();
             let names = format!("{of} {}", text(&it.self_ty));
-            let is_hidden = names.split(|c: char| !c.is_alphanumeric()).any(is_private);
+            let is_hidden =
+                names.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c)).any(is_private);
             if is_hidden { Vec::new() } else { of_impl(it) }
         }
         Item::Macro(it) => match &it.ident {
