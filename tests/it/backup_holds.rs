@@ -209,6 +209,19 @@ fn a_commit_after_a_take_over_neither_hides_nor_dooms_those_of_the_old_cluster()
 }
 
 #[test]
+fn a_take_over_holds_the_warehouses_below_the_marked_folder() {
+    let mut site = Site { cluster: Cluster::start(1), dir: crate::folder() };
+    lake::create(&site.cluster, &site.dir.path().join("lake"));
+    site.sql().ok("DROP CATALOG lake");
+    lake::create(&site.cluster, &site.dir.path().join("lake/inner"));
+    let backup = site.schedule("saved");
+    site.restore("second", &backup);
+    site.take_over().expect("the folder is taken over");
+    let held = site.sql().ok("SELECT * FROM quorate.holds WHERE Kind = 'TAKE-OVER'");
+    assert_eq!(held.column("Catalog"), ["lake"]);
+}
+
+#[test]
 fn a_drill_takes_no_backup_and_a_restore_asks_after_one_from_an_older_backup() {
     let mut site = Site::start();
     site.quorate("snapshot save old.qbk").expect(0, &[]);

@@ -66,7 +66,7 @@ pub fn core_module_as(
         ("http-failure", "", 5, "unreachable"),
         ("apply", "", 2, apply),
         ("run-job", "", 4, "unreachable"),
-        ("relation", "", 7, "unreachable"),
+        ("relation", "", 7, "i32.const 900"),
         ("scan", "", 12, "unreachable"),
         ("migrate", "", 4, "unreachable"),
         ("check", "", 3, "i32.const 500"),

@@ -51,7 +51,7 @@ pub fn offers(cluster: &Cluster, words: &str) -> bool {
 }
 
 /// Returns the URLs of the folders. A module without the relation has none.
-async fn folders(cluster: &Cluster) -> Result<Vec<String>, Failure> {
+pub(super) async fn folders(cluster: &Cluster) -> Result<Vec<String>, Failure> {
     let view = cluster.machine().view();
     if view.active().is_none() {
         return Ok(Vec::new());

@@ -3,12 +3,14 @@
 //! The previous owner may have committed what this cluster lacks. Writers come in as soon as the
 //! folder has its new marker, and their commits hide that. So the module hears of it first.
 
+use std::collections::BTreeSet;
 use std::sync::Weak;
 
 use quorate_sql::quote_string;
 use quorate_wire::{Failure, Reply, errors};
 use tokio::time::Instant;
 
+use super::folders::folders;
 use super::{Services, offers};
 use crate::documents::Location;
 use crate::server::backups::Record;
@@ -36,7 +38,12 @@ impl Services {
         let is_own = self.documents.check_owner(&folder, deadline).await.is_ok();
         let (mut reply, mut remains) = (Reply::done(), "");
         if !is_own && offers(&self.cluster, HOLD) {
-            self.announce(&format!("{HOLD} {}", quote_string(folder.as_str())), deadline).await?;
+            let listed = folders(&self.cluster).await;
+            let listed =
+                listed.map_err(|failure| with_remark(failure, ". Nothing was taken over"))?;
+            for url in covered(&folder, &listed) {
+                self.announce(&format!("{HOLD} {}", quote_string(&url)), deadline).await?;
+            }
             reply = reply.with_warning(errors::OTHER.number, HELD);
         } else if !is_own && offers(&self.cluster, PAUSE) {
             self.announce(PAUSE, deadline).await?;
@@ -65,6 +72,13 @@ impl Services {
         let remark = format!(". Nothing was taken over, because {sql} must succeed first");
         sent.map(drop).map_err(|failure| with_remark(failure, &remark))
     }
+}
+
+/// Returns a folder, and those of the listed warehouses for which its marker counts, too.
+fn covered(folder: &Location, listed: &[String]) -> BTreeSet<String> {
+    let listed = listed.iter().filter_map(|url| Location::parse(url).ok());
+    let inside = listed.filter(|warehouse| warehouse.is_in(folder));
+    inside.chain([folder.clone()]).map(|warehouse| warehouse.to_string()).collect()
 }
 
 fn with_remark(mut failure: Failure, remark: &str) -> Failure {
