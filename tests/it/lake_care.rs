@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use quorate::faults::CLOCK_OFFSET_US;
 use quorate_tests::lake::{self, CATALOG, Python, S3};
 use quorate_tests::{Cluster, Ended, Frontend, binary, run_program};
 use tempfile::TempDir;
+
+const WEEK: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// Creates tables in the SQLite catalog of PyIceberg, one of them in another folder.
 const OLD: &str = "
@@ -50,13 +53,10 @@ fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     files.filter(|path| path.to_string_lossy().ends_with(ending)).collect()
 }
 
-/// Makes all files below a folder a week old.
-fn age(folder: &Path) {
-    let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
-    for file in files(folder, "") {
-        let file = File::options().append(true).open(file).expect("the file exists");
-        file.set_modified(week_ago).expect("a test may change times");
-    }
+/// Runs the program with a clock that is a week ahead, so that all files are old.
+fn run_next_week(arguments: Vec<&str>) -> Ended {
+    let mut command = Command::new(binary());
+    Ended::of(command.env(CLOCK_OFFSET_US, WEEK.as_micros().to_string()).args(arguments))
 }
 
 #[test]
@@ -93,7 +93,9 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     quorate("check", &[]).expect(0, &[]);
     quorate("clean", &[]).expect(0, &["these 0 files"]);
     let all = files(&warehouse, "");
-    age(&warehouse);
+    let quorate = |verb: &str, more: &[&str]| -> Ended {
+        run_next_week([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
+    };
     let listed = quorate("clean", &[]).expect(0, &["repeat the command with --delete"]);
     assert!(listed.lines().count() > 5 && files(&warehouse, "") == all, "{listed}");
     quorate("clean", &["--delete", "--older-than", "1h"]).expect(2, &["24h"]);
@@ -159,11 +161,10 @@ impl Site {
         self.python.run("-c", &[&format!("{PRELUDE}{script}"), &folder])
     }
 
-    /// Makes all files of the warehouse old, and runs a verb of `quorate lake`.
+    /// Runs a verb of `quorate lake` as if a week had passed.
     fn quorate(&self, verb: &str, more: &[&str]) -> Ended {
-        age(&self.dir.path().join("lake"));
         let endpoint = self.cluster.frontends[0].rpc();
-        run_program([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
+        run_next_week([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
     }
 
     fn import(&self, more: &[&str]) -> Ended {
@@ -223,6 +224,21 @@ for name in ['shop/hive/dt=1/000000_0', 'delta/_delta_log/0.json', '_checkpoints
     assert_eq!(["orphan", "000000_0"].map(|name| site.count(name)), [0, 1]);
     site.quorate("clean", &["--delete", "--other-files"]).expect(0, &["5 files with 5 B were"]);
     assert_eq!(["expired", "000000_0"].map(|name| site.count(name)), [1, 0]);
+}
+
+#[test]
+fn an_old_file_is_young_again_when_it_is_moved_into_a_table() {
+    let site = Site::new();
+    let folder = site.python("print(path(create('orders').location()))");
+    let old = site.dir.path().join("old.parquet");
+    let file = File::create(&old).expect("a test may write files");
+    file.set_modified(SystemTime::now() - WEEK).expect("a test may change times");
+    fs::rename(old, format!("{}/data/old.parquet", folder.trim())).expect("a test may move files");
+    let endpoint = site.cluster.frontends[0].rpc();
+    run_program(["lake", "clean", CATALOG, "--delete", "--endpoints", &endpoint]).expect(0, &[]);
+    assert_eq!(site.count("old.parquet"), 1);
+    site.quorate("clean", &["--delete"]).expect(0, &[]);
+    assert_eq!(site.count("old.parquet"), 0);
 }
 
 #[test]

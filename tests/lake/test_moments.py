@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timezone
 from itertools import cycle
 from pathlib import Path
+from unittest import mock
 
 import clients
 import duckdb
@@ -33,9 +34,15 @@ def local(url):
 
 
 def age(table):
-    """Makes the files of a table a week old."""
+    """Makes the files of a table a week old for engines, which go by the time of modification."""
     for file in local(table.location()).rglob("*"):
         os.utime(file, (time.time() - WEEK_SECONDS,) * 2)
+
+
+def clean_next_week(*options):
+    """Deletes garbage with a clock that is a week ahead."""
+    with mock.patch.dict(os.environ, QUORATE_CLOCK_OFFSET_US=str(WEEK_SECONDS * 10**6)):
+        quorate("lake", "clean", "lake", "--delete", *options)
 
 
 def data_files(table):
@@ -141,8 +148,7 @@ class Keeping(Case):
         self.assert_rows("t", [1, 2], moment)
 
         def files_after_cleaning():
-            age(table)
-            quorate("lake", "clean", "lake", "--delete")
+            clean_next_week()
             return data_files(table)
 
         table.maintenance.expire_snapshots().older_than(now()).commit()
@@ -159,11 +165,10 @@ class Keeping(Case):
         self.assert_rows("t", [5])
 
     def test_a_tag_keeps_the_files_of_a_purged_table(self):
-        table = self.create("t", 1, 2)
+        self.create("t", 1, 2)
         moment = self.tag()
         self.lakes[0].purge_table(self.name("t"))
-        age(table)
-        quorate("lake", "clean", "lake", "--delete", "--unknown-tables")
+        clean_next_week("--unknown-tables")
         self.assert_rows("t", [1, 2], moment)
 
 
@@ -176,9 +181,15 @@ class Procedures(Case):
         self.assertEqual(len(table.refresh().snapshots()), 1)
         sql(f"{execute} remove_orphan_files()")
         self.assertEqual(data_files(table), 2, "a young file may belong to a running writer")
-        age(table)
-        sql(f"{execute} remove_orphan_files()", frontend=1)
-        self.assertEqual(data_files(table), 1)
+        ages = "'maintenance.longest-write' = '{}', 'maintenance.min-file-age' = '{}'"
+        sql(f"ALTER CATALOG lake SET ({ages.format('1s', '1s')})")
+        self.addCleanup(sql, f"ALTER CATALOG lake SET ({ages.format('1d', '3d')})")
+
+        def old_rows_are_gone():
+            sql(f"{execute} remove_orphan_files()", frontend=1)
+            return data_files(table) == 1
+
+        self.assertTrue(becomes_true(old_rows_are_gone, seconds=30))
         self.assert_rows("t", [2])
 
 

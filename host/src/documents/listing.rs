@@ -3,8 +3,8 @@
 //! Stores allow names that no location can have. A listing leaves out such files.
 
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
@@ -214,9 +214,10 @@ fn disk_file(entry: walkdir::Result<DirEntry>) -> Result<Option<Listed>, StoreEr
     let Some(Ok(location)) = path.map(|path| Location::parse(&format!("file://{path}"))) else {
         return Ok(None);
     };
-    let changed = metadata.modified().map_err(|error| refused(error.to_string()))?;
-    let changed_us = changed.duration_since(UNIX_EPOCH).unwrap_or_default().as_micros();
-    let created_us = i64::try_from(changed_us).unwrap_or(i64::MAX);
+    // `mv` and `rsync -a` keep the time of modification, but nothing sets back that of the inode.
+    let modified = (metadata.mtime(), metadata.mtime_nsec());
+    let (seconds, nanos) = modified.max((metadata.ctime(), metadata.ctime_nsec()));
+    let created_us = seconds.saturating_mul(1_000_000).saturating_add(nanos / 1000);
     Ok(Some(Listed { location, bytes: metadata.len(), created_us }))
 }
 

@@ -2,6 +2,7 @@
 
 use anyhow::anyhow;
 use clap::Args;
+use quorate::faults::clock_offset_us;
 use quorate::types::wall_clock_us;
 use quorate_lake::check::{Finding, Kind, check};
 use serde_json::json;
@@ -69,7 +70,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     if let Err(error) = catalog.check_owner().await {
         table::print_error(&format!("{error:#}"));
     }
-    let before_us = wall_clock_us() - COMMIT_US;
+    let before_us = wall_clock_us() + clock_offset_us() - COMMIT_US;
     let (warehouse, bar) = (catalog.warehouse.clone(), table::progress_bar(BAR));
     let findings = check(&files, &mut catalog, (&warehouse, before_us), &mut progress(&bar)).await;
     bar.finish_and_clear();

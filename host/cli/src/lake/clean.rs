@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use indicatif::HumanBytes;
+use quorate::faults::clock_offset_us;
 use quorate::types::{format_time, wall_clock_us};
 use quorate_lake::clean::{Amount, Observer, Summary, Wanted, clean};
 use quorate_lake::{Doubt, Kept, Listed};
@@ -50,7 +51,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         return Err(Exit::usage(anyhow!(message)));
     }
     let age_us = i64::try_from(older_than.as_micros()).unwrap_or(i64::MAX);
-    let before_us = wall_clock_us().saturating_sub(age_us);
+    let before_us = (wall_clock_us() + clock_offset_us()).saturating_sub(age_us);
     let mut catalog = source.connect().await?;
     let files = catalog.files.clone();
     if let Err(error) = catalog.check_owner().await {
