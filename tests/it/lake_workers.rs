@@ -6,15 +6,46 @@ use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use parking_lot::Mutex;
+use quorate_tests::lake::Python;
 use quorate_tests::{Cluster, Frontend, Mariadb, Server, binary, eventually, lake};
 use serde_json::json;
 use tempfile::TempDir;
 
 const CLEAN: &str = "ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()";
 const MERGE: &str = "ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()";
+
+/// The beginning of scripts. `append` returns the path of the new manifest list.
+const PRELUDE: &str = "
+import shutil, zlib
+from clients import *
+def create(name, catalog='lake'):
+    return pyiceberg(0, catalog).create_table(f'shop.{name}', COLUMNS)
+def append(table):
+    table.append(rows(1))
+    return table.current_snapshot().manifest_list.removeprefix('file://')
+";
+
+/// Gives one table a list of 300 MiB, and another one four small lists with 80 MB of paths each.
+const HUGE_LISTS: &str = r#"
+from pyiceberg.avro.encoder import BinaryEncoder
+from io import BytesIO
+def avro(*values):
+    encoder = BinaryEncoder(out := BytesIO())
+    for value in values:
+        (encoder.write_int if isinstance(value, int) else encoder.write_bytes)(value)
+    return out.getvalue()
+os.truncate(append(create('large', 'sandbox')), 300 << 20)
+schema = b'{"type":"record","name":"r","fields":[{"name":"p","type":"string","field-id":500}]}'
+head = b'Obj\x01' + avro(2, b'avro.codec', b'deflate', b'avro.schema', schema, 0) + bytes(16)
+table = create('packed', 'sandbox')
+for number, file in enumerate([append(table) for _ in range(4)]):
+    paths = avro(*(b'%d-%04000d' % (number, path) for path in range(20_000)))
+    with open(file, 'wb') as out:
+        out.write(head + avro(20_000, zlib.compress(paths, 1)[2:-4]) + bytes(16))
+"#;
 
 /// A cluster with the table `lake.shop.orders`.
 struct Site {
@@ -42,18 +73,37 @@ impl Site {
         self.cluster.frontends.last().expect("there is a frontend").mariadb()
     }
 
+    /// Runs a script after [`PRELUDE`].
+    fn python(&self, script: &str) {
+        Python::of(&self.cluster).run("-c", &[&format!("{PRELUDE}{script}")]);
+    }
+
+    /// Creates the catalog `sandbox` with the table `shop.orders`.
+    fn add_sandbox(&self) {
+        let folder = self.dir.path().join("sandbox");
+        fs::create_dir(&folder).expect("a test may create folders");
+        self.sql().ok(&format!(
+            "CREATE EXTERNAL CATALOG sandbox PROPERTIES ('type' = 'iceberg', \
+             'iceberg.catalog.warehouse' = 'file://{}'); CREATE DATABASE sandbox.shop; \
+             CREATE TABLE sandbox.shop.orders (id INT)",
+            folder.display()
+        ));
+    }
+
     /// Returns the path in a column of the table's row in the inventory.
     fn path(&self, column: &str) -> PathBuf {
         let found = self.sql().ok("SELECT * FROM quorate.warehouse_tables");
         found.column(column)[0].trim_start_matches("file://").into()
     }
 
-    /// Writes a file that is a week old into the folder of the table.
+    /// Writes a file into the folder of the table, and waits until it is old enough to go.
     fn garbage(&self) -> PathBuf {
+        self.sql().ok("ALTER CATALOG lake SET ('maintenance.longest-write' = '1s', \
+                       'maintenance.min-file-age' = '1s')");
         let path = self.path("Location").join("lost.parquet");
         let file = File::create(&path).expect("a test may write files");
-        let week_ago = SystemTime::now() - Duration::from_secs(7 * 24 * 60 * 60);
-        file.set_modified(week_ago).expect("a test may change times");
+        let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
+        eventually("the file is old", || age().filter(|age| *age > Duration::from_millis(2500)));
         path
     }
 }
@@ -120,6 +170,69 @@ fn trino_merges_again_after_a_lost_race_and_its_errors_show_no_secret() {
     let failed = "quorate_lake_tasks_failed_total{catalog=\"lake\",kind=\"merge\"}";
     eventually("the metrics count both", || (frontend.metric(failed) == Some(2.0)).then_some(()));
     assert!(!frontend.log().contains("hidden"));
+}
+
+#[test]
+fn an_engine_gets_no_table_with_foreign_files_until_their_folder_is_opened_for_it() {
+    let (engines, seen) = trino(|_, _| json!({"id": "q"}));
+    let site = Site::start(1, &engines, true);
+    site.python(
+        "pay = append(create('pay'))
+for name in ['thief', 'heir']: shutil.copy(pay, append(create(name)))",
+    );
+    let merge = |table| MERGE.replace("orders", table);
+    site.sql().error(&merge("heir"), "open_folder");
+    assert_eq!(count(&seen.lock(), "POST"), 0);
+    assert_eq!(site.sql().ok(&merge("pay")).column("Message"), ["merged by Trino, in query q"]);
+
+    let dir = site.dir.path();
+    let opened = format!("{engines}\nopen_folder = {}/lake for lake.shop.heir", dir.display());
+    fs::write(dir.join("engines.conf"), opened).expect("a test may write files");
+    eventually("the worker reads the file again", || site.sql().run(&merge("heir")).ok());
+    site.sql().error(&merge("thief"), "open_folder");
+    assert_eq!(count(&seen.lock(), "POST"), 2);
+}
+
+#[test]
+fn an_engine_gets_no_name_that_can_mean_another_table() {
+    let (engines, seen) = trino(|_, _| json!({"id": "q"}));
+    let site = Site::start(1, &engines, true);
+    site.add_sandbox();
+    site.python(
+        "lake = pyiceberg(0)
+for levels in [('hr',), ('HR',), ('hr', 'old')]:
+    lake.create_namespace(levels)
+    lake.create_table((*levels, 'pay'), COLUMNS)
+create('orders$data')",
+    );
+    // The file gives both catalogs the same name in Trino.
+    for table in ["lake.HR.pay", "lake.shop.`orders$data`", "sandbox.shop.orders"] {
+        site.sql().error(&MERGE.replace("lake.shop.orders", table), "another table");
+    }
+    assert_eq!(count(&seen.lock(), "POST"), 0);
+    site.sql().ok(&MERGE.replace("shop.orders", "`hr.old`.pay"));
+}
+
+#[test]
+fn huge_lists_cost_little_memory_and_stop_only_the_clean_of_their_tables() {
+    let site = Site::start(1, "", true);
+    let garbage = site.garbage();
+    site.add_sandbox();
+    site.python(HUGE_LISTS);
+    let peak_mib = || {
+        let process = site.cluster.frontends[0].process().expect("the frontend runs");
+        let status = format!("/proc/{process}/status");
+        let status = fs::read_to_string(status).expect("the frontend runs");
+        let kib = status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1);
+        kib.and_then(|kib| kib.parse::<u64>().ok()).expect("Linux tells the peak") >> 10
+    };
+    let before = peak_mib();
+    assert_eq!(site.sql().ok(CLEAN).column("Files"), ["1"]);
+    assert!(!garbage.exists());
+    for table in ["sandbox.shop.large", "sandbox.shop.packed"] {
+        site.sql().error(&CLEAN.replace("lake.shop.orders", table), table);
+    }
+    assert!(peak_mib() < before + 256, "from {before} to {} MiB", peak_mib());
 }
 
 #[test]

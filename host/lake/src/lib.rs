@@ -8,6 +8,7 @@
 //! |---|---|
 //! | [`avro`], [`manifests`], [`metadata`] | parse bytes, which may be hostile |
 //! | `reader`, `references` | walk the tree of a table, without leaving the warehouses |
+//! | `memory` | counts the memory of that walk |
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
@@ -21,6 +22,7 @@ pub mod clean;
 pub mod import;
 mod inventory;
 pub mod manifests;
+mod memory;
 pub mod metadata;
 mod owners;
 mod paths;

@@ -3,8 +3,10 @@
 //! Specification of the table format, sections "Manifest Lists" and "Manifests".
 
 use anyhow::{bail, ensure};
+use quorate_avro::{Budget, read_within};
 
-use crate::avro::{self, Datum};
+use crate::avro::Datum;
+use crate::place;
 
 /// Ids of the fields of a manifest list: path, length, and added, existing and deleted files.
 const LIST_FIELDS: [i64; 5] = [500, 501, 504, 505, 506];
@@ -34,15 +36,27 @@ pub struct Manifest {
 /// # Errors
 /// If the file is damaged.
 pub fn list(file: &[u8]) -> anyhow::Result<Vec<Manifest>> {
-    let (mut manifests, mut memory) = (Vec::new(), 0);
-    avro::read(file, LIST_FIELDS, |[path, bytes, counts @ ..]| {
-        let path = charged(path, &mut memory)?;
-        let add = |sum: i64, count| sum.checked_add(number(count)?);
-        let entries = counts.into_iter().try_fold(0, add);
-        manifests.push(Manifest { path, bytes: number(bytes), entries });
+    let mut manifests = Vec::new();
+    visit_list(file, usize::MAX, |manifest| {
+        manifests.push(manifest);
         Ok(())
     })?;
     Ok(manifests)
+}
+
+/// Passes each entry of a manifest list to `visit`. The decoder gets this much memory.
+pub(crate) fn visit_list(
+    file: &[u8],
+    decoder_bytes: usize,
+    mut visit: impl FnMut(Manifest) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let (budget, mut memory) = (&mut Budget::for_memory(decoder_bytes), 0);
+    read_within(file, budget, LIST_FIELDS, |[path, bytes, counts @ ..]| {
+        let path = charged(path, &mut memory)?;
+        let add = |sum: i64, count| sum.checked_add(number(count)?);
+        let entries = counts.into_iter().try_fold(0, add);
+        visit(Manifest { path, bytes: number(bytes), entries })
+    })
 }
 
 impl Manifest {
@@ -51,11 +65,23 @@ impl Manifest {
     /// # Errors
     /// If the content is damaged.
     pub fn files(&self, content: &[u8]) -> anyhow::Result<Vec<String>> {
-        let (mut files, mut entries, mut memory) = (Vec::new(), 0, 0);
-        avro::read(content, FIELDS, |[status, path]| {
+        let mut files = Vec::new();
+        self.visit(content, usize::MAX, |file| files.push(file))?;
+        Ok(files)
+    }
+
+    /// Passes each of the [files](Self::files) to `visit`. The decoder gets this much memory.
+    pub(crate) fn visit(
+        &self,
+        content: &[u8],
+        decoder_bytes: usize,
+        mut visit: impl FnMut(String),
+    ) -> anyhow::Result<()> {
+        let (mut entries, mut memory) = (0, 0);
+        read_within(content, &mut Budget::for_memory(decoder_bytes), FIELDS, |[status, path]| {
             entries += 1;
             if status != Some(DELETED) {
-                files.push(charged(path, &mut memory)?);
+                visit(charged(path, &mut memory)?);
             }
             Ok(())
         })?;
@@ -64,7 +90,7 @@ impl Manifest {
         let is_short = self.bytes.is_some_and(|bytes| length < bytes);
         let lacks_entries = self.entries.is_none_or(|wanted| entries < wanted);
         ensure!(!(is_short && lacks_entries), "it is shorter than its manifest list says");
-        Ok(files)
+        Ok(())
     }
 }
 
@@ -78,6 +104,7 @@ fn number(value: Option<Datum>) -> Option<i64> {
 /// Returns a path, and adds its size to `memory`.
 fn charged(path: Option<Datum>, memory: &mut usize) -> anyhow::Result<String> {
     let Some(Datum::Text(path)) = path else { bail!("an entry names no file") };
+    ensure!(path.len() <= place::BYTES_MAX, "a path has more than {} bytes", place::BYTES_MAX);
     *memory += path.len() + ENTRY_BYTES;
     ensure!(*memory <= PATHS_BYTES_MAX, "its paths take more than {PATHS_BYTES_MAX} bytes");
     Ok(path)

@@ -11,12 +11,14 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use crate::memory::Held;
+use crate::memory::json::{ITEM_BYTES, scalar};
 use crate::{FILE_BYTES_MAX, Place};
 
 /// The last version of the format whose files are known.
 const FORMAT_MAX: u64 = 3;
 /// The first bytes of a document that is compressed with gzip.
-const GZIP: &[u8] = &[0x1f, 0x8b];
+pub(crate) const GZIP: &[u8] = &[0x1f, 0x8b];
 /// The ends of the names of documents. Old clients write the second one.
 const ENDINGS: [&str; 2] = [".metadata.json", ".metadata.json.gz"];
 
@@ -37,11 +39,14 @@ pub struct Metadata {
     /// The size of the uncompressed document in bytes.
     #[serde(skip)]
     pub bytes: usize,
+    /// Its memory, if a reader has counted it.
+    #[serde(skip)]
+    pub(crate) _held: Held,
 }
 
 #[derive(Debug, Deserialize)]
 struct Properties {
-    #[serde(rename = "gc.enabled")]
+    #[serde(rename = "gc.enabled", default, deserialize_with = "scalar")]
     gc_enabled: Option<Value>,
     #[serde(rename = "schema.name-mapping.default")]
     name_mapping: Option<IgnoredAny>,
@@ -68,10 +73,12 @@ pub struct Snapshot {
     pub manifests: Option<Vec<String>>,
     summary: Option<Summary>,
 }
+const _: () = assert!(size_of::<Snapshot>() <= ITEM_BYTES);
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct Summary {
+    #[serde(default, deserialize_with = "scalar")]
     total_data_files: Option<Value>,
 }
 

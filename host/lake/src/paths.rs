@@ -13,6 +13,8 @@ const BITS: u64 = 1 << 29;
 const BITS_PER_PATH: u64 = 7;
 /// Maximum size of an exact set. Such sets only save reads.
 const DIGESTS_MAX: usize = 4_000_000;
+/// Memory for each path while an exact set grows, in bytes.
+const DIGEST_BYTES: usize = 60;
 
 /// A Bloom filter of files: it finds each file that was added, and very few others.
 ///
@@ -97,6 +99,14 @@ impl Digests {
         if self.digests.len() < DIGESTS_MAX {
             self.digests.insert(self.digest(path));
         }
+    }
+
+    /// Adds a path. Forgets all others first if the set could grow beyond this many bytes.
+    pub fn insert_within(&mut self, path: &str, bytes: usize) {
+        if self.digests.len() >= bytes / DIGEST_BYTES {
+            self.digests.clear();
+        }
+        self.insert(path);
     }
 
     pub fn contains(&self, path: &str) -> bool {

@@ -10,7 +10,7 @@ const ALIASES: [(&str, &str); 3] = [("s3a", "s3"), ("s3n", "s3"), ("abfs", "abfs
 /// The beginning of all places on a disk.
 const DISK: &str = "file://";
 /// Maximum length of a URL in bytes.
-const BYTES_MAX: usize = 4096;
+pub(crate) const BYTES_MAX: usize = 4096;
 
 /// The URL of a file or folder, without empty segments, `.`, `..` and a slash at the end.
 /// Characters are never encoded or decoded.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::ensure;
 use futures_util::{StreamExt, stream};
 
 use crate::Place;
@@ -12,6 +13,10 @@ use crate::reader::{Fault, PARALLEL, Reader};
 
 /// Number of manifests that are collected before they are read.
 const MANIFESTS: usize = 1000;
+/// Memory for a path that waits, besides its characters, in bytes.
+const PATH_BYTES: usize = 96;
+/// Number of manifests that cannot be read after which the rest of a tree is left out.
+const UNREAD_MAX: usize = 100_000;
 
 /// A file in the tree of a table.
 pub enum Found<'a> {
@@ -33,6 +38,23 @@ pub struct References {
     follows_links: bool,
 }
 
+/// The state of the walk through one tree.
+#[derive(Default)]
+struct Walk {
+    /// The manifests that will be read, and their memory in bytes.
+    waiting: BTreeSet<Manifest>,
+    bytes: usize,
+    /// The manifests that could not be read, and their number.
+    failed: Digests,
+    failures: usize,
+}
+
+impl Walk {
+    fn is_full(&self, reader: &Reader<'_>) -> bool {
+        self.waiting.len() >= MANIFESTS || self.bytes >= reader.room.share / 4
+    }
+}
+
 impl References {
     /// With `follows_links`, also reports the targets of files that are symbolic links.
     pub fn new(follows_links: bool) -> Self {
@@ -48,99 +70,157 @@ impl References {
         report: Report<'_>,
     ) {
         report(Found::File(document.as_str()));
-        let mut own: Vec<_> = metadata.extras().map(str::to_owned).collect();
+        let own: Vec<_> = metadata.extras().collect();
         own.iter().for_each(|file| report(Found::Extra(file)));
-        own.push(document.to_string());
-        let (mut lists, mut manifests) = (Vec::new(), BTreeSet::new());
-        for snapshot in metadata.snapshots() {
-            let named = snapshot.manifests.iter().flatten().cloned();
-            manifests.extend(named.map(|path| Manifest { path, bytes: None, entries: None }));
+        self.links(reader, &own, report).await;
+        self.links(reader, &[document.as_str()], report).await;
+        self.snapshots(reader, metadata, report).await;
+    }
+
+    /// Works as [`follow`](Self::follow), but only for the files of snapshots. Reports each file,
+    /// and the target of its link, before those that it names.
+    pub async fn snapshots(&mut self, reader: &Reader<'_>, of: &Metadata, report: Report<'_>) {
+        let (mut walk, mut lists) = (Walk::default(), Vec::new());
+        for snapshot in of.snapshots() {
+            for path in snapshot.manifests.as_deref().unwrap_or_default() {
+                let manifest = Manifest { path: path.clone(), bytes: None, entries: None };
+                self.add(&mut walk, manifest, report);
+                if walk.is_full(reader) {
+                    self.manifests(reader, &mut walk, report).await;
+                }
+            }
             let Some(list) = &snapshot.manifest_list else { continue };
             report(Found::File(list));
             if !self.whole.contains(list) {
-                own.push(list.clone());
-                lists.push((list.clone(), snapshot.has_files()));
+                lists.push((list.as_str(), snapshot.has_files()));
             }
         }
-        self.links(reader, own, report).await;
-
-        let reads = lists.into_iter().map(|(path, has_files): (String, bool)| async move {
-            let named = list(reader, &path, has_files).await;
-            (path, named)
-        });
-        let mut reads = stream::iter(reads).buffer_unordered(PARALLEL).chunks(PARALLEL);
-        let (mut read, mut failed) = (Vec::new(), BTreeSet::new());
-        while let Some(some) = reads.next().await {
-            for (path, named) in some {
-                match named {
-                    Ok(named) => {
-                        manifests.extend(named);
-                        read.push(path);
-                    }
-                    Err(fault) => report(Found::Unread(&path, fault)),
+        let mut read = Vec::new();
+        for some in lists.chunks(PARALLEL) {
+            if walk.failures >= UNREAD_MAX {
+                let reason = format!("{UNREAD_MAX} manifests before it cannot be read");
+                return report(Found::Unread(some[0].0, Fault::Damaged(reason)));
+            }
+            let paths: Vec<_> = some.iter().map(|(path, _)| *path).collect();
+            self.links(reader, &paths, report).await;
+            let reads =
+                (0..some.len()).map(|at| async move { (at, reader.content(some[at].0).await) });
+            let mut reads = stream::iter(reads).buffer_unordered(PARALLEL);
+            while let Some((at, content)) = reads.next().await {
+                let (path, has_files) = some[at];
+                match content.and_then(|it| self.list(reader, (&it, has_files), &mut walk, report))
+                {
+                    Ok(()) => read.push(path),
+                    Err(fault) => report(Found::Unread(path, fault)),
                 }
             }
-            if manifests.len() >= MANIFESTS {
-                self.manifests(reader, std::mem::take(&mut manifests), &mut failed, report).await;
+            if walk.is_full(reader) {
+                self.manifests(reader, &mut walk, report).await;
             }
         }
-        self.manifests(reader, manifests, &mut failed, report).await;
+        self.manifests(reader, &mut walk, report).await;
         // A list that counts as whole is never read again, and neither are its manifests.
-        if failed.is_empty() {
-            read.iter().for_each(|list| self.whole.insert(list));
+        if walk.failures == 0 {
+            read.iter().for_each(|list| self.whole.insert_within(list, reader.room.share / 2));
         }
     }
 
-    /// Reports manifests and their files. Adds those that cannot be read to `failed`.
-    async fn manifests(
-        &mut self,
+    /// Takes in the manifests of a list.
+    fn list(
+        &self,
         reader: &Reader<'_>,
-        manifests: BTreeSet<Manifest>,
-        failed: &mut BTreeSet<String>,
+        (content, has_files): (&[u8], bool),
+        walk: &mut Walk,
         report: Report<'_>,
-    ) {
-        let mut new = Vec::new();
-        for manifest in manifests {
-            report(Found::File(&manifest.path));
-            if !self.whole.contains(&manifest.path) && !failed.contains(&manifest.path) {
-                new.push(manifest);
-            }
+    ) -> Result<(), Fault> {
+        let (share, mut is_empty) = (reader.room.share, true);
+        let visit = |manifest| {
+            ensure!(walk.bytes <= share, reader.room.lacks(share));
+            self.add(walk, manifest, report);
+            is_empty = false;
+            Ok(())
+        };
+        manifests::visit_list(content, share, visit).map_err(Fault::damaged)?;
+        if has_files && is_empty {
+            return Err(Fault::Damaged("it is empty, but its snapshot has files".to_owned()));
         }
-        let reads = new.into_iter().map(|manifest: Manifest| async move {
-            let content = reader.read(&manifest.path).await;
-            (manifest, content)
+        Ok(())
+    }
+
+    /// Reports a manifest and lets it wait, unless it is known.
+    fn add(&self, walk: &mut Walk, manifest: Manifest, report: Report<'_>) {
+        if walk.waiting.contains(&manifest) || walk.failed.contains(&manifest.path) {
+            return;
+        }
+        report(Found::File(&manifest.path));
+        if !self.whole.contains(&manifest.path) {
+            walk.bytes += manifest.path.capacity() + PATH_BYTES;
+            walk.waiting.insert(manifest);
+        }
+    }
+
+    /// Reports the files of the manifests that wait.
+    async fn manifests(&mut self, reader: &Reader<'_>, walk: &mut Walk, report: Report<'_>) {
+        walk.bytes = 0;
+        let reads = std::mem::take(&mut walk.waiting).into_iter().map(|one: Manifest| async move {
+            let content = reader.content(&one.path).await;
+            (one, content)
         });
         let mut reads = stream::iter(reads).buffer_unordered(PARALLEL);
         while let Some((manifest, content)) = reads.next().await {
-            let files =
-                content.and_then(|content| manifest.files(&content).map_err(Fault::damaged));
-            let is_whole = match files {
-                Ok(mut files) => {
-                    files.iter().for_each(|file| report(Found::File(file)));
-                    files.push(manifest.path.clone());
-                    self.links(reader, files, report).await
-                }
-                Err(fault) => {
-                    report(Found::Unread(&manifest.path, fault));
-                    false
-                }
+            let is_whole = match content {
+                Ok(content) => self.files(reader, (&manifest, &content), report).await,
+                Err(fault) => Err(fault),
             };
-            if is_whole {
-                self.whole.insert(&manifest.path);
-            } else {
-                failed.insert(manifest.path);
+            let is_whole = is_whole.unwrap_or_else(|fault| {
+                report(Found::Unread(&manifest.path, fault));
+                false
+            });
+            walk.failures += usize::from(!is_whole);
+            let known = if is_whole { &mut self.whole } else { &mut walk.failed };
+            known.insert_within(&manifest.path, reader.room.share / 2);
+        }
+    }
+
+    /// Reports the files of a manifest. Decodes it several times if their paths do not fit into
+    /// memory at once. Returns false if the target of a link is unknown.
+    async fn files(
+        &self,
+        reader: &Reader<'_>,
+        (manifest, content): (&Manifest, &[u8]),
+        report: Report<'_>,
+    ) -> Result<bool, Fault> {
+        let mut is_whole = self.links(reader, &[&manifest.path], report).await;
+        let (share, mut done) = (reader.room.share, 0);
+        loop {
+            let (mut files, mut bytes, mut all) = (Vec::new(), 0, 0);
+            let visit = |file: String| {
+                if all >= done && bytes <= share {
+                    bytes += file.capacity() + PATH_BYTES;
+                    files.push(file);
+                }
+                all += 1;
+            };
+            manifest.visit(content, share, visit).map_err(Fault::damaged)?;
+            let files: Vec<_> = files.iter().map(String::as_str).collect();
+            files.iter().for_each(|file| report(Found::File(file)));
+            is_whole &= self.links(reader, &files, report).await;
+            done += files.len();
+            if done == all {
+                return Ok(is_whole);
             }
+            // The lease is renewed on the same thread.
+            tokio::task::yield_now().await;
         }
     }
 
     /// Reports the targets of the links among files. Returns false if one is unknown.
-    async fn links(&self, reader: &Reader<'_>, paths: Vec<String>, report: Report<'_>) -> bool {
+    async fn links(&self, reader: &Reader<'_>, paths: &[&str], report: Report<'_>) -> bool {
         if !self.follows_links {
             return true;
         }
-        let places = paths.iter().filter_map(|path| Place::parse(path).ok());
-        let places: Vec<_> = places.filter(Place::is_on_disk).collect();
-        let calls = places.into_iter().map(|place: Place| async move {
+        let on_disk = |at: usize| Place::parse(paths[at]).ok().filter(Place::is_on_disk);
+        let calls = (0..paths.len()).filter_map(on_disk).map(|place: Place| async move {
             let real = reader.real(&place).await;
             (place, real)
         });
@@ -157,13 +237,4 @@ impl References {
         }
         is_whole
     }
-}
-
-/// Returns the manifests of a snapshot.
-async fn list(reader: &Reader<'_>, path: &str, has_files: bool) -> Result<Vec<Manifest>, Fault> {
-    let named = manifests::list(&reader.read(path).await?).map_err(Fault::damaged)?;
-    if has_files && named.is_empty() {
-        return Err(Fault::Damaged("it is empty, but its snapshot has files".to_owned()));
-    }
-    Ok(named)
 }

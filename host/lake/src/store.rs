@@ -21,6 +21,11 @@ pub trait Store: Send + Sync {
         Box::pin(std::future::ready(Ok(None)))
     }
 
+    /// Returns the memory for reading tables from this store, in bytes; `None` for the usual 2 GiB.
+    fn memory_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Returns the files below a folder, at any depth and in any order.
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>>;
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use anyhow::Context;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use crate::memory::strays::Strays;
 use crate::metadata::{Metadata, Version, is_document, is_junk};
 use crate::owners::Owners;
 use crate::paths::Digests;
@@ -63,6 +64,7 @@ pub struct Survey {
     pub unread: BTreeMap<Place, (Place, Fault)>,
     /// Documents that no known table names, by the folders and UUIDs of their tables.
     groups: BTreeMap<(Place, Option<String>), Group>,
+    memory: Strays,
 }
 
 /// The last documents of one table in one folder.
@@ -110,6 +112,8 @@ impl Survey {
         see: &mut (dyn FnMut(&Listed) -> anyhow::Result<bool> + Send),
     ) -> anyhow::Result<Self> {
         let (mut survey, mut documents) = (Self::default(), Vec::new());
+        let folders = heads.heads.keys().filter_map(table_folder);
+        survey.memory = Strays::new(folders.chain([warehouse.clone()]));
         let mut entries = reader.store.list(warehouse);
         let listing = || format!("cannot list {warehouse}");
         while let Some(entry) = entries.try_next().await.with_context(listing)? {
@@ -139,26 +143,37 @@ impl Survey {
 
     async fn read(&mut self, reader: &Reader<'_>, documents: Vec<(Place, bool)>, heads: &Heads) {
         let reads = documents.into_iter().map(|(place, is_young): (Place, bool)| async move {
-            let content = reader.read(place.as_str()).await;
+            let content = reader.content(place.as_str()).await;
             (place, is_young, content)
         });
-        let mut reads = stream::iter(reads).buffered(PARALLEL);
+        let mut reads = stream::iter(reads).buffer_unordered(PARALLEL);
         while let Some((place, is_young, content)) = reads.next().await {
             let Some(folder) = table_folder(&place) else { continue };
-            let fault = match content {
-                Ok(content) => match Metadata::parse(&content) {
-                    Ok(metadata) => {
-                        let group = self.groups.entry((folder.clone(), metadata.uuid()));
-                        let document = Document::new(place, &folder, &metadata, heads);
-                        group.or_default().add(document, is_young);
-                        continue;
-                    }
-                    Err(_) if is_junk(&content) => continue,
-                    Err(error) => Fault::damaged(error),
-                },
-                Err(Fault::Missing | Fault::Outside) => continue,
-                Err(fault) => fault,
-            };
+            if let Some((folder, fault)) = self.memory.overflow(&reader.room, &place) {
+                self.unread.entry(folder).or_insert((place, fault));
+                continue;
+            }
+            let fault =
+                match content.as_deref().map_err(Fault::clone).and_then(|it| reader.unpack(it)) {
+                    Ok((content, _held)) => match reader.parse(&content) {
+                        Ok(metadata) => {
+                            let group = self.groups.entry((folder.clone(), metadata.uuid()));
+                            let document = Document::new(place.clone(), &folder, &metadata, heads);
+                            let group = group.or_default();
+                            let before = group.documents.len();
+                            group.add(document, is_young);
+                            if group.documents.len() > before {
+                                self.memory.count(&place, metadata.uuid().map_or(0, |it| it.len()));
+                            }
+                            continue;
+                        }
+                        Err(_) if is_junk(&content) => continue,
+                        Err(fault) => fault,
+                    },
+                    Err(Fault::Missing | Fault::Outside) => continue,
+                    Err(fault) => fault,
+                };
+            self.memory.count(&place, fault.to_string().len());
             // A document that the store has not delivered may hide more than a damaged one.
             if !matches!(self.unread.get(&folder), Some((_, Fault::Failed(_)))) {
                 self.unread.insert(folder, (place, fault));

@@ -89,6 +89,11 @@ impl Store for Memory {
         ready(found).boxed()
     }
 
+    fn size<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<u64>>> {
+        let own = self.lock();
+        ready(Ok(own.files.get(&own.real(file)).map(|file| file.0.len() as u64))).boxed()
+    }
+
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>> {
         let own = self.lock();
         let unlisted = own.unlisted.iter().map(|one| Entry::Unlisted(one.clone(), "odd".into()));

@@ -9,6 +9,7 @@
 
 mod guard;
 mod lease;
+mod merge;
 mod sweep;
 mod task;
 #[cfg(test)]
@@ -30,6 +31,7 @@ use crate::statements::{Reading, Statements, cell, is_error, is_transient, refus
 use crate::{Place, Store};
 pub use guard::MEMORY_BYTES_MIN;
 use lease::Lease;
+use merge::Merge;
 pub use task::{Count, Ending, Kind, Outcome, Task};
 
 /// The usual length of a lease. A task whose worker has died waits this long.
@@ -72,6 +74,17 @@ pub trait Engines: Send + Sync {
     /// Returns whether there is an engine for a catalog.
     fn serves(&self, catalog: &str) -> bool;
 
+    /// Returns whether the engine of a catalog may take the name that it gets for another catalog.
+    fn confuses(&self, catalog: &str, other: &str) -> bool {
+        catalog.eq_ignore_ascii_case(other)
+    }
+
+    /// Returns the folders that a merge may use besides those that its table has for itself. The
+    /// users of the table can get all rows in them.
+    fn open_folders(&self, _task: &Task) -> Vec<Place> {
+        Vec::new()
+    }
+
     /// Merges the files of the task's table. Dropping the future cancels the merge.
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>>;
 }
@@ -96,7 +109,8 @@ pub struct Settings {
     pub kinds: Vec<Kind>,
     /// The length of a lease: usually [`LEASE`].
     pub lease: Duration,
-    /// The memory of a clean-up in bytes, at least [`MEMORY_BYTES_MIN`]; `None` for no limit.
+    /// The memory of a clean-up in bytes, at least [`MEMORY_BYTES_MIN`]. The check of a merge gets
+    /// half as much. With `None`, each has 2 GiB for reading files.
     pub memory_bytes: Option<u64>,
 }
 
@@ -222,12 +236,13 @@ impl Worker {
                 let asked = self.now();
                 let found = self.parts.cluster.run(&claim, Reading::Local).await;
                 let task = found.and_then(|found| {
-                    found.rows.first().map(|row| Task::parse(&found, row, kind)).transpose()
+                    let Some(row) = found.rows.first() else { return Ok(None) };
+                    Ok(Some((Task::parse(&found, row, kind)?, cell(&found, row, "Location"))))
                 });
                 match task {
-                    Ok(Some(task)) => {
+                    Ok(Some((task, location))) => {
                         told = None;
-                        if self.work(&task, asked).await != Ending::Done {
+                        if self.work(&task, location.as_deref(), asked).await != Ending::Done {
                             sleep(RETRY_PAUSE).await;
                         }
                     }
@@ -262,14 +277,14 @@ impl Worker {
         ))
     }
 
-    /// Runs a task as long as its lease holds, and reports its end.
-    async fn work(&self, task: &Task, asked: (Instant, i64)) -> Ending {
+    /// Runs a task as long as its lease holds, and reports its end. `location` is its table's.
+    async fn work(&self, task: &Task, location: Option<&str>, asked: (Instant, i64)) -> Ending {
         let numbers = (task.id, task.lease);
         self.held.lock().insert(numbers);
         let lease = Lease::new(self, task, asked);
         let ended = tokio::select! {
             biased;
-            ended = self.perform(task, &lease) => ended,
+            ended = self.perform(task, location, &lease) => ended,
             error = lease.keep() => Err(error),
         };
         let outcome = ended.unwrap_or_else(|error| {
@@ -296,7 +311,12 @@ impl Worker {
         outcome.ending
     }
 
-    async fn perform(&self, task: &Task, lease: &Lease<'_>) -> anyhow::Result<Outcome> {
+    async fn perform(
+        &self,
+        task: &Task,
+        location: Option<&str>,
+        lease: &Lease<'_>,
+    ) -> anyhow::Result<Outcome> {
         let Parts { cluster, engines, .. } = &self.parts;
         let warehouse = Place::parse(&task.warehouse).context("the folder of the catalog")?;
         if let Some(reason) = cluster.other_owner(&warehouse).await? {
@@ -313,7 +333,9 @@ impl Worker {
                 }
             }
             Kind::Clean => sweep::run(self, task, lease, warehouse).await,
-            Kind::Merge if engines.serves(&task.catalog) => engines.merge(task).await,
+            Kind::Merge if engines.serves(&task.catalog) => {
+                Merge { worker: self, task, warehouse, location }.run(lease).await
+            }
             Kind::Merge => Ok(Outcome::of(Ending::Yielded, "this worker has no engine for it")),
         }
     }

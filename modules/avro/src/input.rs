@@ -33,6 +33,11 @@ impl<R: BufRead> Input<R> {
         self.position.max(self.values)
     }
 
+    /// Returns the number of bytes that were read.
+    pub fn position(&self) -> u64 {
+        self.position
+    }
+
     /// Counts bytes before they are read.
     fn advance(&mut self, bytes: u64) -> anyhow::Result<()> {
         ensure!(bytes <= self.bytes_max - self.position, "it is too large without compression");

@@ -32,6 +32,8 @@ const DEPTH_MAX: u32 = 64;
 /// Maximum ratio of all uncompressed blocks of a file to its size. Small files can hold very large
 /// blocks of zeros.
 const RATIO_MAX: u64 = 1000;
+/// Memory for each byte of a schema while it is parsed, at most.
+const SCHEMA_RATIO: usize = 128;
 /// The least that a block takes from a budget. Each one starts a new decoder.
 const BLOCK_WORK: u64 = 512;
 /// Maximum length of the name of a compression in bytes.
@@ -62,6 +64,19 @@ impl Budget {
     /// this many bytes without compression.
     pub fn small(bytes: u64) -> Self {
         Self { left: bytes, schema_bytes: 64 << 10, block_bytes: 8 << 20, window_bytes: 8 << 20 }
+    }
+
+    /// Returns the limits for one file of a program whose decoder has this many bytes of memory.
+    /// They are never below those of a module.
+    pub fn for_memory(bytes: usize) -> Self {
+        let (least, most) = (Self::small(0), Self::large());
+        // The parsed JSON is gone before the first block. A window can take twice its size.
+        Self {
+            left: most.left,
+            schema_bytes: (bytes / SCHEMA_RATIO).clamp(least.schema_bytes, most.schema_bytes),
+            block_bytes: bytes.clamp(least.block_bytes, most.block_bytes),
+            window_bytes: (bytes as u64 / 2).clamp(least.window_bytes, most.window_bytes),
+        }
     }
 
     /// Returns the limits for one file of a program.
@@ -238,17 +253,18 @@ impl<const N: usize> Fields<'_, N> {
             }
             (Type::List { key, item }, _) => loop {
                 let (count, bytes) = input.block()?;
-                match bytes {
-                    _ if count == 0 => break,
-                    Some(bytes) => input.skip(bytes)?,
-                    None => {
-                        for _ in 0..count {
-                            for of in key.iter().chain([item]) {
-                                self.value(input, *of, None, found, depth)?;
-                            }
-                        }
+                if count == 0 {
+                    break;
+                }
+                let begin = input.position();
+                for _ in 0..count {
+                    for of in key.iter().chain([item]) {
+                        self.value(input, *of, None, found, depth)?;
                     }
                 }
+                // Else a reader that skips the items would find other paths than one that does not.
+                let is_right = bytes.is_none_or(|bytes| bytes == input.position() - begin);
+                ensure!(is_right, "a list has another length than it says");
             },
         }
         Ok(())

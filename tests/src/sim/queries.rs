@@ -1,4 +1,4 @@
-//! The two queries of a worker. The host runs no `SELECT` on a module that is compiled in, so a
+//! The queries of a worker. The host runs no `SELECT` on a module that is compiled in, so a
 //! request in bytes gets the same rows from the relations of the catalog, at one LSN.
 
 use catalog::Catalog;
@@ -12,18 +12,29 @@ pub(super) enum Query {
     Counts,
     /// All warehouses, tables and folders.
     Inventory,
+    /// All folders, for the check of a merge.
+    Folders,
+    /// The documents of live tables, among which a merge finds its own.
+    Documents,
 }
 
 impl Query {
     /// Returns the query for which a statement stands.
     pub fn of_statement(sql: &str) -> Option<Self> {
+        if sql.ends_with("AS Total FROM quorate.warehouse_folders") {
+            return Some(Self::Folders);
+        }
+        if sql.starts_with("SELECT Location, MetadataLocation") {
+            return Some(Self::Documents);
+        }
         let query = if sql.contains("maintenance_counts") { Self::Counts } else { Self::Inventory };
         sql.starts_with("SELECT").then_some(query)
     }
 
     /// Returns the query that a request asks for.
     pub fn of_request(bytes: &[u8]) -> Option<Self> {
-        [Self::Counts, Self::Inventory].into_iter().find(|query| query.request() == bytes)
+        let all = [Self::Counts, Self::Inventory, Self::Folders, Self::Documents];
+        all.into_iter().find(|query| query.request() == bytes)
     }
 
     /// Returns the request. It begins with the first byte of the catalog's keys.
@@ -33,6 +44,15 @@ impl Query {
 
     /// Returns the rows.
     pub fn run(self, context: &Context, store: &dyn ReadStore) -> Result<Vec<Vec<Value>>, Failure> {
+        if self == Self::Folders {
+            let rows = scan(context, store, "warehouse_folders")?;
+            return Ok(rows.iter().map(|row| row[..6].to_vec()).collect());
+        }
+        if self == Self::Documents {
+            let rows = scan(context, store, "warehouse_tables")?;
+            let live = rows.iter().filter(|row| row[3] == Value::from("LIVE"));
+            return Ok(live.map(|row| row[4..6].to_vec()).collect());
+        }
         if self == Self::Counts {
             return scan(context, store, "maintenance_counts");
         }
@@ -65,6 +85,8 @@ impl Query {
     /// Returns the result set with these packed rows, and with their number in each.
     pub fn result(self, packed: &[u8]) -> Rows {
         let names = match self {
+            Self::Folders => "Catalog Name Type State Role Location Total",
+            Self::Documents => "Location MetadataLocation Total",
             Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes NextMs Total",
             Self::Inventory => "Part Name Type State Location Detail Total",
         };

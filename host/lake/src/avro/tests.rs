@@ -134,6 +134,13 @@ fn hostile_lengths_and_depths_are_errors() {
 }
 
 #[test]
+fn a_list_cannot_hide_values_behind_its_items() {
+    let list = [long(-1), long(3), long(7), long(0), long(7), long(0)].concat();
+    let file = avro(r#"{"type": "array", "items": "int"}"#, "null", &[list]);
+    assert!(error(&file).contains("another length"));
+}
+
+#[test]
 fn a_changed_block_of_snappy_is_noticed() {
     let mut file = avro(SKIPPED, "snappy", &[text("a path")]);
     let last = file.len() - SYNC_BYTES - SNAPPY_CHECKSUM_BYTES - 1;

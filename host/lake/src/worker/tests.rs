@@ -9,9 +9,11 @@ use super::*;
 use crate::State::Live;
 use crate::testing::{Lake, Memory, at};
 
+mod merges;
+
 const HOUR_US: i64 = 3_600_000_000;
 
-/// A cluster with the tables `t` and `u`, of which only `t` is cleaned, and an engine that hangs.
+/// A cluster with the tables `t` and `u`, of which only `t` is cleaned, and an engine.
 #[derive(Default)]
 struct Fake(Mutex<Script>);
 
@@ -35,6 +37,7 @@ struct Script {
     /// True if `u` has its location in another catalog.
     is_elsewhere: bool,
     wall_clock_us: i64,
+    merging: merges::Merging,
 }
 
 fn rows(columns: &str, rows: &[String]) -> Rows {
@@ -59,6 +62,9 @@ impl Script {
                 self.due.iter().map(|kind| format!("lake {} 1", kind.name())).collect();
             return Ok(rows("Catalog Kind Due", &due));
         }
+        if let Some(rows) = self.merging.answer(sql) {
+            return Ok(rows);
+        }
         if sql.starts_with("SELECT") {
             let folder = if self.is_elsewhere { "/other/u" } else { "/lake/u" };
             let other =
@@ -77,6 +83,10 @@ impl Script {
         }
         let is_claimed = |kind: &Kind| sql.starts_with("CLAIM") && sql.contains(kind.name());
         if let Some(at) = self.due.iter().position(is_claimed) {
+            if self.due[at] == Kind::Merge {
+                self.due.remove(at);
+                return Ok(self.merging.task());
+            }
             let task =
                 format!("{} 1 lake /lake {{\"min_age_ms\":3600000}}", self.due.remove(at) as u8);
             return Ok(rows("Task Lease Catalog Warehouse Arguments", &[task]));
@@ -129,7 +139,17 @@ impl Engines for Fake {
     }
 
     fn merge<'a>(&'a self, _: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
-        pending().boxed()
+        let merging = &mut self.0.lock().merging;
+        merging.merges += 1;
+        if merging.hangs {
+            pending().boxed()
+        } else {
+            ready(Ok(Outcome::of(Ending::Done, ""))).boxed()
+        }
+    }
+
+    fn open_folders(&self, _: &Task) -> Vec<Place> {
+        self.0.lock().merging.open.clone()
     }
 }
 
@@ -224,18 +244,38 @@ async fn a_doubt_about_another_table_is_not_named_and_fails_only_its_own_catalog
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_clean_up_beyond_the_memory_deletes_nothing_and_advises_a_worker_apart() {
+async fn a_file_beyond_the_memory_is_a_doubt_about_its_table_alone() {
+    for file in ["u-3-m.avro", "snap-u-3.avro", "00003-u.metadata.json"] {
+        let lake = lake();
+        lake.put(&format!("u/metadata/{file}"), vec![0; 20 << 20]);
+        let (script, deleted) = run(lake, Script { is_elsewhere: true, ..cleaning() }).await;
+        assert_eq!(deleted, [at("t/data/lost")], "{file}");
+        assert_finished(&script, &["'done'"]);
+    }
     let lake = lake();
-    lake.put("u/metadata/u-3-m.avro", vec![0; 20 << 20]);
+    lake.put("t/metadata/t-3-m.avro", vec![0; 20 << 20]);
     let (script, deleted) = run(lake, cleaning()).await;
     assert_eq!(deleted, []);
-    assert_finished(&script, &["'failed'", "quorate lake worker"]);
+    assert_finished(&script, &["'failed'", "t-3-m.avro", "lake_worker_mem_limit"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_flood_of_unknown_documents_is_a_doubt_about_the_folder_that_has_them() {
+    let lake = lake();
+    for number in 0..400 {
+        let document = format!(r#"{{"format-version": 2, "table-uuid": "{number:04000}"}}"#);
+        lake.put(&format!("u/{number}/v1.metadata.json"), document);
+    }
+    let (script, deleted) = run(lake, cleaning()).await;
+    assert_eq!(deleted, [at("t/data/lost")]);
+    assert_finished(&script, &["'failed'", "1 tables", "too many metadata files"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_long_merge_keeps_its_lease_delays_no_expiry_and_is_given_back_at_a_stop() {
-    let (script, _) =
-        run(lake(), Script { due: vec![Kind::Merge, Kind::Expire], ..cleaning() }).await;
+    let mut script = Script { due: vec![Kind::Merge, Kind::Expire], ..cleaning() };
+    script.merging.hangs = true;
+    let (script, _) = run(lake(), script).await;
     assert_eq!(script.sent("RUN"), ["RUN TASK 0 LEASE 1"]);
     assert!(script.sent("RENEW TASK 2").len() > 50);
     assert_finished(&script, &["TASK 2", "'yielded'", "has stopped"]);

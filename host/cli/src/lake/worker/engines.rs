@@ -16,6 +16,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate::config::reader;
 use quorate::mysql::client::{Connection, Login};
+use quorate_lake::Place;
 use quorate_lake::worker::{Ending, Engines, Outcome, Task};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::TaskTracker;
@@ -96,6 +97,15 @@ fn read(path: &Path) -> anyhow::Result<Sections> {
 impl Engines for File {
     fn serves(&self, catalog: &str) -> bool {
         self.engine(catalog).is_some()
+    }
+
+    fn confuses(&self, catalog: &str, other: &str) -> bool {
+        let both = self.engine(catalog).zip(self.engine(other));
+        both.is_some_and(|(own, theirs)| own.target(catalog) == theirs.target(other))
+    }
+
+    fn open_folders(&self, task: &Task) -> Vec<Place> {
+        self.engine(&task.catalog).map(|engine| engine.open_folders(task)).unwrap_or_default()
     }
 
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {

@@ -89,8 +89,17 @@ impl Target {
 
 /// Gives a worker the task that has waited longest. The answer has no row if none is due.
 pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
-    let names =
-        ["Task", "Lease", "Kind", "Catalog", "Warehouse", "Namespace", "Table", "Arguments"];
+    let names = [
+        "Task",
+        "Lease",
+        "Kind",
+        "Catalog",
+        "Warehouse",
+        "Namespace",
+        "Table",
+        "Arguments",
+        "Location",
+    ];
     let row = (0..STALE_MAX)
         .map_while(|_| {
             let (number, task) = next(store, now_us, claim)?;
@@ -151,6 +160,7 @@ fn take(
     begin(&mut task, now_us, &claim.worker, claim.lease_us);
     queue::save(store, number, Some(&task));
     let arguments = arguments(&task, &target.warehouse, now_us);
+    let location = target.table.as_ref().map(|(_, table)| table.location.clone());
     let (levels, name) = target.table.map(|(at, table)| (json!(at.levels), table.name)).unzip();
     Some(vec![
         number.cast_signed().into(),
@@ -161,6 +171,7 @@ fn take(
         levels.map(|levels| levels.to_string()).into(),
         name.into(),
         arguments.into(),
+        location.into(),
     ])
 }
 

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate::config::reader::{self, Entry};
+use quorate_lake::Place;
 use quorate_lake::worker::Task;
 use reqwest::Url;
 
@@ -16,6 +17,8 @@ use crate::client::tls;
 
 /// The title of the section for all catalogs without one of their own.
 pub const ALL: &str = "*";
+/// The name of a line with a folder that merges may use besides those of their tables.
+const OPEN: &str = "open_folder";
 /// The usual time limit for a merge.
 const TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 /// Length in bytes from which the value of a command's variable counts as a secret.
@@ -32,9 +35,17 @@ pub enum Kind {
 
 /// The types of engines, each with the names that its section may have besides `type`.
 const TYPES: [(&str, Kind, &[&str]); 4] = [
-    ("trino", Kind::Trino, &["url", "user", "password", "token", "ca_file", "catalog", "timeout"]),
-    ("starrocks", Kind::StarRocks, &["url", "user", "password", "ca_file", "catalog", "timeout"]),
-    ("command", Kind::Command, &["command", "argument", "variable", "catalog", "timeout"]),
+    (
+        "trino",
+        Kind::Trino,
+        &["url", "user", "password", "token", "ca_file", "catalog", "timeout", OPEN],
+    ),
+    (
+        "starrocks",
+        Kind::StarRocks,
+        &["url", "user", "password", "ca_file", "catalog", "timeout", OPEN],
+    ),
+    ("command", Kind::Command, &["command", "argument", "variable", "catalog", "timeout", OPEN]),
     ("none", Kind::None, &[]),
 ];
 
@@ -52,7 +63,12 @@ pub struct Engine {
     pub command: PathBuf,
     pub arguments: Vec<String>,
     pub variables: Vec<(String, String)>,
+    /// The open folders, each with the full name of its table unless it is for all.
+    open: Vec<(Place, Option<String>)>,
 }
+
+/// A URL, or a command with its arguments and variables; and the name of a catalog.
+type Target<'a> = (Option<&'a Url>, &'a Path, &'a [String], &'a [(String, String)], String);
 
 /// The number of a line, its name and its value.
 type Line = (usize, String, String);
@@ -93,7 +109,7 @@ fn section(lines: &[Line]) -> anyhow::Result<Engine> {
         let is_known = name == "type" || names.contains(&name.as_str());
         ensure!(is_known, "line {number} has an unknown name; this type has: {}", names.join(", "));
         let is_repeated = lines[..at].iter().any(|(_, earlier, _)| earlier == name);
-        let may_repeat = name == "argument" || name == "variable";
+        let may_repeat = ["argument", "variable", OPEN].contains(&name.as_str());
         ensure!(may_repeat || !is_repeated, "line {number} repeats {name}");
         engine.set(name, value.clone()).with_context(|| format!("line {number}"))?;
     }
@@ -127,6 +143,14 @@ impl Engine {
                 let pair = value.split_once('=').filter(|(name, _)| !name.is_empty());
                 let (name, value) = pair.context("write variable = NAME=value")?;
                 self.variables.push((name.to_owned(), value.to_owned()));
+            }
+            OPEN => {
+                let (url, table) = value.split_once(" for ").unzip();
+                let folder = Place::parse(url.unwrap_or(&value).trim()).ok();
+                let folder =
+                    folder.filter(|_| table.is_none_or(|name| name.split('.').count() > 2));
+                let folder = folder.context("write a URL, or URL for catalog.database.table")?;
+                self.open.push((folder, table.map(|name| name.trim().to_owned())));
             }
             _ => {}
         }
@@ -185,6 +209,20 @@ impl Engine {
         self.catalog.as_deref().unwrap_or(&task.catalog)
     }
 
+    /// Returns the engine that gets the merges of a catalog, and the catalog's name there.
+    pub fn target(&self, catalog: &str) -> Target<'_> {
+        let name = self.catalog.as_deref().unwrap_or(catalog).to_lowercase();
+        (self.url.as_ref(), &self.command, &self.arguments, &self.variables, name)
+    }
+
+    /// Returns the folders that are open for the table of a task.
+    pub fn open_folders(&self, task: &Task) -> Vec<Place> {
+        let table = task.table.as_deref().unwrap_or_default();
+        let name = format!("{}.{}.{table}", task.catalog, task.namespace.join("."));
+        let open = self.open.iter().filter(|(_, only)| only.as_ref().is_none_or(|it| *it == name));
+        open.map(|(folder, _)| folder.clone()).collect()
+    }
+
     /// Removes passwords, tokens and the values of variables from the text of an engine.
     pub fn without_secrets(&self, text: &str) -> String {
         let basic =
@@ -222,6 +260,8 @@ mod tests {
             ("[*]\ntype = starrocks\nurl = http://hidden", "mysql://"),
             ("[*]\ntype = command\ncommand = hidden", "absolute path"),
             ("[*]\ntype = command\nargument = hidden {table}", "whole argument"),
+            ("[*]\ntype = trino\nopen_folder = hidden", "write a URL"),
+            ("[*]\ntype = trino\nopen_folder = /a for hidden", "write a URL"),
             ("[a]\ntype = none\n[A]\ntype = none", "line 3 repeats"),
         ] {
             let error = format!("{:#}", parse(text).err().unwrap());

@@ -38,7 +38,7 @@ fn remove_orphan_files_waits_for_the_running_clean_and_gives_the_result() {
     assert_eq!(client.harness.follow_up().unwrap(), wait);
     client.finish("TASK 1 LEASE 1", "done", "");
     let row = client.sql("CLAIM TASK");
-    assert_eq!(row[6..], ["orders", r#"{"min_age_ms":172900000}"#]);
+    assert_eq!(row[6..8], ["orders", r#"{"min_age_ms":172900000}"#]);
     assert_eq!(client.shown("warehouse_folders", &[7]), ["0", "1", "0"]);
     client.finish(&format!("TASK {} LEASE 1", row[0]), "done", ", 'files' = '2', 'bytes' = '7'");
     assert_eq!(client.sql(&wait)[1..4], ["0", "2", "7"]);

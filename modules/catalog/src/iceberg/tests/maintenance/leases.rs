@@ -13,7 +13,7 @@ fn a_task_passes_to_another_worker_when_its_lease_ends() {
     assert_eq!(client.sql(r#"CLAIM TASK PROPERTIES ('skip' = '["lake", "gone"]')"#), [""; 0]);
     let row = client.sql("CLAIM TASK PROPERTIES ('lease' = '10s')");
     assert_eq!(
-        row,
+        row[..8],
         ["1", "1", "clean", "lake", LAKE, "NULL", "NULL", r#"{"min_age_ms":259200000}"#]
     );
     client.pass(9 * SECOND);
@@ -107,7 +107,8 @@ fn tasks_follow_a_rename_and_end_with_a_drop() {
     client.commit(files(50));
     client.sql("ALTER TABLE lake.shop.orders RENAME `o'ld`");
     let row = client.sql("CLAIM TASK PROPERTIES ('kinds' = 'merge')");
-    assert_eq!(row[5..], [r#"["shop"]"#, "o'ld", "{}"]);
+    assert_eq!(row[5..8], [r#"["shop"]"#, "o'ld", "{}"]);
+    assert_eq!(row[8..], client.shown("warehouse_tables", &[4]));
     client.sql("DROP TABLE lake.shop.`o'ld`");
     assert!(client.error(&format!("RENEW TASK {} LEASE 1", row[0])).contains("There is no task"));
     client.sql("RECOVER TABLE lake.shop.`o'ld`");
