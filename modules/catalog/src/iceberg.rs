@@ -17,7 +17,7 @@
 //!
 //! [`appends`] checks and merges the appends of many writers.
 //! [`owners`] is the index of folders. [`maintenance`] schedules and hands out tasks.
-//! [`moments`] keeps and shows earlier states.
+//! [`moments`] keeps and shows earlier states. `holds` lists all that expiry and clean must keep.
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
 pub mod answer;
@@ -29,6 +29,7 @@ pub mod command;
 pub mod delegation;
 pub mod folders;
 pub mod history;
+pub(crate) mod holds;
 pub mod http;
 pub mod inventory;
 pub mod keys;

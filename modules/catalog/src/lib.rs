@@ -40,12 +40,15 @@ use quorate_guest::{
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
 
+mod earlier;
 pub mod iceberg;
 mod route;
 mod shared;
 mod starrocks;
 
+pub use earlier::Catalog;
 pub use route::Command;
+pub use route::any::AnyCommand;
 pub use shared::model::Ref;
 pub use starrocks::Target;
 
@@ -80,10 +83,11 @@ const FUEL: u64 = 1_000_000_000;
 
 /// The state machine of the catalog.
 #[derive(Debug)]
-pub struct Catalog;
+#[non_exhaustive]
+pub struct WholeCatalog;
 
-impl Machine for Catalog {
-    type Command = Command;
+impl Machine for WholeCatalog {
+    type Command = AnyCommand;
 
     fn describe() -> Description {
         Description {
@@ -93,7 +97,7 @@ impl Machine for Catalog {
             migrates_from: (FIRST_SCHEMA..SCHEMA).collect(),
             serves: (FIRST_SCHEMA..SCHEMA).collect(),
             relations: route::relations::fixed(),
-            statements: route::statements(),
+            statements: route::any::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
             guarded: true,
         }
@@ -105,8 +109,8 @@ impl Machine for Catalog {
         store: &dyn ReadStore,
         request: Request<'_>,
         documents: &[Document],
-    ) -> Result<Evaluation<Command>, Failure> {
-        route::evaluate(&Scope { session, context, store, documents }, request)
+    ) -> Result<Evaluation<AnyCommand>, Failure> {
+        route::any::evaluate(&Scope { session, context, store, documents }, request)
     }
 
     fn http_failure(failure: &Failure) -> HttpAnswer {
@@ -116,9 +120,9 @@ impl Machine for Catalog {
     fn apply(
         context: &Context,
         store: &mut dyn WriteStore,
-        command: Command,
+        command: AnyCommand,
     ) -> Result<Reply, Failure> {
-        route::apply(context, store, command)
+        route::any::apply(context, store, command)
     }
 
     fn run_job(
@@ -170,4 +174,4 @@ impl Machine for Catalog {
     }
 }
 
-quorate_guest::export!(Catalog);
+quorate_guest::export!(WholeCatalog);

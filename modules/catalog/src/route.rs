@@ -23,6 +23,7 @@ use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::starrocks;
 
+pub mod any;
 mod check;
 mod choice;
 mod command;
@@ -88,6 +89,7 @@ pub fn run_job(
     match payload {
         [] => starrocks::run_schedule(context, store, key)
             .unwrap_or_else(|| starrocks::run_job(store, key)),
-        payload => iceberg::run_job(store, Stamp::of(context), payload),
+        payload => iceberg::apply::holds::run_job(context, store, payload)
+            .unwrap_or_else(|| iceberg::run_job(store, Stamp::of(context), payload)),
     }
 }

@@ -8,7 +8,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use catalog::Catalog;
+use catalog::WholeCatalog;
 use catalog::iceberg::moments::{TAG_ORDER, UNDO};
 use quorate::faults::{Defect, has_defect};
 use quorate::wasm::{
@@ -354,7 +354,7 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
                 let store = Store::new(store, CATALOG);
                 // One page has room for all tables of a simulation.
                 let name = RelationName::new("quorate", "warehouse_tables");
-                let page = Catalog::scan(&context(entry), &store, &name, &[], None)?;
+                let page = WholeCatalog::scan(&context(entry), &store, &name, &[], None)?;
                 Ok(Evaluation::Reply(Reply::bytes(pack_rows(&page.rows))))
             }
             wasm::Request::Bytes(bytes) => {
@@ -367,18 +367,18 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
             }
             wasm::Request::Text(text) => {
                 let store = Store::of_catalog(store, entry, text.starts_with("RUN TASK"));
-                evaluate::<Catalog>(&store, entry, session, Request::Text(text), documents)
+                evaluate::<WholeCatalog>(&store, entry, session, Request::Text(text), documents)
             }
             wasm::Request::Http(packed) => {
                 let http = HttpRequest::unpack(packed).map_err(malformed)?;
                 let store = Store::of_catalog(store, entry, http.method == "POST");
-                evaluate::<Catalog>(&store, entry, session, Request::Http(&http), documents)
+                evaluate::<WholeCatalog>(&store, entry, session, Request::Http(&http), documents)
             }
         }
     }
 
     fn http_failure(&self, failure: &Failure) -> HttpAnswer {
-        Catalog::http_failure(failure)
+        WholeCatalog::http_failure(failure)
     }
 
     fn apply(
@@ -389,7 +389,7 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
     ) -> Result<Reply, Failure> {
         match command.strip_prefix(CATALOG) {
             Some(command) => {
-                apply::<Catalog>(Store::of_catalog(store, entry, false), entry, command)
+                apply::<WholeCatalog>(Store::of_catalog(store, entry, false), entry, command)
             }
             None => apply::<M>(Store::new(store, MACHINE), entry, command),
         }
@@ -403,7 +403,12 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         key: &[u8],
         payload: &[u8],
     ) -> Result<(), Failure> {
-        Catalog::run_job(&context(entry), &mut Store::of_catalog(store, entry, false), key, payload)
+        WholeCatalog::run_job(
+            &context(entry),
+            &mut Store::of_catalog(store, entry, false),
+            key,
+            payload,
+        )
     }
 
     fn migrate(

@@ -100,8 +100,8 @@ impl Tables {
     /// A message if the new metadata file is not in the warehouse, if a new snapshot does not
     /// follow the last one, if an earlier file has disappeared, or if there is no such table.
     pub fn apply(&mut self, lsn: Lsn, command: &[u8]) -> Result<(), String> {
-        let command = catalog::Command::unpack(command).map_err(|error| error.to_string())?;
-        let catalog::Command::Iceberg(command) = command else { return Ok(()) };
+        let command = catalog::AnyCommand::unpack(command).map_err(|error| error.to_string())?;
+        let Some(catalog::Command::Iceberg(command)) = command.into_plain() else { return Ok(()) };
         self.moments.commands += 1;
         match command.action {
             Action::Commit(swap) => self.swap(lsn, *swap)?,

@@ -15,6 +15,7 @@ use super::appends::model::count_conflict;
 use super::changes::{self, Event};
 use super::command::{Action, Client, Command, Named};
 use super::delegation::Keys;
+use super::holds::Observed;
 use super::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
 use super::model::{DroppedPlace, Kind, Namespace, Object, Warehouse};
 use super::moments::Recorder;
@@ -28,6 +29,7 @@ use crate::shared::model::Stamp;
 
 mod commit;
 mod folders;
+pub(crate) mod holds;
 mod moments;
 mod names;
 mod objects;
@@ -47,12 +49,22 @@ pub fn logged(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Failure> {
+    observed(context, store, command, &Observed::default())
+}
+
+/// Works as [`logged`], with the facts that the evaluation has found.
+fn observed(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: Command,
+    seen: &Observed,
+) -> Result<Reply, Failure> {
     let binding = match &command.action {
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
     let run = |store: &mut dyn WriteStore| {
-        run(context, store, command).map_err(|refusal| match refusal.reason {
+        run_with(context, store, command, seen).map_err(|refusal| match refusal.reason {
             Reason::Forbidden | Reason::Denied => refusal.into(),
             _ => Failure::of(errors::CONFLICT, refusal.message),
         })
@@ -70,7 +82,16 @@ pub fn logged(
 pub fn run(
     context: &Context,
     store: &mut dyn WriteStore,
+    command: Command,
+) -> Result<Reply, Refusal> {
+    run_with(context, store, command, &Observed::default())
+}
+
+fn run_with(
+    context: &Context,
+    store: &mut dyn WriteStore,
     Command { action, client }: Command,
+    seen: &Observed,
 ) -> Result<Reply, Refusal> {
     let key = match client {
         Client::Sql => None,
@@ -82,8 +103,7 @@ pub fn run(
     }
     let wants_keys = matches!(client, Client::Engine { .. });
     let store = &mut Recorder::new(store, Stamp::of(context));
-    let mut change =
-        Change { store, stamp: Stamp::of(context), context, hearing: RefCell::default() };
+    let mut change = Change::new(context, store, seen);
     change.check_privileges(&action)?;
     if let Action::Restore(step) = action {
         change.hearing.get_mut().is_restore = true;
@@ -119,6 +139,7 @@ struct Change<'a> {
     store: &'a mut dyn WriteStore,
     stamp: Stamp,
     context: &'a Context,
+    seen: &'a Observed,
     hearing: RefCell<rules::Hearing>,
 }
 
@@ -136,7 +157,11 @@ impl From<HttpAnswer> for Done {
     }
 }
 
-impl Change<'_> {
+impl<'a> Change<'a> {
+    fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
+        Self { store, stamp: Stamp::of(context), context, seen, hearing: RefCell::default() }
+    }
+
     fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {
         match action {
             Action::CreateWarehouse { name, location, properties } => {

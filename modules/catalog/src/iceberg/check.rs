@@ -17,6 +17,7 @@ use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
 
+mod holds;
 mod moments;
 mod owners;
 mod rules;
@@ -79,6 +80,7 @@ impl<'a> Check<'a> {
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::TALLIES => self.row_of_tasks(tag, stored, value),
             tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
+            tag::BACKUPS..=tag::RETIRED => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),
         }
     }

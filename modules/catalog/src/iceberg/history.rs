@@ -1,9 +1,13 @@
 //! The histories of tables: their snapshots in the order in which they were committed.
 
-use quorate_guest::{ReadStore, WriteStore};
+use quorate_guest::{ReadStore, Table, WriteStore};
 
 use super::keys::{HISTORY, SNAPSHOTS};
 use super::model::Commit;
+use crate::shared::keys::tag;
+
+/// The times at which snapshots were last a head, by history and snapshot id.
+pub(crate) const USED: Table<(u64, i64), u64> = Table::new(tag::USED);
 
 /// Adds a snapshot to a history under a new number. It replaces one with the same id, which has
 /// expired but waits for its removal.
@@ -29,6 +33,7 @@ pub fn remove(store: &mut dyn WriteStore, history: u64, ids: &[i64], end: u64) {
         let id = (history, *id);
         if let Some(number) = SNAPSHOTS.get(store, &id).filter(|number| *number < end) {
             SNAPSHOTS.delete(store, &id);
+            USED.delete(store, &id);
             HISTORY.delete(store, &(history, number));
         }
     }
@@ -39,6 +44,7 @@ pub fn remove_first(store: &mut dyn WriteStore, history: u64, rows_max: usize) -
     let rows: Vec<_> = HISTORY.scan_prefix(store, &history).take(rows_max).collect();
     for (key, commit) in &rows {
         SNAPSHOTS.delete(store, &(history, commit.snapshot.id));
+        USED.delete(store, &(history, commit.snapshot.id));
         HISTORY.delete(store, key);
     }
     rows.len() == rows_max

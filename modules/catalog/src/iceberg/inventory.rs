@@ -10,6 +10,7 @@ use quorate_guest::{
 };
 use quorate_sql::SystemPrivilege;
 
+use super::holds::sharing;
 use super::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
@@ -51,6 +52,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("Location", ColumnType::Text),
             ("ChosenMs", ColumnType::Int),
             ("Cleaned", ColumnType::Int),
+            ("Sharing", ColumnType::Text),
         ],
         folders,
     ),
@@ -119,7 +121,9 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, &owner)), warehouse.name);
         let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
         let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
-        for folder @ Folder { url, role, chosen_us, .. } in &owner.folders {
+        for (folder @ Folder { url, role, chosen_us, .. }, sharing) in
+            sharing::of(store, id, &owner)
+        {
             let role = match role {
                 Role::Location => "LOCATION",
                 Role::Data => "DATA",
@@ -129,7 +133,12 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
             let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
             let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
             let cells = cells.into_iter().map(|text| text.to_owned().into());
-            rows.push(cells.chain([chosen, Value::Int(is_cleaned(folder).into())]).collect());
+            let sharing = (owner.holder != Holder::Database).then(|| sharing.name().to_owned());
+            rows.push(
+                cells
+                    .chain([chosen, Value::Int(is_cleaned(folder).into()), sharing.into()])
+                    .collect(),
+            );
         }
     }
     RelationPage { rows, next: page.next }

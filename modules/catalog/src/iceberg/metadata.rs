@@ -39,6 +39,7 @@ mod requirement;
 mod schema;
 mod shapes;
 mod snapshot;
+mod streaming;
 mod summary;
 mod table;
 #[cfg(test)]
@@ -63,6 +64,7 @@ pub use order::{SortField, SortOrder};
 pub use partition::{PartitionField, PartitionSpec};
 pub use schema::Schema;
 pub use snapshot::{Snapshot, SnapshotFacts, SnapshotRef};
+pub(crate) use streaming::streaming_writers;
 pub use summary::{PropertyChange, SnapshotSummary, Summary};
 pub use table::{Cold, Numbered, Table};
 pub use transform::{Transform, sources};

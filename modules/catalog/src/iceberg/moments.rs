@@ -13,7 +13,7 @@
 //! |---|---|---|
 //! | 32 | warehouse id | [`Journal`] |
 //! | 33 | warehouse id, name | [`Tag`] |
-//! | 34 | warehouse id, LSN, name | index of tag 33: the time of the moment |
+//! | 34 | warehouse id, LSN, name | index of tag 33 and of held backups: the time of the moment |
 //! | 35 | changed key, LSN of the change | [`Undo`] |
 //! | 36 | warehouse id, LSN, changed key | index of tag 35: the time of the change |
 //! | 37 | object id, [`line`](Held::line) | [`Held`] |
@@ -35,7 +35,9 @@ mod tables;
 pub mod undo;
 
 pub use past::{Changed, Past, changed};
+pub(crate) use resolve::has_changed;
 pub use resolve::{Moment, is_kept, resolve};
+pub(crate) use tables::{NO_JOURNAL, REFS_TOLD_MAX, records_at};
 pub use tables::{held_until, keep, may_remove, needed, newest, record_commit, table_at};
 pub use undo::Recorder;
 
@@ -66,7 +68,7 @@ pub struct Journal {
     pub floor: Stamp,
     /// The number of tags.
     pub tags: u64,
-    /// The highest LSN of a tag.
+    /// The highest LSN of a tag or a held backup.
     pub last_tag: Option<u64>,
     /// The LSN of the last change of tags, retention or erasures.
     pub version: u64,

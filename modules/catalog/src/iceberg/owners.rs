@@ -14,6 +14,7 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{ReadStore, WriteStore, codec, versioned};
 
 use super::folders::is_in;
+use super::holds;
 use super::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
 use crate::shared::keys::Tail;
 
@@ -78,8 +79,8 @@ pub struct Folder {
     /// True if the catalog has checked that the owner may have it. Only such a path is opened by
     /// the keys of a table.
     pub is_checked: bool,
-    /// The time at which a client chose the folder for a table or view. Older files are those of
-    /// other programs. `None` if the catalog made it up, or if it came with the table's files.
+    /// The time at which a client chose the folder for a table or view. `None` if the catalog made
+    /// it up, or if it came with the table's files.
     pub chosen_us: Option<u64>,
 }
 codec!(struct Folder { url, role, is_checked, chosen_us });
@@ -169,7 +170,10 @@ pub fn save(store: &mut dyn WriteStore, id: u64, owner: Option<&Owner>) {
     new.difference(&old).for_each(|key| FOLDER_OWNERS.put(store, key, &id));
     match owner {
         Some(owner) => OWNERS.put(store, &id, owner),
-        None => OWNERS.delete(store, &id),
+        None => {
+            OWNERS.delete(store, &id);
+            holds::forget(store, id);
+        }
     }
 }
 
@@ -194,11 +198,20 @@ pub fn within(store: &dyn ReadStore, part: Part, url: &str) -> Vec<u64> {
     scan(store, prefix(part, url)).collect()
 }
 
-/// Returns the record of a folder that one of its owners has.
-pub fn exactly(store: &dyn ReadStore, part: Part, url: &str) -> Option<Folder> {
+/// Returns the owners of exactly this folder.
+pub(crate) fn at<'s>(
+    store: &'s dyn ReadStore,
+    part: Part,
+    url: &str,
+) -> impl Iterator<Item = u64> + use<'s> {
     let Tail(mut exact) = prefix(part, url);
     exact.push(0);
-    let owner = scan(store, Tail(exact)).find_map(|id| find(store, id))?;
+    scan(store, Tail(exact))
+}
+
+/// Returns the record of a folder that one of its owners has.
+pub fn exactly(store: &dyn ReadStore, part: Part, url: &str) -> Option<Folder> {
+    let owner = at(store, part, url).find_map(|id| find(store, id))?;
     owner.folders.into_iter().find(|folder| folder.url == url)
 }
 
@@ -212,11 +225,7 @@ pub fn around<'u>(
 ) -> Vec<(&'u str, u64)> {
     let ends = url.rmatch_indices('/').map(|(at, _)| at).take_while(|at| *at > floor.len());
     let folders = ends.map(|end| &url[..end]).take_while(|folder| !folder.ends_with('/'));
-    let owners = folders.flat_map(|folder| {
-        let Tail(mut exact) = prefix(part, folder);
-        exact.push(0);
-        scan(store, Tail(exact)).map(move |id| (folder, id))
-    });
+    let owners = folders.flat_map(|folder| at(store, part, folder).map(move |id| (folder, id)));
     owners.take(OVERLAPS_MAX).collect()
 }
 

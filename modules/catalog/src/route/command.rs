@@ -65,15 +65,20 @@ impl From<iceberg::Command> for Command {
 
 /// Returns the evaluation of one catalog as that of the module.
 pub fn wrap(evaluation: Evaluation<impl Into<Command>>) -> Evaluation<Command> {
+    converted(evaluation, Into::into)
+}
+
+/// Returns an evaluation with its command in another type.
+pub fn converted<A, B>(evaluation: Evaluation<A>, convert: impl FnOnce(A) -> B) -> Evaluation<B> {
     match evaluation {
         Evaluation::Reply(reply) => Evaluation::Reply(reply),
-        Evaluation::Command(command) => Evaluation::Command(command.into()),
+        Evaluation::Command(command) => Evaluation::Command(convert(command)),
         Evaluation::Listing(listing) => Evaluation::Listing(listing),
         Evaluation::Read(locations) => Evaluation::Read(locations),
         Evaluation::Write(Writing { claims, owned, documents, then }) => {
             let then = match then {
                 Then::Reply(reply) => Then::Reply(reply),
-                Then::Command(command) => Then::Command(command.into()),
+                Then::Command(command) => Then::Command(convert(command)),
             };
             Evaluation::Write(Writing { claims, owned, documents, then })
         }

@@ -8,6 +8,7 @@ use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
 use super::{grants, recycled};
+use crate::iceberg::holds::relations as holds;
 use crate::iceberg::moments::relation as history;
 use crate::iceberg::{self, inventory, maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
@@ -23,7 +24,7 @@ pub fn fixed() -> Vec<Relation> {
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
     let own = own.into_iter().chain([colocation::relation::describe()]);
     let lake = maintenance::relations::describe().chain(inventory::describe());
-    let lake = lake.chain([rules::relation::describe()]);
+    let lake = lake.chain([rules::relation::describe()]).chain(holds::describe());
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
@@ -72,6 +73,9 @@ pub fn scan(
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => Ok(rules::relation::scan(access, None, cursor)),
         (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
+        (DATABASE, name @ (holds::FOR_PEOPLE | holds::FOR_CLEAN)) => {
+            holds::scan(access, name, constraints, cursor)
+        }
         (DATABASE, name) => maintenance::relations::scan(access, name, cursor)
             .map_or_else(|| inventory::scan(access, name, cursor), Ok),
         _ => starrocks::scan(access, name, constraints, cursor),

@@ -80,7 +80,7 @@ pub fn scan(
     for (_, value) in page.pairs {
         let change = Change::unpack(&value).expect("stored values decode");
         // All further changes are older.
-        if change.at.lsn < oldest(constraints) {
+        if change.at.lsn < lower_bound(constraints, LSN_AT) {
             next = None;
             break;
         }
@@ -91,8 +91,8 @@ pub fn scan(
     RelationPage { rows, next }
 }
 
-/// Returns the lowest LSN that fulfils the constraints.
-fn oldest(constraints: &[Constraint]) -> u64 {
+/// Returns the lowest number in a column that may fulfil the constraints.
+pub fn lower_bound(constraints: &[Constraint], column: u32) -> u64 {
     let bound = |constraint: &Constraint| {
         let lsn = match constraint.value {
             Value::UInt(lsn) => lsn,
@@ -100,7 +100,7 @@ fn oldest(constraints: &[Constraint]) -> u64 {
             _ => return None,
         };
         let is_lower = matches!(constraint.operator, Operator::Eq | Operator::Gt | Operator::Ge);
-        (constraint.column == LSN_AT && is_lower).then_some(lsn)
+        (constraint.column == column && is_lower).then_some(lsn)
     };
     constraints.iter().filter_map(bound).max().unwrap_or(0)
 }

@@ -98,6 +98,14 @@ pub mod tag {
 
     // The table in `iceberg/appends/model.rs`.
     pub const APPENDS: u8 = 56;
+
+    // The tables of `iceberg/holds.rs`.
+    pub const BACKUPS: u8 = 100;
+    pub const ESTATES: u8 = 101;
+    pub const TENURES: u8 = 102;
+    pub const LEDGERS: u8 = 103;
+    pub const USED: u8 = 104;
+    pub const RETIRED: u8 = 105;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

@@ -6,7 +6,10 @@ use super::folders::Claimant;
 use super::{Change, Event, Place};
 use crate::iceberg::command::{Swap, Target};
 use crate::iceberg::delegation::Keys;
+use crate::iceberg::holds::ledger::{Ledger, Passage};
+use crate::iceberg::holds::retired;
 use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
+use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::maintenance::{due, registration, settings};
 use crate::iceberg::metadata::properties::is_essential;
 use crate::iceberg::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
@@ -30,7 +33,8 @@ impl Change<'_> {
     pub(super) fn commit(&mut self, swap: Swap) -> Result<Object, Refusal> {
         let Swap { target, metadata, uuid, location, summary } = swap;
         let is_replaced = matches!(target, Target::Replaced { .. });
-        let (mut object, place, before) = self.aim(target, metadata)?;
+        let (mut object, place, old) = self.aim(target, metadata)?;
+        let before = old.as_ref().and_then(|old| DEFINITIONS.get(self.store, &old.id));
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
         self.judge(
@@ -82,6 +86,9 @@ impl Change<'_> {
             object.history = (self.new_id(), 0);
         }
         self.extend_history(&mut object, &summary);
+        let is_registered = settings::is_registered(&summary) && !self.hearing.borrow().is_restore;
+        let (old, new, seen) = (old.as_ref(), &object, self.seen);
+        self.retire(&place, &after, &Passage { old, new, summary: &summary, seen, is_registered });
         OBJECTS.put(self.store, &object.id, &object);
         due::committed(self.store, &place, (&object, &after.properties), &summary);
 
@@ -184,13 +191,13 @@ impl Change<'_> {
         RECENT.put(self.store, &id, &recent);
     }
 
-    /// Returns the object with its new pointer, its place, and its present definition. Fails if the
+    /// Returns the object with its new pointer, its place, and its present record. Fails if the
     /// name of a new object is taken, or if an existing one has changed.
     fn aim(
         &mut self,
         target: Target,
         metadata: Pointer,
-    ) -> Result<(Object, Place, Option<Definition>), Refusal> {
+    ) -> Result<(Object, Place, Option<Object>), Refusal> {
         let (id, old_version) = match target {
             Target::Existing { id, version } | Target::Replaced { id, version } => (id, version),
             Target::New { kind, namespace, name, version } => {
@@ -219,11 +226,15 @@ impl Change<'_> {
             }
         };
         let object = self.at_version(id, old_version)?;
-        let (place, definition) = (self.place(object.namespace)?, DEFINITIONS.get(self.store, &id));
+        let place = self.place(object.namespace)?;
         // A registered document may have a higher number than the last one.
         let number = names::document_number(&metadata.location).unwrap_or(0);
         let version = number.max(old_version + 1);
-        Ok((Object { version, metadata, changed: self.stamp, ..object }, place, definition))
+        Ok((
+            Object { version, metadata, changed: self.stamp, ..object.clone() },
+            place,
+            Some(object),
+        ))
     }
 
     /// Returns a table or view. Fails if it has changed since the evaluation saw this version.
@@ -232,7 +243,7 @@ impl Change<'_> {
         object.ok_or_else(|| Refusal::new(Reason::Conflict, "the table has changed meanwhile"))
     }
 
-    /// Adds new snapshots to the history of a table and removes expired ones.
+    /// Adds new snapshots to the history of a table.
     fn extend_history(&mut self, object: &mut Object, summary: &Summary) {
         let (id, next) = &mut object.history;
         for snapshot in &summary.added {
@@ -241,9 +252,18 @@ impl Change<'_> {
             history::add(self.store, *id, *next, &commit);
             *next += 1;
         }
-        let (now, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
-        history::remove(self.store, *id, now, *next);
-        removal::expire(self.store, (*id, *next), later);
+    }
+
+    /// Tells the holds what a commit leaves behind, and removes expired snapshots from the history.
+    fn retire(&mut self, place: &Place, definition: &Definition, passage: &Passage<'_>) {
+        let around = Settings::of(self.store, &place.warehouse, &place.namespace);
+        let settings = around.with(passage.new.id, Cow::Borrowed(&definition.properties));
+        let ledger = Ledger::record(self.store, &settings, passage);
+        retired::record(self.store, &settings, &ledger, passage);
+        let ((id, next), removed) = (passage.new.history, &passage.summary.removed);
+        let (now, later) = removed.split_at(removed.len().min(REMOVED_MAX));
+        history::remove(self.store, id, now, next);
+        removal::expire(self.store, (id, next), later);
     }
 }
 

@@ -10,6 +10,7 @@ use quorate_sql::ObjectPrivilege;
 use super::{Change, Place, tenure};
 use crate::iceberg::delegation::{gives_keys, is_nameable};
 use crate::iceberg::folders::{self, is_in};
+use crate::iceberg::holds::sharing::TENURES;
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
 };
@@ -51,6 +52,7 @@ impl Change<'_> {
         let old = OWNERS.get(self.store, &who.id);
         let new = Owner { warehouse: who.place.warehouse.id, holder, folders: Vec::new() };
         let mut owner = old.clone().unwrap_or(new);
+        let gained = self.sharing_of_new(who, &owner, location);
         if owner.location() != location {
             let own = owner.folders.iter().find(|one| !one.is_path() && one.url == location);
             let chosen_us = self.chosen_us(&owner, location, who.effects.origin == Origin::Chosen);
@@ -78,6 +80,7 @@ impl Change<'_> {
         }
         if old.as_ref() != Some(&owner) {
             owners::save(self.store, who.id, Some(&owner));
+            self.save_sharing(who.id, &owner, gained);
         }
         let earlier = owner.folders.into_iter().filter(|one| one.role == Role::Earlier);
         Ok(earlier.map(|one| one.url).collect())
@@ -278,6 +281,11 @@ impl Change<'_> {
                         || is_namesake && !is_registered && !gives_keys(warehouse);
                     if is_back {
                         owner.folders.extend(other.folders);
+                        self.save_sharing(
+                            who.id,
+                            owner,
+                            TENURES.get(self.store, &id).unwrap_or_default(),
+                        );
                     } else if is_namesake && !is_purged && is_trusted {
                         self.share(&key, dropped);
                         is_alone = false;
@@ -354,7 +362,7 @@ impl Change<'_> {
     }
 
     /// Returns whether the caller may read and write all tables of a database, or of [`ALL`].
-    fn uses_tables(&self, warehouse: u64, namespace: u64) -> bool {
+    pub(super) fn uses_tables(&self, warehouse: u64, namespace: u64) -> bool {
         let (access, all) =
             (self.access(), Securable::object(warehouse, namespace, Kind::Table, ALL));
         access.may(ObjectPrivilege::Select, all) && access.may(ObjectPrivilege::Insert, all)
@@ -449,7 +457,7 @@ impl Change<'_> {
 }
 
 /// Returns whether the catalog gives this path to all new tables.
-fn is_given(warehouse: &Warehouse, url: &str) -> bool {
+pub(super) fn is_given(warehouse: &Warehouse, url: &str) -> bool {
     let names =
         [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| PATHS.map(|name| format!("{start}{name}")));
     let mut values = names.iter().flatten().filter_map(|name| warehouse.properties.get(name));

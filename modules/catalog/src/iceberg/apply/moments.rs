@@ -4,6 +4,7 @@ use quorate_guest::Key;
 use quorate_guest::store::prefix_end;
 
 use super::{Change, Event};
+use crate::iceberg::holds::{BACKUP_MOMENT, ESTATES};
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
 use crate::iceberg::maintenance::due;
 use crate::iceberg::maintenance::settings::{LONGEST_WRITE, Settings};
@@ -93,6 +94,7 @@ impl Change<'_> {
         warehouse: &Warehouse,
         force: bool,
     ) -> Result<(), Refusal> {
+        ESTATES.delete(self.store, &warehouse.id);
         let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
         if journal.tags > 0 && !force {
             let message = format!("Catalog {} has tags. Drop them, or use FORCE", warehouse.name);
@@ -133,19 +135,13 @@ impl Change<'_> {
             let message = format!("Tag '{name}' already exists");
             return Err(Refusal::new(Reason::NamespaceExists, message));
         }
-        // The floor stays, because the moment may be the oldest one.
-        let stored = JOURNALS.get(self.store, &warehouse.id);
-        let mut journal = stored.unwrap_or_else(|| self.journal(warehouse.id));
-        if journal.tags >= TAGS_MAX {
+        if JOURNALS.get(self.store, &warehouse.id).is_some_and(|it| it.tags >= TAGS_MAX) {
             let message = format!("A catalog can have {TAGS_MAX} tags. Drop one first");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let user = self.context.caller.name.clone();
         TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
-        TAG_ORDER.put(self.store, &(warehouse.id, at.lsn, name.clone()), &at.time_us);
-        journal.tags += 1;
-        (journal.last_tag, journal.version) = (journal.last_tag.max(Some(at.lsn)), self.stamp.lsn);
-        JOURNALS.put(self.store, &warehouse.id, &journal);
+        self.keep_moment(warehouse.id, &name, at);
         self.tell_of_tag(warehouse, &name, "create tag");
         Ok(())
     }
@@ -158,14 +154,35 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NoWarehouse, message));
         };
         TAGS.delete(self.store, &key);
-        TAG_ORDER.delete(self.store, &(warehouse.id, at.lsn, name.clone()));
-        let all = TAG_ORDER.prefix(&warehouse.id);
-        let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
-        let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
-        let journal = self.journal(warehouse.id);
-        self.sweep(warehouse.id, Journal { tags: journal.tags - 1, last_tag, ..journal }, at.lsn);
+        self.give_up_moment(warehouse.id, &name, at.lsn);
         self.tell_of_tag(warehouse, &name, "drop tag");
         Ok(())
+    }
+
+    /// Keeps a moment for a tag or a backup.
+    pub(super) fn keep_moment(&mut self, warehouse: u64, name: &str, at: Stamp) {
+        // The floor stays, because the moment may be the oldest one.
+        let stored = JOURNALS.get(self.store, &warehouse);
+        let mut journal = stored.unwrap_or_else(|| self.journal(warehouse));
+        TAG_ORDER.put(self.store, &(warehouse, at.lsn, name.to_owned()), &at.time_us);
+        journal.tags += u64::from(name != BACKUP_MOMENT);
+        (journal.last_tag, journal.version) = (journal.last_tag.max(Some(at.lsn)), self.stamp.lsn);
+        JOURNALS.put(self.store, &warehouse, &journal);
+    }
+
+    /// Gives up the moment of a tag or a backup.
+    pub(super) fn give_up_moment(&mut self, warehouse: u64, name: &str, lsn: u64) {
+        TAG_ORDER.delete(self.store, &(warehouse, lsn, name.to_owned()));
+        let all = TAG_ORDER.prefix(&warehouse);
+        let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
+        let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
+        let mut journal = Journal { last_tag, ..self.journal(warehouse) };
+        journal.tags -= u64::from(name != BACKUP_MOMENT);
+        // The backups of an idle lake make no work due.
+        match last_tag > Some(lsn) && !moments::has_changed(self.store, warehouse, lsn) {
+            true => JOURNALS.put(self.store, &warehouse, &journal),
+            false => self.sweep(warehouse, journal, lsn),
+        }
     }
 
     fn tell_of_tag(&mut self, mut warehouse: Warehouse, tag: &str, action: &str) {

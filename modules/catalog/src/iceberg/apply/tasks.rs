@@ -4,7 +4,8 @@ use quorate_guest::Reply;
 use quorate_sql::ObjectPrivilege;
 
 use super::Change;
-use crate::iceberg::maintenance::model::{Round, Step, Task};
+use crate::iceberg::maintenance::model::{Order, Round, Step, Task, Work};
+use crate::iceberg::maintenance::settings::{Settings, check_deletion};
 use crate::iceberg::maintenance::statements::check_worker;
 use crate::iceberg::maintenance::{leases, queue};
 use crate::iceberg::model::{Namespace, Object};
@@ -39,6 +40,9 @@ impl Change<'_> {
             }
             Step::Order { number, table, work, order, round } => {
                 let (namespace, object) = self.altered(table)?;
+                if work == Work::Clean {
+                    self.check_clean(&namespace, &object, &order)?;
+                }
                 let (warehouse, table) = (namespace.warehouse, queue::subject(&namespace, &object));
                 let (table, order) = (Some(table), Some(order));
                 let mut task = Task { warehouse, table, work, order, ..Task::default() };
@@ -58,6 +62,28 @@ impl Change<'_> {
         let on = object.securable(namespace.warehouse);
         self.access().check(ObjectPrivilege::Alter, on, &object.name)?;
         Ok((namespace, object))
+    }
+
+    /// Checks that the caller may order a clean, unless maintenance deletes the same files anyway.
+    fn check_clean(
+        &self,
+        namespace: &Namespace,
+        table: &Object,
+        order: &Order,
+    ) -> Result<(), Refusal> {
+        let warehouse = self.warehouse(namespace.warehouse)?;
+        let around = Settings::of(self.store, &warehouse, namespace);
+        let usual_us = self.stamp.time_us.saturating_sub(around.file_age_us());
+        if order.before_us <= Some(usual_us) && around.table(self.store, table.id).is_on(self.store)
+        {
+            return Ok(());
+        }
+        check_deletion(
+            &self.access(),
+            &warehouse,
+            table.securable(warehouse.id),
+            "remove orphan files",
+        )
     }
 
     fn expire(&mut self, task: (u64, Task), round: &Round) -> Result<(), Refusal> {

@@ -1,13 +1,62 @@
-//! Since when a table has a folder, and how long it keeps one that it has left.
+//! Since when and with whom a table has a folder, and how long it keeps one that it has left.
+
+use std::collections::BTreeMap;
 
 use super::Change;
-use super::folders::Claimant;
+use super::folders::{Claimant, is_given};
 use crate::iceberg::delegation::{fits_policy, gives_keys};
 use crate::iceberg::folders::is_in;
+use crate::iceberg::holds::sharing::{self, Sharing, TENURES};
+use crate::iceberg::keys::WAREHOUSES;
+use crate::iceberg::metadata::Origin;
 use crate::iceberg::owners::{self, Folder, Owner, Part, Role};
 use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::grants::ALL;
 
 impl Change<'_> {
+    /// Decides the sharing of the folders that an owner is about to get, once and for good. Their
+    /// earlier owners must not have given way yet.
+    pub(super) fn sharing_of_new(
+        &self,
+        who: &Claimant<'_>,
+        owner: &Owner,
+        location: &str,
+    ) -> BTreeMap<String, Sharing> {
+        let mut gained = BTreeMap::new();
+        let urls = [location].into_iter().chain(who.effects.paths.iter().map(|path| &*path.url));
+        for url in urls.filter(|url| owner.folders.iter().all(|one| one.url != *url)) {
+            let is_assigned = url == location && who.effects.origin == Origin::Assigned;
+            let is_empty = is_assigned || self.seen.empty.iter().any(|empty| empty == url);
+            let sharing = is_empty
+                .then_some(Sharing::Own)
+                .or_else(|| sharing::known(self.store, Some(who.id), url))
+                .or_else(|| gained.get(location).copied().filter(|_| is_in(url, location)))
+                .or_else(|| self.may_adopt(who, url).then_some(Sharing::Shared));
+            gained.insert(url.to_owned(), sharing.unwrap_or(Sharing::Foreign));
+        }
+        gained
+    }
+
+    /// Returns whether the caller may make the files in a folder those of a table.
+    fn may_adopt(&self, who: &Claimant<'_>, url: &str) -> bool {
+        let home = || WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
+        is_given(&who.place.warehouse, url)
+            || self.uses_tables(home().map_or(who.place.warehouse.id, |(id, _)| id), ALL)
+    }
+
+    /// Adds the sharing of new folders, and forgets that of folders which the owner has lost.
+    pub(super) fn save_sharing(
+        &mut self,
+        id: u64,
+        owner: &Owner,
+        gained: BTreeMap<String, Sharing>,
+    ) {
+        let mut all = TENURES.get(self.store, &id).unwrap_or_default();
+        all.extend(gained);
+        all.retain(|url, _| owner.folders.iter().any(|one| one.url == *url));
+        TENURES.put(self.store, &id, &all);
+    }
+
     /// Returns [`Folder::chosen_us`] for a folder that an owner is about to get. A folder keeps its
     /// time when it passes from a staged, dropped or sharing table to another one.
     pub(super) fn chosen_us(&self, owner: &Owner, url: &str, is_chosen: bool) -> Option<u64> {

@@ -1,6 +1,7 @@
 //! Checks the rows of moments against each other.
 
 use super::Check;
+use crate::iceberg::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
 use crate::iceberg::keys::OBJECTS;
 use crate::iceberg::metadata::{Heads, Refs, Values};
 use crate::iceberg::model::{Definition, Entry, Namespace, Object};
@@ -15,7 +16,10 @@ impl Check<'_> {
         match tag {
             tag::JOURNALS => {
                 let (id, journal): (u64, Journal) = (decoded_key(key)?, decoded(value)?);
-                ensure((journal.tags > 0) == journal.last_tag.is_some(), || {
+                let last = |lsn| TAG_ORDER.stored_key(&(id, lsn, BACKUP_MOMENT.to_owned()));
+                let backup = journal.last_tag.map(|lsn| self.audit.read::<u64>(&last(lsn)));
+                let has_moments = journal.tags > 0 || backup.transpose()?.flatten().is_some();
+                ensure(has_moments == journal.last_tag.is_some(), || {
                     format!("the history of catalog {id} has a wrong number of tags")
                 })?;
                 ensure(journal.is_on() || journal.has_job, || {
@@ -31,6 +35,11 @@ impl Check<'_> {
             }
             tag::TAG_ORDER => {
                 let (id, lsn, name): (u64, u64, String) = decoded_key(key)?;
+                if name == BACKUP_MOMENT {
+                    let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
+                    let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
+                    return ensure(is_known, || format!("no backup holds the moment {lsn}"));
+                }
                 let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
                 let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);
                 ensure(matches, || format!("the index has '{name}', but there is no such tag"))

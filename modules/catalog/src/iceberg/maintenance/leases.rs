@@ -353,7 +353,7 @@ pub fn expired(
     }
     let message = match round.held {
         0 => String::new(),
-        held => format!("Tags or the history of the catalog keep {held} more"),
+        held => format!("Tags or the history of the catalog keep {held} more: see quorate.holds"),
     };
     let again_after_us = round.next_us.map(|next_us| next_us.saturating_sub(now_us));
     let report = Report { message, again_after_us, ..Report::default() };

@@ -130,6 +130,11 @@ impl<'a> Settings<'a> {
         self.find(FILE_AGE, time_us).unwrap_or(3 * DAY_US).max(self.longest_write_us())
     }
 
+    /// Returns the time after which a streaming writer counts as ended.
+    pub(crate) fn pause_us(&self) -> u64 {
+        self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)
+    }
+
     /// Returns the number of small files and delete files from which a table needs merging.
     pub fn small_files(&self) -> u64 {
         self.number(SMALL_FILES).map_or(50, i64::unsigned_abs)
@@ -156,7 +161,7 @@ impl<'a> Settings<'a> {
             age_ms: self.limit(SNAPSHOT_AGE, 0).unwrap_or(ms(5 * DAY_US)),
             keep: u32::try_from(keep).unwrap_or(u32::MAX),
             ref_age_ms: self.limit(REF_AGE, 0).unwrap_or(FOREVER),
-            pause_ms: ms(self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)),
+            pause_ms: ms(self.pause_us()),
         }
     }
 }
@@ -323,8 +328,7 @@ fn meant(name: &str, value: &str) -> Option<&'static str> {
     })
 }
 
-/// Checks a property below the catalog. To switch maintenance on for `tables`, a user must be able
-/// to do so for the whole catalog, or to drop them with their files.
+/// Checks a property below the catalog.
 fn check_inner(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -333,15 +337,27 @@ fn check_inner(
 ) -> Result<(), Refusal> {
     check_inner_name(name, value)?;
     check_one(name, value)?;
-    if name != SWITCH
-        || flag(value) != Some(true)
-        || access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse.id))
+    match name == SWITCH && flag(value) == Some(true) {
+        true => check_deletion(access, warehouse, tables, "switch it on"),
+        false => Ok(()),
+    }
+}
+
+/// Checks that the caller may have files of `tables` deleted: it must be able to switch maintenance
+/// on for the whole catalog, or to drop them with their files.
+pub(crate) fn check_deletion(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    tables: Securable,
+    wish: &str,
+) -> Result<(), Refusal> {
+    if access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse.id))
         || access.may(ObjectPrivilege::Drop, tables)
     {
         return Ok(());
     }
     let message = format!(
-        "Access denied; maintenance deletes files, so to switch it on you need ALTER on CATALOG {} \
+        "Access denied; maintenance deletes files, so to {wish} you need ALTER on CATALOG {} \
          or DROP on {}",
         warehouse.name,
         if tables.object == ALL { "all its tables" } else { "the table" },

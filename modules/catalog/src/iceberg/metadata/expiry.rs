@@ -2,8 +2,9 @@
 //! specification.
 //!
 //! Each rule keeps a snapshot until some time. So one pass finds both what can go now, and when the
-//! next one can. Two rules are not in the specification:
+//! next one can. Three rules are not in the specification:
 //!
+//! - The age of a snapshot counts from the time at which it stopped being a head.
 //! - A snapshot in no branch stays until it has the maximum age, as in Java's library. It may be
 //!   staged, and wait for its audit.
 //! - A streaming writer finds its progress by following the parents from the head of its branch. So
@@ -16,14 +17,11 @@ use quorate_guest::versioned;
 use super::error::Result;
 use super::json::{Output, find_number};
 use super::snapshot::{MAIN, Snapshot, SnapshotRef};
+use super::streaming::writer;
 use super::table::Table;
 
 /// The end of a time that does not end.
 pub const FOREVER: i64 = i64::MAX;
-/// The fields of a summary that name a job of Flink or a streaming query of Spark.
-const WRITER_IDS: [&str; 3] = ["flink.job-id", "flink.operator-id", "spark.sql.streaming.queryId"];
-/// The beginning of the field with the offsets of Kafka Connect. Its end names the connector.
-const OFFSETS: &str = "kafka.connect.offsets";
 
 /// The limits for branches and tags that have none of their own. Times are in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,12 +64,21 @@ versioned!(struct Size { 1 = { bytes, delete_files, oldest_ms, age_ms } });
 /// A snapshot in the graph of parents.
 struct Node {
     time_ms: i64,
+    /// The time from which its age counts. `None` for a head that stays, and if it is not known.
+    used_ms: Option<i64>,
     /// The position of the parent, unless that has expired.
     parent: Option<usize>,
     /// The streaming writer that has made it.
     writer: Option<String>,
     /// The last time at which a branch or tag keeps it. `None` if it is in none.
     until_ms: Option<i64>,
+}
+
+impl Node {
+    /// Returns the later of its creation and its last use.
+    fn last_ms(&self) -> i64 {
+        self.used_ms.map_or(self.time_ms, |used_ms| used_ms.max(self.time_ms))
+    }
 }
 
 impl Table<'_> {
@@ -91,18 +98,29 @@ impl Table<'_> {
         }
     }
 
-    /// Returns what expires at `now_ms`.
+    /// Returns what expires at `now_ms` if ages count from the creation of snapshots.
     ///
     /// # Errors
     /// Fails if a snapshot is invalid.
     pub fn expiry(&self, policy: &Policy, now_ms: i64) -> Result<Expiry> {
+        self.expiry_by_use(policy, now_ms, None)
+    }
+
+    /// Returns what expires at `now_ms`. `used_ms` tells when a snapshot stopped being a head.
+    pub(crate) fn expiry_by_use(
+        &self,
+        policy: &Policy,
+        now_ms: i64,
+        used_ms: Option<&dyn Fn(i64) -> i64>,
+    ) -> Result<Expiry> {
         let places: BTreeMap<_, _> = self.snapshots.iter().map(|one| one.id).zip(0..).collect();
         let nodes = self.snapshots.iter().map(|snapshot| {
             let parent = find_number(&snapshot.json, "parent-snapshot-id").ok();
             Ok(Node {
                 time_ms: find_number(&snapshot.json, "timestamp-ms")?,
+                used_ms: used_ms.map(|of| of(snapshot.id)),
                 parent: parent.and_then(|id| places.get(&id).copied()),
-                writer: writer(snapshot)?,
+                writer: writer(&snapshot.json)?,
                 until_ms: None,
             })
         });
@@ -114,21 +132,27 @@ impl Table<'_> {
             self.refs.get(MAIN).is_none_or(|known| known.snapshot_id != main.snapshot_id)
         });
         let refs = self.refs.iter().map(|(name, one)| (name.as_str(), one));
+        let mut staying = Vec::new();
         for (name, reference) in refs.chain(main.iter().map(|main| (MAIN, main))) {
             let Some(&head) = places.get(&reference.snapshot_id) else { continue };
             let age_ms = reference.max_ref_age_ms.unwrap_or(policy.ref_age_ms);
             let end_ms = if name == MAIN { FOREVER } else { after(nodes[head].time_ms, age_ms) };
             if end_ms < now_ms {
                 expiry.refs.push(name.to_owned());
+                nodes[head].used_ms = nodes[head].used_ms.map(|_| now_ms);
                 continue;
             }
+            nodes[head].used_ms = None;
+            staying.push((head, reference, end_ms));
+        }
+        for (head, reference, end_ms) in staying {
             next_ms = next_ms.min(end_ms);
             for (at, until_ms) in self.kept(&nodes, head, reference, policy) {
                 nodes[at].until_ms = nodes[at].until_ms.max(Some(until_ms.min(end_ms)));
             }
         }
         for (snapshot, node) in self.snapshots.iter().zip(&nodes) {
-            let until_ms = node.until_ms.unwrap_or(after(node.time_ms, policy.age_ms));
+            let until_ms = node.until_ms.unwrap_or(after(node.last_ms(), policy.age_ms));
             if until_ms < now_ms {
                 expiry.snapshots.push(snapshot.id);
                 continue;
@@ -160,9 +184,6 @@ impl Table<'_> {
             (at, until_ms)
         });
         let mut kept: Vec<_> = by_age.collect();
-        if kept.iter().all(|(at, _)| nodes[*at].writer.is_none()) {
-            return kept;
-        }
         let is_merge =
             |at: usize| self.snapshots[at].facts().is_ok_and(|one| one.operation() == "replace");
         let merges = kept.iter().take_while(|(at, _)| is_merge(*at)).count();
@@ -170,13 +191,15 @@ impl Table<'_> {
         let pauses = kept.iter().enumerate().map(|(depth, (at, _))| match &nodes[*at].writer {
             Some(writer) if seen.insert(writer) => match depth <= merges {
                 true => FOREVER,
-                false => after(nodes[*at].time_ms, policy.pause_ms),
+                false => after(nodes[*at].last_ms(), policy.pause_ms),
             },
             _ => i64::MIN,
         });
         let (pauses, mut behind_ms) = (pauses.collect::<Vec<_>>(), i64::MIN);
-        for ((_, until_ms), pause_ms) in kept.iter_mut().zip(pauses).rev() {
-            behind_ms = behind_ms.max(pause_ms);
+        // All later snapshots stay as long: engines need an ancestry without gaps.
+        for ((at, until_ms), pause_ms) in kept.iter_mut().zip(pauses).rev() {
+            let by_use = nodes[*at].used_ms.map_or(i64::MIN, |used_ms| after(used_ms, age_ms));
+            behind_ms = behind_ms.max(pause_ms).max(by_use);
             *until_ms = behind_ms.max(*until_ms);
         }
         kept
@@ -217,20 +240,4 @@ impl Expiry {
 /// Returns the end of an age that begins at a time.
 fn after(time_ms: i64, age_ms: i64) -> i64 {
     if age_ms == FOREVER { FOREVER } else { time_ms.saturating_add(age_ms) }
-}
-
-/// Returns a text that is equal for all snapshots of one streaming writer, and `None` for others.
-pub(super) fn writer(snapshot: &Snapshot<'_>) -> Result<Option<String>> {
-    if !WRITER_IDS.iter().chain(&[OFFSETS]).any(|name| snapshot.json.contains(name)) {
-        return Ok(None);
-    }
-    let mut parts = Vec::new();
-    for (name, value) in snapshot.facts()?.summary {
-        if WRITER_IDS.contains(&name.as_str()) {
-            parts.extend([name, value]);
-        } else if name.starts_with(OFFSETS) {
-            parts.push(name);
-        }
-    }
-    Ok((!parts.is_empty()).then(|| parts.join("\0")))
 }

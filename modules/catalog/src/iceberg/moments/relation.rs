@@ -3,6 +3,7 @@
 use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
 
 use super::{JOURNALS, TAG_ORDER};
+use crate::iceberg::holds::BACKUP_MOMENT;
 use crate::iceberg::keys::WAREHOUSES;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
@@ -31,14 +32,16 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let (store, page) = (access.store, JOURNALS.page(access.store, cursor, PAGE_ROWS));
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
     let rows = page.entries.into_iter().filter_map(|(id, journal)| {
-        let is_shown = journal.is_on() && access.sees(Securable::catalog(id));
+        let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| key.2 != BACKUP_MOMENT);
+        let is_shown =
+            (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
         let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));
         Some(vec![
             WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
             duration::text(journal.retention_us).into(),
             time(since),
             Value::UInt(journal.tags),
-            time(TAG_ORDER.scan_prefix(store, &id).next().map(|(_, time_us)| time_us)),
+            time(tags.next().map(|(_, time_us)| time_us)),
         ])
     });
     RelationPage { rows: rows.collect(), next: page.next }

@@ -82,6 +82,11 @@ pub fn is_kept(store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
         || has_tag(store, warehouse, lsn, lsn.saturating_add(1))
 }
 
+/// Returns whether a change of a warehouse after a kept moment is recorded.
+pub(crate) fn has_changed(store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
+    change(store, warehouse, lsn, false).is_some()
+}
+
 fn retained(store: &dyn ReadStore, warehouse: u64) -> Option<Journal> {
     JOURNALS.get(store, &warehouse).filter(|journal| journal.retention_us > 0)
 }

@@ -21,6 +21,10 @@ const HOLD_COMMITS: u64 = 64;
 /// The number of tags since its creation in which a dropped object is sought. The first one has it,
 /// unless it was dropped then and recovered later.
 const TRIED_TAGS_MAX: usize = 8;
+/// The value of [`Earlier::allowed_by`] in a catalog without history. No journal has this version.
+pub(crate) const NO_JOURNAL: u64 = 0;
+/// The number of moved and removed branches and tags that a commit tells in such a catalog.
+pub(crate) const REFS_TOLD_MAX: usize = 256;
 
 /// Returns the changed key for a part of a table's document.
 fn key(table: &Object, part: u8) -> Vec<u8> {
@@ -95,10 +99,42 @@ pub fn keep<'a>(
         new.keep(old, &needed(store, (warehouse, object), old, 0))?;
     }
     new.move_guard();
-    Ok(journal.map(|journal| {
-        let allowed_by = removes.then_some(journal.version);
-        Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })
-    }))
+    let Some(journal) = journal else { return Ok(left_refs(old, new)) };
+    let allowed_by = removes.then_some(journal.version);
+    Ok(Some(Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })))
+}
+
+/// Returns the branches and tags other than `main` that leave their snapshots, if there are any.
+/// The ages of those snapshots begin then.
+fn left_refs(old: &Table<'_>, new: &Table<'_>) -> Option<Box<Earlier>> {
+    let head = |table: &Table<'_>, name: &str| table.refs.get(name).map(|one| one.snapshot_id);
+    let leaves = |name: &str| name != "main" && head(old, name) != head(new, name);
+    old.refs.keys().any(|name| leaves(name)).then(|| {
+        let refs = old.own_refs().into_iter().filter(|(name, _)| leaves(name));
+        let refs = Some(refs.take(REFS_TOLD_MAX).collect());
+        Box::new(Earlier { refs, allowed_by: Some(NO_JOURNAL), ..Earlier::default() })
+    })
+}
+
+/// Returns the earlier records that a table or view had at some kept moments, each once. The LSNs
+/// must ascend.
+pub(crate) fn records_at(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    id: u64,
+    lsns: impl Iterator<Item = u64>,
+) -> Vec<Object> {
+    let (key, mut records) = (OBJECTS.stored_key(&id), Vec::new());
+    let mut from = ERASED.get(store, &(warehouse, id)).unwrap_or(0);
+    for lsn in lsns {
+        if lsn < from || !undo::has_tag(store, warehouse, lsn, lsn + 1) {
+            continue;
+        }
+        let Some((changed, row)) = undo::near(store, &key, (lsn, false), 1).pop() else { break };
+        records.extend(row.value.map(|record| decoded::<Object>(&record)));
+        from = changed;
+    }
+    records
 }
 
 /// Returns whether [`keep`] looks at the whole history of a table, because the commit may remove

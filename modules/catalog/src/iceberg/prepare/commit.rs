@@ -16,7 +16,7 @@ use crate::iceberg::metadata::{Commit, Error, Need, PropertyChange, Table};
 use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
 use crate::iceberg::random::Random;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{folders, keys, moments, owners};
+use crate::iceberg::{folders, holds, keys, moments, owners};
 use crate::shared::grants::Securable;
 
 /// The privileges of which a caller needs one for any update.
@@ -291,7 +291,10 @@ impl Scope<'_> {
         }
         let mut own = owners::own_paths(self.store, object.id, &warehouse.location);
         own.push(object.location.clone());
-        obsolete_documents((old, &object.metadata.location), new, &own)
+        let mut obsolete = obsolete_documents((old, &object.metadata.location), new, &own);
+        let holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
+        obsolete.retain(|url| !holds.iter().any(|hold| hold.keeps(url)));
+        obsolete
     }
 
     /// Returns the metadata after a commit and the privileges that it needs, which the caller has.

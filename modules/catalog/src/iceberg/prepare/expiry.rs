@@ -10,6 +10,7 @@ use super::metadata::{Metadata, effects};
 use super::source::Source;
 use super::{Found, Place, Scope};
 use crate::iceberg::appends;
+use crate::iceberg::holds::ledger::Ledger;
 use crate::iceberg::maintenance::model::{Order, Round};
 use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -56,7 +57,13 @@ impl Scope<'_> {
         }
         let table = (warehouse.id, object);
         let needed = moments::needed(self.store, table, &old, self.context.time_us);
-        let mut expiry = old.expiry(&policy, now_ms)?;
+        let used_us = Ledger::of(self.store, object).uses(self.store, object.history.0);
+        let used_ms = |id| (used_us(id) / 1000).cast_signed();
+        // A person who names a time means the creation of the snapshots, as in all engines.
+        let mut expiry = match order.before_us {
+            Some(_) => old.expiry(&policy, now_ms)?,
+            None => old.expiry_by_use(&policy, now_ms, Some(&used_ms))?,
+        };
         let mut round = plan(&old, &mut expiry, &needed, self.context.time_us);
 
         // As after the expiry of an engine, `keep` takes back what moments need.

@@ -6,13 +6,13 @@ use quorate_guest::{
 };
 use serde_json::{Value, json};
 
-use crate::Catalog;
+use crate::WholeCatalog;
 use crate::iceberg::command::{Action, Client as Sender, Command};
 use crate::iceberg::http::failure;
 use crate::iceberg::metadata::plain;
 
 /// A command as the module logs it.
-pub type Logged = <Catalog as Machine>::Command;
+pub type Logged = <WholeCatalog as Machine>::Command;
 
 /// The folder of the warehouse.
 pub const LAKE: &str = "s3://bucket/lake";
@@ -29,7 +29,7 @@ pub const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
 /// A client with the warehouse `lake`.
 pub struct Client {
-    pub harness: Harness<Catalog>,
+    pub harness: Harness<WholeCatalog>,
 }
 
 /// An answer with its body as JSON; null if it has none.

@@ -5,8 +5,10 @@ use serde_json::json;
 
 use super::client::{Client, LAKE, ORDERS, TABLES};
 
+mod ages;
 mod execute;
 mod expiry;
+mod holds;
 mod leases;
 mod safety;
 mod switches;

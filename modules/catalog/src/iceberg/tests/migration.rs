@@ -19,7 +19,7 @@ impl Machine for First {
     type Command = u8;
 
     fn describe() -> Description {
-        Description { schema: 1, migrates_from: vec![5], serves: Vec::new(), ..Catalog::describe() }
+        Description { schema: 1, migrates_from: vec![6], serves: Vec::new(), ..Catalog::describe() }
     }
 
     fn evaluate(
@@ -42,6 +42,7 @@ impl Machine for First {
         _: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
         store.delete_range(&[tag::OWNERS], &[tag::MIGRATION + 1]);
+        store.delete_range(&[tag::BACKUPS], &[tag::RETIRED + 1]);
         for (id, object) in OBJECTS.iter(store).collect::<Vec<_>>() {
             for folder in object.left.iter().chain([&object.location]) {
                 FOLDERS.put(store, &Tail(format!("{folder}/").into_bytes()), &id);

@@ -254,7 +254,8 @@ fn comparable(evaluated: &Evaluated) -> (String, Vec<Vec<u8>>) {
     let Ok(Evaluation::Write(writing)) = evaluated else {
         return (format!("{evaluated:?}"), Vec::new());
     };
-    let Then::Command(Logged::Iceberg(command)) = &writing.then else { panic!("{writing:?}") };
+    let Then::Command(command) = writing.then.clone() else { panic!("{writing:?}") };
+    let Some(crate::Command::Iceberg(command)) = command.into_plain() else { panic!() };
     let Action::Commit(mut swap) = command.action.clone() else { panic!("{command:?}") };
     swap.metadata.location.clear();
     swap.metadata.digest[8..].fill(0);

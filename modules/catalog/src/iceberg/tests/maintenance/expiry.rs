@@ -22,8 +22,10 @@ fn snapshots_expire_at_their_time_and_then_nothing_is_written() {
     let file = json!({ "snapshot-id": 1, "statistics-path": format!("{LAKE}/1.stats"),
         "file-size-in-bytes": 1, "file-footer-size-in-bytes": 1, "blob-metadata": [] });
     client.done("POST", ORDERS, &update(json!({ "action": "set-statistics", "statistics": file })));
-    client.pass(2 * DAY);
-    assert_eq!(client.work(), ["clean"]);
+    client.pass(3 * DAY - HOUR);
+    assert_eq!((client.work(), client.snapshots()), (vec!["expire", "clean"], vec![1, 2, 3]));
+    client.pass(HOUR);
+    assert_eq!(client.work(), [""; 0]);
     client.pass(SECOND);
     assert_eq!((client.work(), client.snapshots()), (vec!["expire"], vec![2, 3]));
     assert!(!client.get(ORDERS).body.to_string().contains("1.stats"));
@@ -31,7 +33,7 @@ fn snapshots_expire_at_their_time_and_then_nothing_is_written() {
     assert_eq!((client.work(), client.snapshots()), (vec!["expire", "clean"], vec![3]));
     assert_eq!(client.get(ORDERS).body["metadata"]["metadata-log"].as_array().unwrap().len(), 1);
     assert_eq!(client.harness.rows("lake.shop.orders$snapshots", &[]).unwrap().len(), 1);
-    assert_eq!(client.shown("maintenance_counts", &[1, 5]), ["expire 2", "clean 2"]);
+    assert_eq!(client.shown("maintenance_counts", &[1, 5]), ["expire 3", "clean 2"]);
     assert_idle(&mut client);
 }
 
@@ -110,7 +112,7 @@ fn an_expiry_and_a_writer_that_overtake_each_other_both_succeed() {
     let late = client.evaluate(&commit);
     client.sql(&run);
     assert_eq!(client.harness.write(&late).unwrap_err().code, 1020);
-    assert_eq!((client.send(&commit).status, client.snapshots()), (200, vec![4, 5]));
+    assert_eq!((client.send(&commit).status, client.snapshots()), (200, vec![3, 4, 5]));
     let lsn = client.harness.lsn;
     client.sql(&run);
     assert_eq!(client.harness.lsn, lsn);
@@ -131,6 +133,7 @@ fn very_long() -> Client {
     client.harness.documents.put(&location, table.to_string());
     let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
     client.done("POST", "/v1/lake/namespaces/shop/register", &register);
+    client.pass(6 * DAY);
     client
 }
 

@@ -154,7 +154,7 @@ fn a_warning_names_the_streaming_writers_whose_rows_go() {
     stream(&mut client, "flink.job-id", "late");
     stream(&mut client, "kafka.connect.offsets.topic.sink", "{}");
     let (_, warnings) = restore(&mut client);
-    let names = ": flink.job-id late, kafka.connect.offsets.topic.sink";
+    let names = ": flink.job-id=late, kafka.connect.offsets.topic.sink";
     assert!(warnings.ends_with(names), "{warnings}");
 }
 

@@ -10,7 +10,7 @@ use quorate_guest::{
 use serde_json::json;
 
 use super::{CATALOG, TABLE, tagged, texts};
-use crate::Catalog;
+use crate::WholeCatalog;
 use crate::iceberg::keys;
 use crate::iceberg::moments::prune;
 use crate::iceberg::restore::CHANGED_MAX;
@@ -149,7 +149,7 @@ fn without_a_retention_a_restore_shares_its_entry_with_other_writers() {
     let lake = keys::warehouse_id(&client.harness.store, "lake").unwrap();
     prune::run_job(&mut client.harness.store, Stamp::of(&context), lake);
     let Then::Command(command) = writing.then else { panic!("no command") };
-    Catalog::apply(&context, &mut client.harness.store, command).unwrap();
+    WholeCatalog::apply(&context, &mut client.harness.store, command).unwrap();
     assert_eq!(client.table("shop.orders")["current-snapshot-id"], 10);
     assert_eq!(client.content(&format!("lake@before_restore_{lsn}")), before);
     client.check();
@@ -245,10 +245,10 @@ fn the_largest_restore_fits_into_a_command() {
     };
     let mut store = Metered(client.harness.store.clone(), Cell::new(0));
     let context = Context { lsn: client.harness.lsn + 1, ..client.context() };
-    let reply = Catalog::apply(&context, &mut store, command).unwrap();
+    let reply = WholeCatalog::apply(&context, &mut store, command).unwrap();
     assert_eq!(texts(&reply)[0][0], CHANGED_MAX.to_string());
     // The rest is left for the instructions of the module.
-    assert!(store.1.get() as u64 <= Catalog::describe().limits.fuel / 3, "{}", store.1.get());
+    assert!(store.1.get() as u64 <= WholeCatalog::describe().limits.fuel / 3, "{}", store.1.get());
 
     client.create("young");
     assert!(client.sql_refused(CATALOG).contains("restore databases or tables one by one"));

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::iceberg::metadata::error::{Result, ensure};
-use crate::iceberg::metadata::expiry::writer;
 use crate::iceberg::metadata::holds::is_reserved;
 use crate::iceberg::metadata::json::find_number;
 use crate::iceberg::metadata::mapping::{MAPPING, Mapping};
 use crate::iceberg::metadata::schema::{Index, Narrower, Schema};
+use crate::iceberg::metadata::streaming::writer;
 use crate::iceberg::metadata::{Field, PartitionSpec, Table, Transform, Type, sources};
 
 /// The number of columns or writers that one warning names, and the characters of each name.
@@ -206,7 +206,7 @@ pub(super) fn streams(old: &Table<'_>, new: &Table<'_>) -> Result<Option<String>
     });
     let mut writers = BTreeSet::new();
     for snapshot in before.difference(&after).filter_map(|id| all.get(id)) {
-        writers.extend(writer(snapshot)?.map(|name| name.replace('\0', " ")));
+        writers.extend(writer(&snapshot.json)?);
     }
     Ok(listed(writers.iter().map(String::as_str)).map(|names| {
         format!(

@@ -1,0 +1,83 @@
+//! The state machine for programs that link the catalog and know only [`Command`].
+
+use quorate_guest::{
+    CheckPage, Constraint, Context, Description, Document, Evaluation, Failure, HttpAnswer,
+    Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request, Session, WriteStore,
+};
+
+use crate::shared::sql::Scope;
+use crate::{Command, WholeCatalog, route};
+
+/// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds
+/// no backups, knows no streaming writers, and takes each folder that a client chooses as shared.
+#[derive(Debug)]
+pub struct Catalog;
+
+impl Machine for Catalog {
+    type Command = Command;
+
+    fn describe() -> Description {
+        Description { statements: route::statements(), ..WholeCatalog::describe() }
+    }
+
+    fn evaluate(
+        session: &Session,
+        context: &Context,
+        store: &dyn ReadStore,
+        request: Request<'_>,
+        documents: &[Document],
+    ) -> Result<Evaluation<Command>, Failure> {
+        route::evaluate(&Scope { session, context, store, documents }, request)
+    }
+
+    fn http_failure(failure: &Failure) -> HttpAnswer {
+        WholeCatalog::http_failure(failure)
+    }
+
+    fn apply(
+        context: &Context,
+        store: &mut dyn WriteStore,
+        command: Command,
+    ) -> Result<Reply, Failure> {
+        WholeCatalog::apply(context, store, command.into())
+    }
+
+    fn run_job(
+        context: &Context,
+        store: &mut dyn WriteStore,
+        key: &[u8],
+        payload: &[u8],
+    ) -> Result<(), Failure> {
+        WholeCatalog::run_job(context, store, key, payload)
+    }
+
+    fn relation(
+        context: &Context,
+        store: &dyn ReadStore,
+        name: &RelationName,
+    ) -> Result<Option<Relation>, Failure> {
+        WholeCatalog::relation(context, store, name)
+    }
+
+    fn scan(
+        context: &Context,
+        store: &dyn ReadStore,
+        relation: &RelationName,
+        constraints: &[Constraint],
+        cursor: Option<&[u8]>,
+    ) -> Result<RelationPage, Failure> {
+        WholeCatalog::scan(context, store, relation, constraints, cursor)
+    }
+
+    fn migrate(
+        store: &mut dyn WriteStore,
+        from_schema: u32,
+        cursor: Option<&[u8]>,
+    ) -> Result<Option<Vec<u8>>, Failure> {
+        WholeCatalog::migrate(store, from_schema, cursor)
+    }
+
+    fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, Failure> {
+        WholeCatalog::check(store, cursor)
+    }
+}

@@ -1,0 +1,167 @@
+//! Commands that begin and end holds.
+
+use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
+use quorate_sql::SystemPrivilege;
+
+use super::{Change, Event};
+use crate::iceberg::holds::sharing::{Sharing, TENURES};
+use crate::iceberg::holds::{BACKUP_MOMENT, BACKUPS, BackupHold, Care, ESTATES, Estate, Observed};
+use crate::iceberg::keys::{OWNERS, WAREHOUSES};
+use crate::iceberg::maintenance::statements::check_worker;
+use crate::iceberg::maintenance::{due, queue};
+use crate::iceberg::moments::TAG_ORDER;
+use crate::iceberg::owners::migration;
+use crate::iceberg::refusal::{Reason, Refusal};
+use crate::shared::grants::{Access, Denied, Securable};
+use crate::shared::sql::answer::Columns;
+
+/// The number of backups that are held at once.
+const BACKUPS_MAX: usize = 2000;
+/// The number of take-overs of a warehouse on which nobody has decided.
+const TAKE_OVERS_MAX: usize = 32;
+
+/// Runs a command.
+///
+/// # Errors
+/// Fails if the caller lacks a privilege, or if the state does not allow the command.
+pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Result<Reply, Failure> {
+    let nothing = Observed::default();
+    let mut change = Change::new(context, store, &nothing);
+    match care {
+        Care::Observed { command, seen } => {
+            return super::observed(context, change.store, command, &seen);
+        }
+        Care::HoldBackup { for_us } => return Ok(change.hold_backup(for_us)?),
+        Care::ReleaseBackups { lsns } => change.release_backups(&lsns)?,
+        Care::HoldWarehouse { warehouse, is_held } => change.hold_warehouse(warehouse, is_held)?,
+        Care::Share { object, sharing } => change.share_folders(object, sharing)?,
+        Care::TrustNames { warehouse, trusts } => {
+            change.check_administrator()?;
+            let action = if trusts { "own folders" } else { "share folders" };
+            change.amend_estate(warehouse, action, |estate| estate.trusts_names = trusts)?;
+        }
+    }
+    Ok(Reply::done())
+}
+
+/// Runs the job that ends the hold of a backup. Returns `None` for any other job.
+pub fn run_job(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    payload: &[u8],
+) -> Option<Result<(), Failure>> {
+    let care = Care::unpack(payload).ok().filter(|it| matches!(it, Care::ReleaseBackups { .. }))?;
+    Some(apply(context, store, care).map(drop))
+}
+
+/// Checks that the caller may hold and release backups.
+///
+/// # Errors
+/// Fails unless it may save backups, or work for all catalogs.
+pub fn check_backups(access: &Access<'_>) -> Result<(), Denied> {
+    check_worker(access).or_else(|_| access.check_system(SystemPrivilege::Repository))
+}
+
+impl Change<'_> {
+    fn warehouses(&self) -> Vec<u64> {
+        WAREHOUSES.iter(self.store).map(|(id, _)| id).collect()
+    }
+
+    fn hold_backup(&mut self, for_us: Option<u64>) -> Result<Reply, Refusal> {
+        check_backups(&self.access())?;
+        let (warehouses, at) = (self.warehouses(), self.stamp);
+        let columns = Columns::new(["Lsn"]).integers(&["Lsn"]).0;
+        if warehouses.is_empty() {
+            return Ok(Reply::rows(columns, Vec::new()));
+        }
+        if BACKUPS.contains(self.store, &at.lsn) {
+            return Err(Refusal::new(Reason::Busy, "Another backup has this position. Try again"));
+        }
+        if BACKUPS.iter(self.store).count() >= BACKUPS_MAX {
+            let message = format!(
+                "The files of {BACKUPS_MAX} backups are kept already. Lower backup_keep, or run \
+                 RELEASE BACKUPS BEFORE with an LSN of quorate.holds"
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        let until_us = for_us.map(|for_us| at.time_us.saturating_add(for_us));
+        BACKUPS.put(self.store, &at.lsn, &BackupHold { time_us: at.time_us, until_us });
+        if let Some(due_us) = until_us {
+            let payload = Care::ReleaseBackups { lsns: vec![at.lsn] }.pack();
+            self.store.put_job(&Job { key: BACKUPS.stored_key(&at.lsn), due_us, payload });
+        }
+        warehouses.into_iter().for_each(|id| self.keep_moment(id, BACKUP_MOMENT, at));
+        Ok(Reply::rows(columns, vec![vec![at.lsn.cast_signed().into()]]))
+    }
+
+    fn release_backups(&mut self, lsns: &[u64]) -> Result<(), Refusal> {
+        check_backups(&self.access())?;
+        let warehouses = self.warehouses();
+        for lsn in lsns {
+            BACKUPS.delete(self.store, lsn);
+            self.store.delete_job(&BACKUPS.stored_key(lsn));
+            for id in &warehouses {
+                if TAG_ORDER.contains(self.store, &(*id, *lsn, BACKUP_MOMENT.to_owned())) {
+                    self.give_up_moment(*id, BACKUP_MOMENT, *lsn);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn hold_warehouse(&mut self, id: u64, is_held: bool) -> Result<(), Refusal> {
+        check_worker(&self.access())?;
+        if !is_held {
+            return self.amend_estate(id, "release warehouse", |estate| estate.take_overs.clear());
+        }
+        if ESTATES.get(self.store, &id).is_some_and(|it| it.take_overs.len() >= TAKE_OVERS_MAX) {
+            let message = format!(
+                "The warehouse was taken over {TAKE_OVERS_MAX} times without a decision. Run \
+                 `quorate lake check`, and then RELEASE WAREHOUSE"
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        let at = self.stamp;
+        self.amend_estate(id, "hold warehouse", |estate| estate.take_overs.push(at))
+    }
+
+    fn amend_estate(
+        &mut self,
+        id: u64,
+        action: &str,
+        amend: impl FnOnce(&mut Estate),
+    ) -> Result<(), Refusal> {
+        let (warehouse, old) =
+            (self.warehouse(id)?, ESTATES.get(self.store, &id).unwrap_or_default());
+        let mut new = old.clone();
+        amend(&mut new);
+        if new != old {
+            ESTATES.put(self.store, &id, &new);
+            due::littered(self.store, self.stamp.time_us, id);
+            let event = Event { action, ..Event::default() };
+            self.tell(Securable::catalog(id), &warehouse, &[], None, &event);
+        }
+        Ok(())
+    }
+
+    fn share_folders(&mut self, id: u64, sharing: Sharing) -> Result<(), Refusal> {
+        self.check_administrator()?;
+        migration::finish(self.store)?;
+        let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
+        let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
+        let warehouse = self.warehouse(namespace.warehouse)?;
+        let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
+        TENURES.put(self.store, &id, &folders.into_iter().map(|one| (one.url, sharing)).collect());
+        due::littered(self.store, self.stamp.time_us, warehouse.id);
+        let action = if sharing == Sharing::Own { "own folders" } else { "share folders" };
+        let (on, event) = (object.securable(warehouse.id), Event { action, ..Event::default() });
+        self.tell(on, &warehouse, &namespace.levels, Some(&object.name), &event);
+        Ok(())
+    }
+
+    fn check_administrator(&self) -> Result<(), Refusal> {
+        let message = "Access denied; this lets maintenance delete files in the folders, so you \
+                       need the role root or db_admin";
+        self.access().is_full().then_some(()).ok_or_else(|| Refusal::new(Reason::Denied, message))
+    }
+}

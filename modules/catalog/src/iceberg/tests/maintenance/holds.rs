@@ -1,0 +1,242 @@
+//! Tests of the holds of backups, take-overs, streaming writers and shared folders.
+
+use quorate_guest::Codec;
+use serde_json::json;
+
+use super::super::client::{Client, JACK, LAKE, ORDERS, TABLES, placed, set, update};
+use super::{DAY, HOUR, Maintained, assert_idle, maintained};
+use crate::AnyCommand;
+use crate::iceberg::holds::Care;
+use crate::iceberg::holds::sharing::{Sharing, TENURES};
+
+const REGISTER: &str = "/v1/lake/namespaces/shop/register";
+
+fn document(client: &mut Client) -> String {
+    client.get(ORDERS).text("/metadata-location").to_owned()
+}
+
+/// Returns a column of the holds of one kind, as a clean gets them.
+fn for_clean(client: &Client, kind: &str, column: usize) -> Vec<String> {
+    let rows = client.shown("warehouse_holds", &[1, column]);
+    rows.iter().filter_map(|row| row.strip_prefix(&format!("{kind} "))).map(Into::into).collect()
+}
+
+/// Returns the sharing of the folders of a table.
+fn sharing(client: &Client, table: &str) -> Vec<String> {
+    let (rows, name) = (client.shown("warehouse_folders", &[1, 8]), format!("lake.shop.{table} "));
+    rows.iter().filter_map(|row| row.strip_prefix(&name)).map(Into::into).collect()
+}
+
+#[test]
+fn a_backup_keeps_its_snapshot_and_its_metadata_file_until_it_is_released() {
+    let mut client = maintained();
+    let tidy = json!({ "write.metadata.delete-after-commit.enabled": "true",
+        "write.metadata.previous-versions-max": "1" });
+    client.done("POST", ORDERS, &set(tidy));
+    client.commit(json!({}));
+    let (saved, lsn) = (document(&mut client), client.sql("HOLD BACKUP").remove(0));
+    client.commit(json!({ "operation": "overwrite" }));
+    let unsaved = document(&mut client);
+    (0..2).for_each(|_| client.commit(json!({})));
+    let expiry = json!({ "action": "remove-snapshots", "snapshot-ids": [1] });
+    client.done("POST", ORDERS, &update(expiry));
+    client.pass(9 * DAY);
+    client.work();
+    assert_eq!(client.snapshots(), [1, 4]);
+    let exists = [&saved, &unsaved].map(|url| client.harness.documents.get(url).is_some());
+    assert_eq!((exists, for_clean(&client, "DOCUMENT", 3)), ([true, false], vec![saved]));
+    assert_eq!(client.shown("holds", &[3, 4]), [format!("BACKUP {lsn}")]);
+    assert_eq!(
+        (client.sql("SHOW TAGS FROM lake"), client.shown("history", &[0])),
+        (vec![], vec![])
+    );
+    client.check();
+
+    client.sql(&format!("RELEASE BACKUP {lsn}"));
+    client.pass(HOUR);
+    client.work();
+    assert_eq!((client.snapshots(), for_clean(&client, "DOCUMENT", 3)), (vec![4], vec![]));
+    client.check();
+}
+
+#[test]
+fn a_backup_delays_a_purge_and_one_with_a_time_outlasts_the_schedule() {
+    let mut client = maintained();
+    client.sql("HOLD BACKUP FOR '30d'");
+    (0..20).for_each(|_| drop(client.sql("HOLD BACKUP")));
+    client.sql("DROP TABLE lake.shop.orders FORCE");
+    client.sql("RELEASE BACKUPS BEFORE 1000");
+    let rest = client.harness.follow_up().unwrap();
+    client.sql(&rest);
+    client.pass(29 * DAY);
+    assert_eq!(client.shown("holds", &[3]), ["BACKUP"]);
+    assert_eq!(client.shown("warehouse_tables", &[3]), ["DROPPED"]);
+    client.pass(2 * DAY);
+    assert_eq!(client.shown("warehouse_tables", &[3]), ["PURGED"]);
+    client.check();
+}
+
+#[test]
+fn the_backups_of_an_idle_lake_make_no_work_due_and_hinder_no_drop() {
+    let mut client = maintained();
+    client.work();
+    for _ in 0..3 {
+        let lsn = client.sql("HOLD BACKUP").remove(0);
+        client.sql(&format!("RELEASE BACKUPS BEFORE {lsn}"));
+    }
+    assert_idle(&mut client);
+    client.sql("DROP DATABASE lake.shop FORCE");
+    client.sql("DROP CATALOG lake");
+    assert_eq!(client.sql("HOLD BACKUP"), [""; 0]);
+    client.check();
+}
+
+#[test]
+fn a_take_over_remembers_where_the_histories_part_whatever_is_committed_later() {
+    let mut client = maintained();
+    let mut table = client.get(ORDERS).body["metadata"].take();
+    let (base, uuid) = (document(&mut client), table["table-uuid"].as_str().unwrap().to_owned());
+    client.sql(&format!("HOLD WAREHOUSE '{LAKE}/'"));
+    client.commit(json!({}));
+    let first = document(&mut client);
+    client.commit(json!({}));
+    assert_eq!(for_clean(&client, "FORK", 3), [base]);
+    assert_eq!(for_clean(&client, "FORK", 4), [format!("{uuid} {first}")]);
+
+    let displaced = document(&mut client);
+    let lost = format!("{}/metadata/00001-x.metadata.json", table["location"].as_str().unwrap());
+    client.harness.documents.put(&lost, table.take().to_string());
+    let register = json!({ "name": "orders", "metadata-location": lost, "overwrite": true });
+    client.done("POST", REGISTER, &register);
+    assert_eq!(for_clean(&client, "FORK", 3), [lost]);
+    assert_eq!(for_clean(&client, "DOCUMENT", 3), [displaced]);
+
+    client.sql(&format!("RELEASE WAREHOUSE '{LAKE}'"));
+    assert!(
+        ["FORK", "DOCUMENT", "TAKE-OVER"].iter().all(|it| for_clean(&client, it, 3).is_empty())
+    );
+    client.check();
+}
+
+#[test]
+fn a_streaming_writer_holds_its_pending_files_as_long_as_its_snapshot() {
+    for summary in [json!({ "flink.job-id": "j" }), json!({ "kafka.connect.offsets.t.c": "{}" })] {
+        let mut client = maintained();
+        client.commit(summary.clone());
+        let pending = for_clean(&client, "LAST-WRITER", 5);
+        assert_eq!(pending.len(), 1);
+        client.pass(40 * DAY);
+        client.commit(json!({ "operation": "replace" }));
+        // After a pause, it may have several checkpoints to commit.
+        client.commit(summary);
+        client.commit(json!({}));
+        client.pass(29 * DAY);
+        assert_eq!(for_clean(&client, "WRITER", 5), pending);
+        client.pass(2 * DAY);
+        assert_eq!(client.shown("holds", &[3]), [""; 0]);
+        client.check();
+    }
+}
+
+#[test]
+fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
+    let mut client = maintained();
+    let folder = |name: &str| format!("{LAKE}/shop/{name}");
+    for name in ["hive", "sales", "crm"] {
+        client.harness.documents.put(&format!("{}/a.parquet", folder(name)), "rows");
+    }
+    let mut staged = placed("staged", &folder("staged"));
+    staged["stage-create"] = true.into();
+    client.done("POST", TABLES, &staged);
+    client.harness.documents.put(&format!("{}/data/own.parquet", folder("staged")), "rows");
+    for name in ["empty", "hive", "staged"] {
+        client.done("POST", TABLES, &placed(name, &folder(name)));
+    }
+    let mut crm = client.get(ORDERS).body["metadata"].take();
+    crm["location"] = folder("crm").into();
+    client.harness.documents.put(&folder("crm.metadata.json"), crm.to_string());
+    client.run_as_root(&[
+        "GRANT ALTER ON TABLE lake.shop.orders TO jack",
+        "GRANT CREATE TABLE ON DATABASE lake.shop TO jack",
+    ]);
+    client.log_in(JACK);
+    client.done("POST", ORDERS, &set(json!({ "write.data.path": folder("sales") })));
+    client.done(
+        "POST",
+        REGISTER,
+        &json!({ "name": "crm", "metadata-location": folder("crm.metadata.json") }),
+    );
+    client.run_as_root(&["DROP TABLE lake.shop.hive"]);
+    client.done("POST", TABLES, &placed("hive", &folder("hive")));
+
+    let found =
+        ["empty", "staged", "hive", "orders", "crm"].map(|it| sharing(&client, it).join(" "));
+    assert_eq!(found, ["OWN", "OWN", "SHARED SHARED", "OWN FOREIGN", "FOREIGN"]);
+    assert!(!for_clean(&client, "FOLDER", 3).contains(&folder("sales")));
+    client.sql("ALTER TABLE lake.shop.crm EXECUTE own_folders()");
+    client.sql("ALTER TABLE `lake`.shop.empty EXECUTE share_folders();");
+    assert_eq!([sharing(&client, "crm"), sharing(&client, "empty")], [["OWN"], ["SHARED"]]);
+    client.check();
+}
+
+#[test]
+fn folders_of_an_earlier_release_are_shared_until_an_administrator_says_otherwise() {
+    let mut client = maintained();
+    client.done("POST", TABLES, &placed("chosen", &format!("{LAKE}/shop/chosen-0123abcd")));
+    TENURES.clear(&mut client.harness.store);
+    client.commit(json!({}));
+    assert_eq!(client.shown("holds", &[2, 3]), ["orders FOLDER", "chosen FOLDER"]);
+    client.sql("ALTER CATALOG lake EXECUTE own_folders()");
+    assert_eq!(client.shown("holds", &[2, 3]), ["chosen FOLDER"]);
+}
+
+#[test]
+fn alter_on_a_table_neither_ends_a_hold_nor_deletes_files_nor_shows_other_tables() {
+    let mut client = Client::with_table();
+    client.create("hidden");
+    client.sql("ALTER TABLE lake.shop.hidden EXECUTE share_folders()");
+    let lsn = client.sql("HOLD BACKUP").remove(0);
+    client.sql("GRANT ALTER, SELECT ON TABLE lake.shop.orders TO jack");
+    client.log_in(JACK);
+    for statement in [
+        "HOLD BACKUP",
+        &format!("RELEASE BACKUP {lsn}"),
+        "RELEASE BACKUPS BEFORE 1000",
+        &format!("HOLD WAREHOUSE '{LAKE}'"),
+        &format!("RELEASE WAREHOUSE '{LAKE}'"),
+        "ALTER CATALOG lake EXECUTE own_folders()",
+        "ALTER TABLE lake.shop.orders EXECUTE own_folders()",
+        "ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()",
+    ] {
+        assert_eq!(client.harness.text(statement).unwrap_err().code, 5203, "{statement}");
+    }
+    assert_eq!(client.harness.rows("quorate.warehouse_holds", &[]).unwrap_err().code, 5203);
+    assert_eq!(client.shown("holds", &[3]), ["BACKUP"]);
+}
+
+#[test]
+fn long_lists_of_holds_come_whole() {
+    let mut client = Client::with_table();
+    (0..70).for_each(|number| drop(client.create(&format!("t{number}"))));
+    (0..510).for_each(|number| drop(client.sql(&format!("CREATE TAG t{number} ON CATALOG lake"))));
+    TENURES.clear(&mut client.harness.store);
+    let mut rows = client.shown("holds", &[4]);
+    assert_eq!(rows.len(), 581);
+    rows.dedup();
+    assert_eq!(rows.len(), 581);
+}
+
+#[test]
+fn the_commands_keep_their_bytes() {
+    for (care, bytes) in [
+        (Care::HoldBackup { for_us: Some(7) }, [1, 1, 7]),
+        (Care::HoldWarehouse { warehouse: 7, is_held: true }, [2, 7, 1]),
+        (Care::Share { object: 7, sharing: Sharing::Foreign }, [3, 7, 2]),
+        (Care::TrustNames { warehouse: 7, trusts: true }, [4, 7, 1]),
+        (Care::ReleaseBackups { lsns: vec![7] }, [100, 1, 7]),
+    ] {
+        assert_eq!(care.pack(), bytes);
+        let logged = [&[128], &bytes[..]].concat();
+        assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
+    }
+}

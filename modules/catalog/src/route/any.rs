@@ -1,0 +1,118 @@
+//! All commands of the module. [`Command`] and its parts are public and cannot grow, so each later
+//! family of commands gets a tag here.
+
+use quorate_guest::{
+    Codec, Context, DecodeError, Evaluation, Failure, Reader, Reply, Request, StatementKind, Then,
+    WriteStore, Writer, Writing,
+};
+
+use super::command::{Command, converted};
+use crate::iceberg;
+use crate::iceberg::holds::{self, Care, Observed};
+use crate::shared::sql::Scope;
+
+/// The tag before a command that concerns the holds. A [`Command`] has lower ones.
+const CARE: u8 = 128;
+
+/// A change of the state. A [`Command`] converts into one with the same bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AnyCommand(Family);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Family {
+    Plain(Command),
+    Care(Box<Care>),
+}
+
+impl AnyCommand {
+    /// Returns the [`Command`] that this one runs, if any.
+    pub fn into_plain(self) -> Option<Command> {
+        match self.0 {
+            Family::Plain(command) => Some(command),
+            Family::Care(care) => match *care {
+                Care::Observed { command, .. } => Some(command.into()),
+                _ => None,
+            },
+        }
+    }
+}
+
+impl<C: Into<Command>> From<C> for AnyCommand {
+    fn from(command: C) -> Self {
+        Self(Family::Plain(command.into()))
+    }
+}
+
+impl Codec for AnyCommand {
+    fn encode(&self, out: &mut Writer) {
+        match &self.0 {
+            Family::Plain(command) => command.encode(out),
+            Family::Care(care) => {
+                out.byte(CARE);
+                care.encode(out);
+            }
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        match input.rest().first() {
+            Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
+            _ => Command::decode(input).map(Self::from),
+        }
+    }
+}
+
+fn of_care(care: Care) -> AnyCommand {
+    AnyCommand(Family::Care(Box::new(care)))
+}
+
+/// Returns the kinds of statements, for the module's description.
+pub fn statements() -> Vec<StatementKind> {
+    let of_holds = holds::statements::FORMS.map(StatementKind::writes);
+    super::statements().into_iter().chain(of_holds).collect()
+}
+
+/// Turns a request into an answer or a command.
+///
+/// # Errors
+/// Fails if a statement is invalid or does not fit the state.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    request: Request<'_>,
+) -> Result<Evaluation<AnyCommand>, Failure> {
+    if let Request::Text(text) = request
+        && let Some(evaluation) = holds::statements::evaluate(scope, text)?
+    {
+        return Ok(converted(evaluation, of_care));
+    }
+    let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
+    if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
+        &evaluation
+    {
+        match holds::observe::observe(scope, request, &command.action) {
+            Ok(found) => seen = found,
+            Err(unread) => return Ok(Evaluation::Read(unread)),
+        }
+    }
+    Ok(converted(evaluation, |command| match command {
+        Command::Iceberg(command) if seen != Observed::default() => {
+            of_care(Care::Observed { command: *command, seen })
+        }
+        command => command.into(),
+    }))
+}
+
+/// Runs one command.
+///
+/// # Errors
+/// Returns the reason if the current state does not allow the command.
+pub fn apply(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: AnyCommand,
+) -> Result<Reply, Failure> {
+    match command.0 {
+        Family::Plain(command) => super::apply(context, store, command),
+        Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
+    }
+}
