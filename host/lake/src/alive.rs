@@ -1,14 +1,16 @@
 //! The rule that tells whether a file can be deleted.
 //!
 //! A file is *alive* if a file with its name is in the tree of a live or recoverable table of any
-//! catalog, of a newer version of one, or of an unknown table. Names have random parts, and unlike
-//! paths they are the same in each spelling. What was alive once stays so until the end of a run.
+//! catalog, of a newer version of one, of an unknown table, or of a document that a
+//! [hold](crate::holds) keeps. Names have random parts, and unlike paths they are the same in each
+//! spelling. What was alive once stays so until the end of a run.
 //!
 //! A file that is not alive is garbage only if it lies below a folder of a known table and can be
 //! that table's ([`owners`](crate::owners)), and if nothing holds that folder ([`Kept`]).
 //!
-//! If a client chose a folder that had files already, the table shares it with another program,
-//! which may still write there. Then only those files are the table's that its metadata has named.
+//! Such a file is *dead* if a snapshot named it that the catalog saw go. Any other is an *orphan*.
+//! Orphans stay in a folder that was not empty when its table got it, and while a streaming writer
+//! may still commit them.
 //!
 //! # Doubts
 //! A file that cannot be read may name any other. If that stopped all deletions, one writer could
@@ -18,15 +20,19 @@
 //! - everything outside of the folders of known tables;
 //! - everything but metadata documents, if the table has adopted files, or if its document was not
 //!   read and so could say that. Only `add_files` and its like put files of one table into the
-//!   folder of another.
+//!   folder of another. This reaches another catalog only if the store has failed.
+
+mod unnamed;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use futures_util::future::join_all;
 
+pub use self::unnamed::Sightings;
+use self::unnamed::Unnamed;
 use crate::metadata::{Metadata, is_document};
 use crate::owners::{Owners, is_own};
-use crate::paths::{Digests, PathSet};
+use crate::paths::PathSet;
 use crate::reader::{Fault, PARALLEL, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
@@ -43,7 +49,7 @@ pub enum Kept {
     Doubt,
     /// It is in a folder of a table whose `gc.enabled` is off.
     Shared,
-    /// It is in the folder of a staged table.
+    /// It is in the folder of a staged table, or a streaming writer may still commit it.
     Staged,
     /// It is in another warehouse inside this one.
     Foreign,
@@ -81,7 +87,8 @@ struct Tree {
 #[derive(Default)]
 struct Holds {
     folders: BTreeMap<Place, Kept>,
-    doubts: BTreeSet<Doubt>,
+    /// The doubts, with true for those about tables that have folders or files in the warehouse.
+    doubts: BTreeMap<Doubt, bool>,
 }
 
 impl Holds {
@@ -105,15 +112,12 @@ pub struct Alive<'a> {
     trees: HashMap<(Place, bool), Tree>,
     /// The folders of tables in which each table was seen to have files, by its UUID.
     used: HashMap<Option<String>, BTreeSet<Place>>,
-    /// The holds that follow from the last inventory, and those that follow from the listing.
-    holds: [Holds; 2],
+    /// The holds that follow from the last inventory, from the listing, and from held documents.
+    holds: [Holds; 3],
     /// The folders of unknown tables, and whether their files can go.
     unknown: BTreeMap<Place, bool>,
     other_formats: BTreeSet<Place>,
-    /// The folders that had files before they were chosen.
-    mixed: BTreeSet<Place>,
-    /// The files that the tables in these folders name, or have named in earlier documents.
-    once_named: Digests,
+    unnamed: Unnamed,
 }
 
 impl<'a> Alive<'a> {
@@ -133,8 +137,7 @@ impl<'a> Alive<'a> {
             holds: Default::default(),
             unknown: BTreeMap::new(),
             other_formats: BTreeSet::new(),
-            mixed: BTreeSet::new(),
-            once_named: Digests::default(),
+            unnamed: Unnamed::default(),
         })
     }
 
@@ -162,6 +165,10 @@ impl<'a> Alive<'a> {
                 join_all(some.iter().map(|(document, _)| self.reader.metadata(document))).await;
             for (key, metadata) in some.iter().zip(read) {
                 self.heads.add(&key.0, metadata.as_ref().ok());
+                let lists = metadata.iter().flat_map(Metadata::snapshots).filter(|_| !key.1);
+                lists
+                    .flat_map(|one| &one.manifest_list)
+                    .for_each(|it| self.unnamed.present.insert(it));
                 let tree = match metadata {
                     Ok(metadata) if key.1 && metadata.allows_deletion() => Tree::default(),
                     Err(Fault::Missing | Fault::Damaged(_)) if key.1 => Tree::default(),
@@ -242,6 +249,8 @@ impl<'a> Alive<'a> {
                 && self.owners.nearest(folder) != Some((*folder, Role::Database))
         };
         folders.extend(tree.folders.iter().cloned());
+        let is_here = |folder: &Place| folder.is_in(self.warehouse) || self.warehouse.is_in(folder);
+        let has_folder = folders.iter().any(is_here);
         let folders = || folders.iter().filter(is_narrow).cloned();
         if tree.is_shared {
             holds.hold(folders(), Kept::Shared);
@@ -249,9 +258,13 @@ impl<'a> Alive<'a> {
         let Some((file, fault)) = &tree.fault else { return };
         holds.hold(folders(), Kept::Doubt);
         if tells(fault) {
-            holds.hold(self.used.get(&tree.uuid).into_iter().flatten().cloned(), Kept::Doubt);
+            let used = || self.used.get(&tree.uuid).into_iter().flatten();
+            holds.hold(used().cloned(), Kept::Doubt);
+            let is_everywhere =
+                tree.may_be_anywhere && (has_folder || matches!(fault, Fault::Failed(_)));
             let (table, file, reason) = (name.to_owned(), file.clone(), fault.to_string());
-            holds.doubts.insert(Doubt { table, file, reason, is_everywhere: tree.may_be_anywhere });
+            let is_near = is_everywhere || has_folder || used().any(is_here);
+            holds.doubts.insert(Doubt { table, file, reason, is_everywhere }, is_near);
         }
     }
 
@@ -283,11 +296,11 @@ impl<'a> Alive<'a> {
             if !survey.is_foreign(folder) {
                 let folder = self.owners.table_folder(folder).unwrap_or(folder);
                 let (table, file) = (folder.to_string(), file.to_string());
-                holds.doubts.insert(Doubt { table, file, reason, is_everywhere });
+                holds.doubts.insert(Doubt { table, file, reason, is_everywhere }, true);
                 holds.hold([folder.clone()], Kept::Doubt);
             }
         }
-        let releases = releases && holds.doubts.is_empty() && self.holds[0].doubts.is_empty();
+        let releases = releases && holds.doubts.is_empty() && self.doubts(true).next().is_none();
         let (tables, mut kept) = (self.inventory.tables.clone(), 0);
         for stray in survey.strays(&tables, &self.heads, &self.owners) {
             let is_foreign = survey.is_foreign(stray.folder);
@@ -314,39 +327,18 @@ impl<'a> Alive<'a> {
                 self.hold(&mut holds, (name, &tree), folders.clone(), &tells);
             }
         }
+        for (document, name) in &survey.lost.tips {
+            let metadata = self.reader.metadata(document).await;
+            let mut tree = self.follow(document, metadata).await;
+            tree.fault.take_if(|(_, fault)| *fault == Fault::Missing);
+            let folders = self.owners.table_folder(document).into_iter().cloned().collect();
+            self.hold(&mut holds, (name, &tree), folders, &|_| true);
+        }
+        self.unnamed.known_documents = survey.known_documents;
         holds.hold(survey.foreign, Kept::Foreign);
         self.holds[1] = self.resolved(holds).await?;
         self.other_formats = survey.other_formats;
         Ok(kept)
-    }
-
-    /// Takes in the folders that had files before they were chosen, and reads the earlier documents
-    /// of their tables. What cannot be read only leaves more files in place.
-    pub async fn recall(&mut self, mixed: BTreeSet<Place>) {
-        let Self { reader, inventory, owners, once_named, .. } = self;
-        let mut references = References::new(false);
-        let report = &mut |found: Found<'_>| {
-            if let Found::File(path) | Found::Extra(path) = found
-                && let Ok(place) = Place::parse(path)
-            {
-                once_named.insert(place.as_str());
-            }
-        };
-        for table in &inventory.tables {
-            if !owners.of(table).iter().any(|own| mixed.contains(own)) {
-                continue;
-            }
-            let Ok(last) = reader.metadata(&table.document).await else { continue };
-            references.follow(reader, (&table.document, &last), report).await;
-            let earlier: Vec<_> =
-                last.earlier().filter_map(|path| Place::parse(path).ok()).collect();
-            for document in earlier {
-                if let Ok(metadata) = reader.metadata(&document).await {
-                    references.follow(reader, (&document, &metadata), report).await;
-                }
-            }
-        }
-        self.mixed = mixed;
     }
 
     /// Returns whether a table is known to need a file.
@@ -364,7 +356,7 @@ impl<'a> Alive<'a> {
         if let Some(reason) = held.max() {
             return Some(reason);
         }
-        let is_sure = self.doubts().next().is_none();
+        let is_sure = self.doubts(true).next().is_none();
         let (known, role) = self.owners.nearest(file).unwrap_or((self.warehouse, Role::Database));
         let unknown = file.ancestors().find_map(|folder| self.unknown.get_key_value(folder));
         let (folder, role) = match unknown.filter(|(folder, _)| folder.is_in(known)) {
@@ -373,10 +365,11 @@ impl<'a> Alive<'a> {
             None => (known, role),
         };
         let mut inside = file.ancestors().take_while(|place| place.len() >= folder.as_str().len());
-        let is_mixed = self.mixed.contains(folder) || self.owners.chosen_after(listed).is_some();
-        let is_foreign =
-            is_mixed && !is_document(file.name()) && !self.once_named.contains(file.as_str());
-        if is_foreign
+        let orphan = self.keeps_orphan(listed, folder);
+        if orphan == Some(Kept::Staged) {
+            return orphan;
+        }
+        if orphan.is_some()
             || !is_own(file, folder, role)
             || inside.any(|place| self.other_formats.contains(place))
         {
@@ -393,13 +386,18 @@ impl<'a> Alive<'a> {
         Ok(!file.moved(self.warehouse, &self.real).is_some_and(|direct| direct.is_in(&real)))
     }
 
-    /// Returns the documents of purged tables. Each comes with true if it can go: it tells which
-    /// other documents are those of its table, so it must stay as long as any of its files is held.
-    pub fn purged_documents(&self) -> HashMap<Place, bool> {
+    /// Returns the documents that go last: those of purged tables, and those that prove files dead.
+    /// Each comes with true if it can go. It must stay as long as any of its files is held.
+    pub fn last_documents(&self) -> HashMap<Place, bool> {
         let purged = self.inventory.tables.iter().filter(|table| table.state == State::Purged);
         let is_sure = !self.is_doubt_everywhere();
         let is_free = |table| is_sure && !self.owners.of(table).iter().any(|own| self.is_held(own));
-        purged.map(|table| (table.document.clone(), is_free(table))).collect()
+        let mut last = self.unnamed.proofs.clone();
+        last.values_mut().for_each(|is_spent| *is_spent &= is_sure);
+        purged.for_each(|table| {
+            *last.entry(table.document.clone()).or_insert(true) &= is_free(table)
+        });
+        last
     }
 
     fn is_held(&self, place: &Place) -> bool {
@@ -408,11 +406,14 @@ impl<'a> Alive<'a> {
     }
 
     fn is_doubt_everywhere(&self) -> bool {
-        self.doubts().any(|doubt| doubt.is_everywhere)
+        self.doubts(false).any(|doubt| doubt.is_everywhere)
     }
 
-    pub fn doubts(&self) -> impl Iterator<Item = &Doubt> {
-        self.holds.iter().flat_map(|holds| &holds.doubts)
+    /// Returns the doubts that hold folders of tables here. With `all`, also those that hold only
+    /// the files of unknown tables and of other programs.
+    pub fn doubts(&self, all: bool) -> impl Iterator<Item = &Doubt> {
+        let doubts = self.holds.iter().flat_map(|holds| &holds.doubts);
+        doubts.filter_map(move |(doubt, is_near)| (all || *is_near).then_some(doubt))
     }
 }
 

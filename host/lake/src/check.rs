@@ -3,10 +3,11 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
+use crate::metadata::is_document;
 use crate::owners::Owners;
-use crate::paths::PathSet;
+use crate::paths::{Digests, PathSet};
 use crate::reader::{Fault, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
@@ -14,6 +15,9 @@ use crate::{Catalog, Listed, Place, Progress, State, Store, Table};
 
 /// Maximum number of findings about one table.
 const FINDINGS_MAX: usize = 20;
+/// The reason why a young document is not called newer.
+const YOUNG: &str = "it is newer than the table, but its commit may still be running. Repeat the \
+                     check in ten minutes";
 
 /// A difference between the catalog and the warehouse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,7 +41,7 @@ pub enum Kind {
     Damaged,
     /// A document is newer than that of its live table.
     Newer,
-    /// A file is outside of the warehouses, or a folder cannot be listed.
+    /// A file is outside of the warehouses, a folder cannot be listed, or a commit may be running.
     Unchecked,
     /// A document belongs to no known table.
     Unknown,
@@ -57,8 +61,8 @@ impl Finding {
     }
 }
 
-/// Compares the tables in a warehouse with its files. Ignores unknown metadata documents that were
-/// created at `before_us` or later.
+/// Compares the tables in a warehouse with its files. A newer metadata document that was created at
+/// `before_us` or later is [`Kind::Unchecked`], unless it is from before a take-over.
 ///
 /// # Errors
 /// If the tables or the files cannot be listed.
@@ -76,12 +80,16 @@ pub async fn check(
         heads.add(&table.document, metadata.as_ref());
         unread.extend(metadata.is_none().then_some(&table.folder));
     }
-    let (mut existing, mut listed) = (PathSet::new(), 0);
+    heads.add_forks(&catalog.holds().await?);
+    let (mut existing, mut young, mut listed) = (PathSet::new(), Digests::default(), 0);
     let see = &mut |file: &Listed| {
         listed += 1;
         progress(Progress::Files(listed));
         existing.insert(file.place.as_str());
-        Ok(file.created_us < before_us)
+        if file.created_us >= before_us && is_document(file.place.name()) {
+            young.insert(file.place.as_str());
+        }
+        Ok(())
     };
     let survey = Survey::take(&reader, (warehouse, before_us), &heads, see).await?;
 
@@ -92,12 +100,33 @@ pub async fn check(
             && !file.ancestors().any(|folder| survey.unlisted.contains_key(folder))
     };
     let lacks = |path: &str| !existing.contains(path) && Place::parse(path).is_ok_and(is_listed);
-    let (mut references, mut findings) = (References::new(false), Vec::new());
+    let (mut references, mut harms) = (References::new(false), HashMap::new());
     for (done, table) in (1..).zip(&checked) {
-        findings.extend(faults(&reader, &mut references, table, &lacks).await);
+        harms.insert(&table.document, faults(&reader, &mut references, table, &lacks).await);
         progress(Progress::Tables(done));
     }
-    for stray in survey.strays(&inventory.tables, &heads, &Owners::new(&inventory)) {
+    // A commit may have changed a table meanwhile, and an engine may have deleted what it expired.
+    let (now, mut findings) = (catalog.look().await?, Vec::new());
+    let suspects: HashSet<_> = harms.values().flatten().map(|harm| harm.file.clone()).collect();
+    for table in now.tables.iter().filter(|table| table.folder.is_in(warehouse)) {
+        if !heads.names(&table.document) {
+            heads.add(&table.document, reader.metadata(&table.document).await.ok().as_ref());
+        }
+        match harms.remove(&table.document) {
+            _ if table.state != State::Live => {}
+            Some(harms) => findings.extend(harms),
+            None if suspects.is_empty() => {}
+            None => {
+                let lacked = |path: &str| suspects.contains(path) && lacks(path);
+                let again = faults(&reader, &mut References::new(false), table, &lacked).await;
+                findings.extend(again.into_iter().filter(|harm| suspects.contains(&harm.file)));
+            }
+        }
+    }
+    for (file, table) in survey.lost.tips.iter().filter(|(file, _)| !heads.names(file)) {
+        findings.push(Finding::new(Kind::Newer, table, file.as_str(), String::new()));
+    }
+    for stray in survey.strays(&now.tables, &heads, &Owners::new(&now)) {
         let (kind, table) = match stray.table {
             Some(table) if table.state == State::Live => (Kind::Newer, &*table.name),
             // Without the document of a table, the others in its folder cannot be compared.
@@ -108,16 +137,13 @@ pub async fn check(
         };
         let latest = stray.documents.last().map(|(_, version)| version.number);
         for (file, _) in stray.documents.iter().filter(|(_, one)| Some(one.number) == latest) {
-            findings.push(Finding::new(kind, table, file.as_str(), String::new()));
+            let may_be_running = kind == Kind::Newer && young.contains(file.as_str());
+            let (kind, reason) = if may_be_running { (Kind::Unchecked, YOUNG) } else { (kind, "") };
+            if !survey.lost.tips.contains_key(*file) {
+                findings.push(Finding::new(kind, table, file.as_str(), reason.to_owned()));
+            }
         }
     }
-    // A commit, or a client that expires snapshots, may have changed a table meanwhile.
-    let now = catalog.look().await?;
-    let live = now.tables.iter().filter(|table| table.state == State::Live);
-    let unchanged: HashSet<_> = live.map(|table| &table.document).collect();
-    let changed = checked.iter().filter(|table| !unchanged.contains(&table.document));
-    let changed: HashSet<_> = changed.map(|table| &*table.name).collect();
-    findings.retain(|finding| !changed.contains(&*finding.table));
 
     let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
     let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains(folder));

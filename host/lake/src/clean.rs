@@ -11,11 +11,12 @@ mod spool;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use futures_util::{StreamExt, stream};
 
-use crate::alive::Alive;
+use crate::alive::{Alive, Sightings};
+use crate::metadata::is_document;
 use crate::survey::Survey;
 use crate::{Catalog, Doubt, Kept, Listed, Place, Progress, Store};
 use spool::Spool;
@@ -91,8 +92,13 @@ pub(crate) trait Scope: Sync {
         true
     }
 
-    /// Gets each file that would probably be deleted if it were older.
-    fn postpone(&self, _file: &Listed) {}
+    /// Returns whether garbage must stay although it is allowed, and notes that.
+    fn spares(&self, _file: &Place) -> bool {
+        false
+    }
+
+    /// Gets the time of each file or snapshot that would probably be deleted if it were older.
+    fn postpone(&self, _time_us: i64) {}
 }
 
 /// The whole warehouse.
@@ -120,26 +126,37 @@ pub(crate) async fn clean_within(
 ) -> anyhow::Result<Summary> {
     let mut alive = Alive::new(store, &wanted.warehouse).await?;
     alive.mark(catalog.look().await?, observer.progress).await?;
-    let (mut old, mut listed, mut mixed) = (Spool::new()?, 0, BTreeSet::new());
+    let holds = catalog.holds().await?;
+    alive.obey(&holds, wanted.before_us).await;
+    for (document, used_us) in holds.owners.values().flat_map(|owner| &owner.retired) {
+        if *used_us >= wanted.before_us && scope.allows(document) {
+            scope.postpone(*used_us);
+        }
+    }
+    let (mut old, mut listed, mut seen) = (Spool::new()?, 0, Sightings::new(&holds));
     let see = &mut |file: &Listed| {
         listed += 1;
         (observer.progress)(Progress::Files(listed));
+        seen.add(&alive, file);
         if alive.contains(&file.place) || !scope.allows(&file.place) {
-            return Ok(true);
+            return Ok(());
         }
+        // A document is not read yet, so it may turn out to be that of a known table.
+        let may_go =
+            |kept| kept == Kept::Staged || kept == Kept::Other && is_document(file.place.name());
         if file.created_us < wanted.before_us {
-            mixed.extend(alive.owners.chosen_after(file).cloned());
             old.push(file)?;
-        } else if alive.reason_to_keep(file, false).is_none_or(|kept| kept == Kept::Staged) {
-            scope.postpone(file);
+        } else if alive.reason_to_keep(file, false).is_none_or(may_go) {
+            scope.postpone(file.created_us);
         }
-        Ok(true)
+        Ok(())
     };
     let within = (&wanted.warehouse, wanted.before_us);
     let survey = Survey::take(&alive.reader, within, &alive.heads, see).await?;
     catch_up(&mut alive, catalog).await?;
-    let unknown_tables = alive.learn(survey, wanted.unknown_tables).await?;
-    alive.recall(mixed).await;
+    let releases = wanted.unknown_tables && !holds.is_taken_over(&wanted.warehouse);
+    let unknown_tables = alive.learn(survey, releases).await?;
+    alive.prove(&holds, &seen, wanted.before_us).await?;
 
     let summary = Summary { unknown_tables, ..Summary::default() };
     let mut sweep = Sweep { alive, scope, wanted, observer, summary };
@@ -152,9 +169,9 @@ pub(crate) async fn clean_within(
         if wanted.delete {
             catch_up(&mut sweep.alive, catalog).await?;
         }
-        let purged = sweep.alive.purged_documents();
+        let proofs = sweep.alive.last_documents();
         let (later, now): (Vec<_>, _) =
-            batch.into_iter().partition(|file| purged.contains_key(&file.place));
+            batch.into_iter().partition(|file| proofs.contains_key(&file.place));
         last.extend(later);
         sweep.batch(now).await?;
     }
@@ -163,12 +180,18 @@ pub(crate) async fn clean_within(
             break;
         }
         catch_up(&mut sweep.alive, catalog).await?;
-        let purged = sweep.alive.purged_documents();
-        let free = batch.iter().filter(|file| purged.get(&file.place) == Some(&true));
+        let proofs = sweep.alive.last_documents();
+        let free = batch.iter().filter(|file| proofs.get(&file.place) == Some(&true));
         let free = free.cloned().collect();
         sweep.batch(free).await?;
     }
-    Ok(Summary { doubts: sweep.alive.doubts().cloned().collect(), ..sweep.summary })
+    let mut doubts: Vec<_> =
+        sweep.alive.doubts(wanted.unknown_tables || wanted.other_files).cloned().collect();
+    doubts.sort_by(|one, other| {
+        one.table.cmp(&other.table).then(other.is_everywhere.cmp(&one.is_everywhere))
+    });
+    doubts.dedup_by(|later, first| later.table == first.table);
+    Ok(Summary { doubts, ..sweep.summary })
 }
 
 /// Reads the tables that have changed.
@@ -193,11 +216,11 @@ struct Sweep<'a, 'b> {
 impl Sweep<'_, '_> {
     async fn batch(&mut self, files: Vec<Listed>) -> anyhow::Result<()> {
         let Self { alive, scope, wanted, observer, summary } = self;
-        let (alive, wanted) = (&*alive, *wanted);
+        let (alive, scope, wanted) = (&*alive, *scope, *wanted);
         let may_go = |file: &Listed| !alive.contains(&file.place) && scope.allows(&file.place);
         let files: Vec<_> = files.into_iter().filter(may_go).collect();
         let removals = files.into_iter().map(|file: Listed| async move {
-            let kept = remove(alive, wanted, &file).await;
+            let kept = remove(alive, scope, wanted, &file).await;
             (file, kept)
         });
         let mut removals = stream::iter(removals).buffered(PARALLEL);
@@ -218,13 +241,26 @@ impl Sweep<'_, '_> {
 }
 
 /// Deletes a file if this is wanted, or returns the reason to keep it.
-async fn remove(alive: &Alive<'_>, wanted: &Wanted, file: &Listed) -> anyhow::Result<Option<Kept>> {
+async fn remove(
+    alive: &Alive<'_>,
+    scope: &dyn Scope,
+    wanted: &Wanted,
+    file: &Listed,
+) -> anyhow::Result<Option<Kept>> {
     if let Some(reason) = alive.reason_to_keep(file, wanted.other_files) {
+        if reason == Kept::Staged && alive.writers_of(file).map(|it| it.ends).min() == Some(true) {
+            scope.postpone(i64::MAX);
+        }
         return Ok(Some(reason));
+    }
+    if scope.spares(&file.place) {
+        return Ok(Some(Kept::Shared));
     }
     if alive.is_linked(&file.place).await? {
         return Ok(Some(Kept::Link));
     }
+    assert!(file.place.is_in(&wanted.warehouse), "{} is outside of the warehouse", file.place);
+    assert!(file.created_us < wanted.before_us, "{} is too young", file.place);
     if wanted.delete {
         alive.reader.store.delete(&file.place).await?;
     }

@@ -1,6 +1,6 @@
 //! The warehouses, tables and folders that a cluster knows.
 
-use crate::Place;
+use crate::{HoldList, Place};
 
 /// The catalogs of a cluster.
 pub trait Catalog {
@@ -10,6 +10,15 @@ pub trait Catalog {
     /// If the answer could be old or incomplete, or if the caller has lost its right to the
     /// warehouse. This ends a clean-up before its next deletion.
     fn look(&mut self) -> impl Future<Output = anyhow::Result<Inventory>> + Send;
+
+    /// Returns the holds, from a state that is no older than that of the last look. A run asks
+    /// once: a later hold keeps only files that the run has seen alive, or that are young.
+    ///
+    /// # Errors
+    /// If the answer could be old or incomplete.
+    fn holds(&mut self) -> impl Future<Output = anyhow::Result<HoldList>> + Send {
+        std::future::ready(Ok(HoldList::default()))
+    }
 }
 
 /// All catalogs of a cluster at one position of the log.
@@ -21,8 +30,8 @@ pub struct Inventory {
     pub tables: Vec<Table>,
     /// The index of folders. It may lack the folders that `tables` has.
     pub folders: Vec<Folder>,
-    /// The folders that clients have chosen for tables and views, with the times in microseconds
-    /// since 1970. Other programs may have had files there.
+    /// The folders of tables and views in which other programs may have files. Each has the time at
+    /// which a client chose it, in microseconds since 1970, or 0. Nothing is decided by that time.
     pub chosen: Vec<(Place, i64)>,
 }
 

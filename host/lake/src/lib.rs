@@ -10,6 +10,7 @@
 //! | `reader`, `references` | walk the tree of a table, without leaving the warehouses |
 //! | `memory` | counts the memory of that walk |
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
+//! | `holds`, `forks` | name what backups, writers and the commits of an earlier cluster need |
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
 //! | [`statements`], [`rows`] | ask a frontend for its tables |
@@ -19,6 +20,8 @@ mod alive;
 pub mod avro;
 pub mod check;
 pub mod clean;
+mod forks;
+mod holds;
 pub mod import;
 mod inventory;
 pub mod manifests;
@@ -38,6 +41,7 @@ mod testing;
 pub mod worker;
 
 pub use alive::{Doubt, Kept};
+pub use holds::HoldList;
 pub use inventory::{Catalog, Folder, Inventory, Role, State, Table};
 pub use place::Place;
 pub use store::{Entry, FILE_BYTES_MAX, Listed, Store};

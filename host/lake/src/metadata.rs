@@ -193,6 +193,17 @@ impl Metadata {
         statistics.flatten().map(|file| &*file.statistics_path).chain(self.earlier())
     }
 
+    /// Returns the time of the last change in microseconds since 1970, or 0 if it has none.
+    pub(crate) fn updated_us(&self) -> i64 {
+        self.last_updated_ms.unwrap_or(0).saturating_mul(1000)
+    }
+
+    /// Removes the snapshots for whose manifest lists a function returns true.
+    pub(crate) fn remove_snapshots(&mut self, mut goes: impl FnMut(&str) -> bool) {
+        let snapshots = self.snapshots.get_or_insert_default();
+        snapshots.retain(|one| !one.manifest_list.as_deref().is_some_and(&mut goes));
+    }
+
     /// Returns all snapshots: those of all branches and tags, and those without any.
     pub fn snapshots(&self) -> &[Snapshot] {
         self.snapshots.as_deref().unwrap_or_default()

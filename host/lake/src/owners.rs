@@ -1,9 +1,9 @@
 //! Tells who owns a folder, and which files in it can be those of its owner.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::metadata::is_document;
-use crate::{Inventory, Listed, Place, Role, State, Table};
+use crate::{Inventory, Place, Role, State, Table};
 
 /// The ends of the names of Iceberg's files, besides metadata documents.
 const ENDINGS: [&str; 5] = [".parquet", ".orc", ".avro", ".puffin", ".stats"];
@@ -11,8 +11,6 @@ const ENDINGS: [&str; 5] = [".parquet", ".orc", ".avro", ".puffin", ".stats"];
 const VERSION_HINT: &str = "version-hint.text";
 /// The beginning of the names of empty files with which earlier catalogs created folders.
 const PLACEHOLDER: &str = ".folder-";
-/// The time by which the clock of a store may be behind that of the catalog, in microseconds.
-const SKEW_US: i64 = 60_000_000;
 
 /// The folders of an inventory.
 #[derive(Default)]
@@ -20,8 +18,8 @@ pub struct Owners {
     roles: BTreeMap<Place, Role>,
     /// The further folders of tables, by name and state.
     folders: HashMap<(String, State), Vec<Place>>,
-    /// The times at which clients chose folders.
-    chosen: BTreeMap<Place, i64>,
+    /// The folders in which other programs may have files.
+    shared: BTreeSet<Place>,
     /// The folders of staged tables.
     pub staged: Vec<Place>,
 }
@@ -46,20 +44,13 @@ impl Owners {
             let key = (folder.owner.clone(), folder.state);
             owners.folders.entry(key).or_default().push(folder.place.clone());
         }
-        for (folder, time_us) in &inventory.chosen {
-            let known = owners.chosen.entry(folder.clone()).or_insert(*time_us);
-            *known = (*time_us).max(*known);
-        }
+        owners.shared = inventory.chosen.iter().map(|(folder, _)| folder.clone()).collect();
         owners
     }
 
-    /// Returns the folder of the table that has a file, if the file was there before a client chose
-    /// the folder. Metadata documents do not count: they tell whose they are.
-    pub fn chosen_after(&self, file: &Listed) -> Option<&Place> {
-        let (folder, time_us) = self.chosen.get_key_value(self.table_folder(&file.place)?)?;
-        let name = file.place.name();
-        let is_older = file.created_us < time_us.saturating_sub(SKEW_US);
-        (is_older && !is_document(name) && !is_hidden(name)).then_some(folder)
+    /// Returns whether other programs may have files in the folder of a table or view.
+    pub fn is_shared(&self, folder: &Place) -> bool {
+        self.shared.contains(folder)
     }
 
     fn add(&mut self, folder: &Place, role: Role) {

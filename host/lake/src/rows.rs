@@ -1,23 +1,28 @@
 //! Reads all warehouses, tables and folders of a cluster by one query, and so at one position of
 //! the log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, bail, ensure};
 use quorate_sql::quote_string;
 use quorate_wire::errors;
 
-use crate::statements::{self, Reading, Statements, is_error};
-use crate::{Folder, Inventory, Place, Role, State, Table};
+use crate::statements::{self, Reading, Statements, is_error, is_transient};
+use crate::{Folder, HoldList, Inventory, Place, Role, State, Table};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
     '-' AS Detail FROM quorate.warehouses UNION ALL \
     SELECT 'TABLE', Name, Type, State, Location, MetadataLocation FROM quorate.warehouse_tables";
-/// The columns of the index of folders, which older catalogs lack. The role of a chosen folder is
-/// followed by the time of the choice.
-const FOLDERS: &str = "Name, Type, State, Location, CONCAT_WS(' ', Role, ChosenMs) \
-    FROM quorate.warehouse_folders";
+/// The time that follows the role of a folder in which other programs may have files. For a catalog
+/// before 0.3.0, which does not know that, each folder has one.
+const SHARED_SINCE: [&str; 2] =
+    ["CASE WHEN Sharing <> 'OWN' THEN COALESCE(ChosenMs, 0) END", "COALESCE(ChosenMs, 0)"];
+/// The holds, under the names of [`COLUMNS`].
+const HOLDS: &str = "SELECT Id AS Part, Kind AS Type, Name, Location, Detail, TimeMs AS State \
+    FROM quorate.warehouse_holds";
+/// The number of holds that one query reads. It is above that of any one table.
+const HOLDS_MAX: usize = 5000;
 const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
 
 /// The values of [`COLUMNS`].
@@ -33,33 +38,97 @@ pub async fn read(client: &dyn Statements) -> anyhow::Result<(Inventory, Vec<Str
     let lacks_index = |error: &anyhow::Error| {
         is_error(error, errors::UNKNOWN_TABLE) && error.to_string().contains("warehouse_folders")
     };
-    let rows = match all(client, &format!("{TABLES} UNION ALL SELECT 'FOLDER', {FOLDERS}")).await {
-        Err(error) if lacks_index(&error) => all(client, TABLES).await?,
-        rows => rows?,
-    };
-    parse(rows)
+    match with_folders(client, "'FOLDER'").await {
+        Err(error) if lacks_index(&error) => {
+            let (mut inventory, names) = parse(all(client, TABLES).await?)?;
+            inventory.chosen = inventory.tables.iter().map(|it| (it.folder.clone(), 0)).collect();
+            Ok((inventory, names))
+        }
+        rows => parse(rows?),
+    }
 }
 
-/// Returns the inventory, and for each folder of a table or view whether the running task of a
-/// catalog may delete there. If a folder has several owners, all must agree.
+/// Returns the rows of all warehouses, tables and folders. `part` is the first value of a folder.
+async fn with_folders(client: &dyn Statements, part: &str) -> anyhow::Result<Vec<Row>> {
+    let [present, earlier] = SHARED_SINCE.map(|since| {
+        format!(
+            "{TABLES} UNION ALL SELECT {part}, Name, Type, State, Location, \
+             CONCAT_WS(' ', Role, {since}) FROM quorate.warehouse_folders"
+        )
+    });
+    match all(client, &present).await {
+        Err(error) if !is_transient(&error) => all(client, &earlier).await,
+        rows => rows,
+    }
+}
+
+/// Returns the holds of all catalogs. Sees everything that was acknowledged before.
+///
+/// # Errors
+/// If the frontend refuses the query, or sends only a part of the rows.
+pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
+    let (mut list, mut from) = (HoldList::default(), 0);
+    loop {
+        let rows = match all(client, &format!("{HOLDS} WHERE Id >= {from} LIMIT {HOLDS_MAX}")).await
+        {
+            Err(error) if !list.is_known && is_error(&error, errors::UNKNOWN_TABLE) => {
+                return Ok(list);
+            }
+            rows => rows?,
+        };
+        let is_cut = rows.len() == HOLDS_MAX;
+        list.is_known = true;
+        for [id, name, kind, time_ms, location, detail] in rows {
+            list.add([id, kind, name, location, detail, time_ms])?;
+        }
+        // The relation is in the order of the ids, so only the last owner may lack rows.
+        let Some((last, _)) = is_cut.then(|| list.owners.pop_last()).flatten() else {
+            return Ok(list);
+        };
+        ensure!(last > from, "a table has more than {HOLDS_MAX} holds; use a newer program");
+        from = last;
+    }
+}
+
+/// The part that the folder of a table or view has in a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permit {
+    /// The task cleans none of its owners.
+    Outside,
+    /// The task cleans one of its owners, but may not delete there.
+    Denied,
+    /// All its owners agree.
+    Granted,
+}
+
+/// Returns the inventory, and the part that each folder has in the running task of a catalog.
 pub(crate) async fn read_for_task(
     client: &dyn Statements,
     catalog: &str,
-) -> anyhow::Result<(Inventory, BTreeMap<Place, bool>)> {
+) -> anyhow::Result<(Inventory, BTreeMap<Place, Permit>)> {
     let catalog = quote_string(catalog);
     let part =
         format!("CASE WHEN Cleaned = 1 AND `Catalog` = {catalog} THEN 'CLEANED' ELSE 'FOLDER' END");
-    let rows = all(client, &format!("{TABLES} UNION ALL SELECT {part}, {FOLDERS}")).await?;
-    let mut cleaned = BTreeMap::new();
-    for [part, _, kind, _, location, _] in &rows {
-        if ["CLEANED", "FOLDER"].contains(&part.as_str())
-            && kind != "DATABASE"
-            && let Ok(place) = Place::parse(location)
-        {
-            *cleaned.entry(place).or_insert(true) &= part == "CLEANED";
+    let rows = with_folders(client, &part).await?;
+    let cleaned = rows.iter().filter(|[part, ..]| part == "CLEANED");
+    let cleaned: BTreeSet<_> =
+        cleaned.map(|[_, name, kind, state, ..]| (name, kind, state)).collect();
+    let mut permits = BTreeMap::new();
+    for [part, name, kind, state, location, role] in &rows {
+        // Dropped tables may have one name, but each has a location that follows its own switch.
+        let is_wanted = !role.starts_with("LOCATION") && cleaned.contains(&(name, kind, state));
+        let permit = match part.as_str() {
+            "CLEANED" => Permit::Granted,
+            "FOLDER" if is_wanted => Permit::Denied,
+            "FOLDER" => Permit::Outside,
+            _ => continue,
+        };
+        if let Some(place) = Place::parse(location).ok().filter(|_| kind != "DATABASE") {
+            let known = permits.entry(place).or_insert(permit);
+            *known = if *known == permit { permit } else { Permit::Denied };
         }
     }
-    Ok((parse(rows)?.0, cleaned))
+    Ok((parse(rows)?.0, permits))
 }
 
 /// Returns all rows of a query. The variable `sql_select_limit` cuts each result without a warning,
@@ -126,7 +195,7 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             let (is_view, document) = (role == Role::View, Place::parse(&detail)?);
             inventory.tables.push(Table { name, state, is_view, folder: place?, document });
         } else if let Ok(place) = place {
-            if !chosen_ms.is_empty() {
+            if !chosen_ms.is_empty() && role != Role::Database {
                 let time_ms: i64 = chosen_ms.parse().context("the time of a folder")?;
                 inventory.chosen.push((place.clone(), time_ms.saturating_mul(1000)));
             }

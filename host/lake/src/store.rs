@@ -8,6 +8,8 @@ use crate::Place;
 
 /// Maximum size of a file that is read, and of an uncompressed metadata document, in bytes.
 pub const FILE_BYTES_MAX: usize = 512 << 20;
+/// The precision of the times of files in object stores, in microseconds.
+pub(crate) const PRECISION_US: i64 = 1_000_000;
 
 /// Folders and buckets. An implementation repeats calls as long as that is sensible: an error is
 /// final.

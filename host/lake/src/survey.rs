@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use anyhow::Context;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use crate::forks::LostCommits;
+use crate::holds::{Fork, HoldList};
 use crate::memory::strays::Strays;
 use crate::metadata::{Metadata, Version, is_document, is_junk};
 use crate::owners::Owners;
@@ -31,6 +33,8 @@ pub struct Heads {
     heads: HashMap<Place, Head>,
     /// These documents, and those in their metadata logs.
     named: Digests,
+    /// The UUIDs of the known tables, each with its forks.
+    uuids: HashMap<String, Vec<Fork>>,
 }
 
 struct Head {
@@ -47,7 +51,21 @@ impl Heads {
             self.named.insert(earlier.as_str());
         }
         let head = Head { uuid: metadata.uuid(), version: metadata.version(document) };
+        if let Some(uuid) = &head.uuid {
+            self.uuids.entry(uuid.clone()).or_default();
+        }
         self.heads.insert(document.clone(), head);
+    }
+
+    pub fn add_forks(&mut self, list: &HoldList) {
+        for fork in list.owners.values().flat_map(|owner| &owner.forks) {
+            self.uuids.entry(fork.uuid.clone()).or_default().push(fork.clone());
+        }
+    }
+
+    /// Returns whether a document is a current one, or in the metadata log of one.
+    pub fn names(&self, document: &Place) -> bool {
+        self.named.contains(document.as_str())
     }
 }
 
@@ -62,6 +80,9 @@ pub struct Survey {
     pub unlisted: BTreeMap<Place, String>,
     /// Documents that no known table names and that cannot be read, by the folders of their tables.
     pub unread: BTreeMap<Place, (Place, Fault)>,
+    /// Documents that no known table names, but that have the UUID of one.
+    pub known_documents: Digests,
+    pub lost: LostCommits,
     /// Documents that no known table names, by the folders and UUIDs of their tables.
     groups: BTreeMap<(Place, Option<String>), Group>,
     memory: Strays,
@@ -101,7 +122,7 @@ pub struct Stray<'a> {
 
 impl Survey {
     /// Lists a warehouse, and passes each file but the markers to `see`. Files that were created at
-    /// `young_us` or later are young. `see` returns false for a document that need not be read.
+    /// `young_us` or later are young.
     ///
     /// # Errors
     /// If the listing fails, or `see` does.
@@ -109,7 +130,7 @@ impl Survey {
         reader: &Reader<'_>,
         (warehouse, young_us): (&Place, i64),
         heads: &Heads,
-        see: &mut (dyn FnMut(&Listed) -> anyhow::Result<bool> + Send),
+        see: &mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
     ) -> anyhow::Result<Self> {
         let (mut survey, mut documents) = (Self::default(), Vec::new());
         let folders = heads.heads.keys().filter_map(table_folder);
@@ -130,8 +151,10 @@ impl Survey {
                 continue;
             }
             survey.other_formats.extend(other_format(place, warehouse));
-            if see(&file)? && is_document(place.name()) && !heads.named.contains(place.as_str()) {
-                documents.push((file.place, file.created_us >= young_us));
+            see(&file)?;
+            if is_document(place.name()) && !heads.names(place) {
+                let is_young = file.created_us >= young_us;
+                documents.push((file, is_young));
             }
             if documents.len() == DOCUMENTS {
                 survey.read(reader, std::mem::take(&mut documents), heads).await;
@@ -141,43 +164,53 @@ impl Survey {
         Ok(survey)
     }
 
-    async fn read(&mut self, reader: &Reader<'_>, documents: Vec<(Place, bool)>, heads: &Heads) {
-        let reads = documents.into_iter().map(|(place, is_young): (Place, bool)| async move {
-            let content = reader.content(place.as_str()).await;
-            (place, is_young, content)
+    async fn read(&mut self, reader: &Reader<'_>, documents: Vec<(Listed, bool)>, heads: &Heads) {
+        let reads = documents.into_iter().map(|(file, is_young): (Listed, bool)| async move {
+            let content = reader.content(file.place.as_str()).await;
+            (file, is_young, content)
         });
         let mut reads = stream::iter(reads).buffer_unordered(PARALLEL);
-        while let Some((place, is_young, content)) = reads.next().await {
-            let Some(folder) = table_folder(&place) else { continue };
-            if let Some((folder, fault)) = self.memory.overflow(&reader.room, &place) {
-                self.unread.entry(folder).or_insert((place, fault));
+        while let Some((file, is_young, content)) = reads.next().await {
+            let Some(folder) = table_folder(&file.place) else { continue };
+            if let Some((folder, fault)) = self.memory.overflow(&reader.room, &file.place) {
+                self.unread.entry(folder).or_insert((file.place, fault));
                 continue;
             }
-            let fault =
-                match content.as_deref().map_err(Fault::clone).and_then(|it| reader.unpack(it)) {
-                    Ok((content, _held)) => match reader.parse(&content) {
-                        Ok(metadata) => {
-                            let group = self.groups.entry((folder.clone(), metadata.uuid()));
-                            let document = Document::new(place.clone(), &folder, &metadata, heads);
-                            let group = group.or_default();
-                            let before = group.documents.len();
-                            group.add(document, is_young);
-                            if group.documents.len() > before {
-                                self.memory.count(&place, metadata.uuid().map_or(0, |it| it.len()));
-                            }
-                            continue;
-                        }
-                        Err(_) if is_junk(&content) => continue,
-                        Err(fault) => fault,
-                    },
-                    Err(Fault::Missing | Fault::Outside) => continue,
+            let json = content.as_deref().map_err(Fault::clone).and_then(|it| reader.unpack(it));
+            let fault = match json {
+                Ok((json, _held)) => match reader.parse(&json) {
+                    Ok(metadata) => {
+                        self.add(&file, &metadata, heads, is_young);
+                        continue;
+                    }
+                    Err(_) if is_junk(&json) => continue,
                     Err(fault) => fault,
-                };
-            self.memory.count(&place, fault.to_string().len());
+                },
+                Err(Fault::Missing | Fault::Outside) => continue,
+                Err(fault) => fault,
+            };
+            self.memory.count(&file.place, fault.to_string().len());
             // A document that the store has not delivered may hide more than a damaged one.
             if !matches!(self.unread.get(&folder), Some((_, Fault::Failed(_)))) {
-                self.unread.insert(folder, (place, fault));
+                self.unread.insert(folder, (file.place, fault));
             }
+        }
+    }
+
+    /// Takes in a document that no known table names.
+    fn add(&mut self, file: &Listed, metadata: &Metadata, heads: &Heads, is_young: bool) {
+        let (place, uuid) = (&file.place, metadata.uuid());
+        let folder = table_folder(place).expect("a document that was read has a folder");
+        let document = Document::new(place.clone(), &folder, metadata, heads);
+        let group = self.groups.entry((folder, uuid.clone())).or_default();
+        let before = group.documents.len() + self.lost.tips.len();
+        group.add(document, is_young);
+        if let Some(forks) = uuid.as_ref().and_then(|uuid| heads.uuids.get(uuid)) {
+            self.known_documents.insert(place.as_str());
+            self.lost.add(forks, file, metadata);
+        }
+        if group.documents.len() + self.lost.tips.len() > before {
+            self.memory.count(place, uuid.map_or(0, |uuid| uuid.len()));
         }
     }
 

@@ -1,7 +1,7 @@
 //! The queries of a worker. The host runs no `SELECT` on a module that is compiled in, so a
 //! request in bytes gets the same rows from the relations of the catalog, at one LSN.
 
-use catalog::Catalog;
+use catalog::WholeCatalog;
 use quorate_guest::{Context, Machine, ReadStore};
 use quorate_wire::{Column, Failure, RelationName, Rows, Value, unpack_rows};
 
@@ -12,6 +12,8 @@ pub(super) enum Query {
     Counts,
     /// All warehouses, tables and folders.
     Inventory,
+    /// All holds.
+    Holds,
     /// All folders, for the check of a merge.
     Folders,
     /// The documents of live tables, among which a merge finds its own.
@@ -27,13 +29,16 @@ impl Query {
         if sql.starts_with("SELECT Location, MetadataLocation") {
             return Some(Self::Documents);
         }
+        if sql.contains("warehouse_holds") {
+            return Some(Self::Holds);
+        }
         let query = if sql.contains("maintenance_counts") { Self::Counts } else { Self::Inventory };
         sql.starts_with("SELECT").then_some(query)
     }
 
     /// Returns the query that a request asks for.
     pub fn of_request(bytes: &[u8]) -> Option<Self> {
-        let all = [Self::Counts, Self::Inventory, Self::Folders, Self::Documents];
+        let all = [Self::Counts, Self::Inventory, Self::Holds, Self::Folders, Self::Documents];
         all.into_iter().find(|query| query.request() == bytes)
     }
 
@@ -56,6 +61,9 @@ impl Query {
         if self == Self::Counts {
             return scan(context, store, "maintenance_counts");
         }
+        if self == Self::Holds {
+            return scan(context, store, "warehouse_holds");
+        }
         let mut rows: Vec<Vec<Value>> = Vec::new();
         for row in scan(context, store, "warehouses")? {
             let none = || Value::from("-");
@@ -74,8 +82,8 @@ impl Query {
         }
         for row in scan(context, store, "warehouse_folders")? {
             // No client chooses a folder, so no role is followed by a time.
-            let [_, name, kind, state, role, location, _, cleaned] =
-                <[Value; 8]>::try_from(row).expect("warehouse_folders has eight columns");
+            let [_, name, kind, state, role, location, _, cleaned, _] =
+                <[Value; 9]>::try_from(row).expect("warehouse_folders has nine columns");
             let part = if cleaned == Value::Int(1) { "CLEANED" } else { "FOLDER" };
             rows.push(vec![part.into(), name, kind, state, location, role]);
         }
@@ -88,6 +96,7 @@ impl Query {
             Self::Folders => "Catalog Name Type State Role Location Total",
             Self::Documents => "Location MetadataLocation Total",
             Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes NextMs Total",
+            Self::Holds => "Part Type Name Location Detail State Total",
             Self::Inventory => "Part Name Type State Location Detail Total",
         };
         let columns: Vec<_> = names.split(' ').map(Column::text).collect();
@@ -103,7 +112,7 @@ fn scan(context: &Context, store: &dyn ReadStore, name: &str) -> Result<Vec<Vec<
     let (name, mut rows) = (RelationName::new("quorate", name), Vec::new());
     let mut cursor: Option<Vec<u8>> = None;
     loop {
-        let page = Catalog::scan(context, store, &name, &[], cursor.as_deref())?;
+        let page = WholeCatalog::scan(context, store, &name, &[], cursor.as_deref())?;
         rows.extend(page.rows);
         cursor = page.next;
         if cursor.is_none() {

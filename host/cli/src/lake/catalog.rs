@@ -10,7 +10,7 @@ use quorate::documents::{Documents, Stores};
 use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::types::{ClusterId, Generation};
-use quorate_lake::{Inventory, Place, rows};
+use quorate_lake::{HoldList, Inventory, Place, rows};
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
@@ -53,6 +53,8 @@ pub struct Catalog {
     documents: Documents,
     /// True if each look at the tables also checks the owner of the warehouse.
     pub must_own: bool,
+    /// True if the holds have told of a take-over on which nobody has decided.
+    pub is_undecided: bool,
 }
 
 impl Source {
@@ -65,7 +67,17 @@ impl Source {
         let owner = owner(&mut client).await?;
         let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES);
         let (address, files, must_own) = (address.to_owned(), Files::real(stores), false);
-        Ok(Catalog { name, client, connector, address, warehouse, files, documents, must_own })
+        Ok(Catalog {
+            name,
+            client,
+            connector,
+            address,
+            warehouse,
+            files,
+            documents,
+            must_own,
+            is_undecided: false,
+        })
     }
 }
 
@@ -99,6 +111,12 @@ impl quorate_lake::Catalog for Catalog {
         }
         Ok(rows::read(&Remote(self.client.clone(), TIMEOUT)).await?.0)
     }
+
+    async fn holds(&mut self) -> anyhow::Result<HoldList> {
+        let holds = rows::holds(&Remote(self.client.clone(), TIMEOUT)).await?;
+        self.is_undecided = holds.is_taken_over(&self.warehouse);
+        Ok(holds)
+    }
 }
 
 impl Catalog {
@@ -107,6 +125,15 @@ impl Catalog {
         let deadline = Instant::now() + OWNER_TIMEOUT;
         let checked = self.documents.check_owner(&location(&self.warehouse)?, deadline).await;
         checked.map_err(|failure| anyhow!(failure.message))
+    }
+
+    /// Returns the advice for a take-over on which nobody has decided.
+    pub fn after_take_over(&self) -> String {
+        format!(
+            "the warehouse was taken over, so the files of commits and tables that the catalog \
+             lacks are kept. When you have registered those that you want, run RELEASE WAREHOUSE {}",
+            quorate_sql::quote_string(self.warehouse.as_str())
+        )
     }
 
     /// Connects to the port for Iceberg's clients.

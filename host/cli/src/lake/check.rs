@@ -47,12 +47,12 @@ fn advice(kind: Kind) -> &'static str {
         Kind::Newer => {
             "NEWER: the warehouse has newer versions of these tables than the catalog. After a \
              restore of the cluster, these are commits after the backup, and `quorate lake \
-             register CATALOG NAMESPACE TABLE FILE --replace` brings them back. Otherwise they \
-             are commits that have failed after their outcome was unknown"
+             register CATALOG NAMESPACE TABLE FILE --replace` brings them back in place of any \
+             commits since the restore. Otherwise they are commits that have failed after their \
+             outcome was unknown"
         }
         Kind::Unchecked => {
-            "UNCHECKED: these files and folders were not read, so nothing is known about the files \
-             that they name or contain"
+            "UNCHECKED: the check has left these files and folders out, for the reasons shown"
         }
         Kind::Unknown => {
             "UNKNOWN: the catalog does not know these tables. They were dropped without PURGE, or \
@@ -67,10 +67,12 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let Arguments { source, json } = arguments;
     let mut catalog = source.connect().await?;
     let files = catalog.files.clone();
+    let mut before_us = wall_clock_us() + clock_offset_us() - COMMIT_US;
     if let Err(error) = catalog.check_owner().await {
         table::print_error(&format!("{error:#}"));
+        // This cluster cannot write there, so none of its commits is running.
+        before_us = i64::MAX;
     }
-    let before_us = wall_clock_us() + clock_offset_us() - COMMIT_US;
     let (warehouse, bar) = (catalog.warehouse.clone(), table::progress_bar(BAR));
     let findings = check(&files, &mut catalog, (&warehouse, before_us), &mut progress(&bar)).await;
     bar.finish_and_clear();
@@ -92,12 +94,18 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
             table::print_error(advice(kind));
         }
     }
+    if catalog.is_undecided {
+        table::print_error(&catalog.after_take_over());
+    }
     match findings.iter().map(|finding| finding.kind).min() {
         Some(Kind::Missing | Kind::Damaged) => {
             Err(Exit::new(exit::DAMAGE, anyhow!("files of the warehouse are missing or damaged")))
         }
         Some(Kind::Newer) => Err(anyhow!("the warehouse is newer than the catalog").into()),
         Some(Kind::Unchecked) => Err(anyhow!("a part of the warehouse was not checked").into()),
+        Some(Kind::Unknown) if catalog.is_undecided || before_us == i64::MAX => {
+            Err(anyhow!("the catalog may lack tables from after its backup").into())
+        }
         Some(Kind::Unknown) | None => Ok(()),
     }
 }

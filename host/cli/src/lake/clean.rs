@@ -73,7 +73,11 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let observer = Observer { progress: &mut progress(&bar), garbage };
     let summary = clean(&files, &mut catalog, &wanted, observer).await;
     bar.finish_and_clear();
-    tell(&wanted, &summary?)
+    let summary = summary?;
+    if catalog.is_undecided {
+        table::print_error(&catalog.after_take_over());
+    }
+    tell(&wanted, &summary)
 }
 
 fn print(file: &Listed, json: bool) -> anyhow::Result<()> {
@@ -98,7 +102,10 @@ fn tell(wanted: &Wanted, summary: &Summary) -> Result<(), Exit> {
     }
     if *unknown_tables > 0 {
         let advice = match wanted.unknown_tables {
-            true => "they have a young metadata file or gc.enabled off, or a table is in doubt",
+            true => {
+                "they have a young metadata file or gc.enabled off, a table is in doubt, or the \
+                     warehouse was taken over"
+            }
             false => "`quorate lake check` lists them, and --unknown-tables deletes them",
         };
         table::print_error(&format!(
@@ -114,6 +121,9 @@ fn tell(wanted: &Wanted, summary: &Summary) -> Result<(), Exit> {
     doubts.iter().take(SHOWN_MAX).for_each(|doubt| table::print_error(&describe(doubt)));
     failures.iter().take(SHOWN_MAX).for_each(|failure| table::print_error(failure));
     let problem = match (doubts.len(), failures.len()) {
+        (0, 0) if wanted.unknown_tables && *unknown_tables > 0 => {
+            anyhow!("--unknown-tables has left out {unknown_tables} tables")
+        }
         (0, 0) => return Ok(()),
         (0, failed) => anyhow!("{failed} files could not be deleted; repeat the command"),
         (tables, _) => anyhow!(
@@ -134,11 +144,14 @@ fn explain(reason: Kept, wanted: &Wanted) -> &'static str {
         Kept::Other if wanted.other_files => {
             "--other-files deletes nothing while a table is in doubt"
         }
-        Kept::Other => "they belong to no Iceberg table; --other-files lists them",
+        Kept::Other => {
+            "they belong to no Iceberg table, or are orphans in a folder that quorate.holds \
+             calls shared; --other-files lists them"
+        }
         Kept::UnknownTable => "they are in the folders of unknown tables",
         Kept::Doubt => "a table that could not be read may need them",
         Kept::Shared => "their tables have gc.enabled off",
-        Kept::Staged => "their tables are being created",
+        Kept::Staged => "their tables are being created, or a streaming writer may commit them",
         Kept::Foreign => "their folders are other warehouses, with a .quorate.json of their own",
         Kept::Link => "they are symbolic links, or lie behind one",
     }

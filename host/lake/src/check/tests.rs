@@ -2,7 +2,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::testing::{Lake, at, run};
+use crate::testing::{Lake, Looks, at, run};
 
 fn found(lake: &Lake) -> Vec<(Kind, String, String)> {
     let mut catalog = lake.inventory.clone();
@@ -86,4 +86,26 @@ fn what_cannot_be_looked_at_is_not_called_missing() {
     lake.edit(&document, &document, &json!({ "snapshots": [{ "manifest-list": "file:///x" }] }));
     let unlisted = wanted(Kind::Unchecked, at("a/data").as_str(), "a/data");
     assert_eq!(found(&lake), [wanted(Kind::Unchecked, "b", "/x"), unlisted]);
+}
+
+#[test]
+fn a_newer_document_whose_commit_may_be_running_is_not_passed_over() {
+    let mut lake = Lake::new();
+    lake.add("t", State::Live, &[]);
+    lake.store.lock().now_us = 1;
+    lake.write(("t", "t"), 4, &[]);
+    assert_eq!(found(&lake), [wanted(Kind::Unchecked, "t", "t/metadata/00004-t.metadata.json")]);
+}
+
+#[test]
+fn a_commit_during_the_check_hides_only_the_missing_files_that_it_has_given_up() {
+    let mut lake = Lake::new();
+    lake.add("t", State::Live, &[("t/needed", 1), ("t/expired", 1)]);
+    let mut later = lake.inventory.clone();
+    later.tables[0].document = lake.write(("t", "t"), 4, &[("t/needed", 1)]);
+    ["t/needed", "t/expired"].iter().for_each(|path| drop(lake.delete(path)));
+    let mut states = vec![later, lake.inventory.clone()];
+    let catalog = &mut Looks(|| Ok(states.pop().unwrap()));
+    let findings = run(check(&lake.store, catalog, (&at(""), 1), &mut |_| {})).unwrap();
+    assert_eq!(findings, [Finding::of("t", at("t/needed").as_str(), &Fault::Missing)]);
 }

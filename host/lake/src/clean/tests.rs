@@ -6,6 +6,8 @@ use crate::State::{Live, Purged, Recoverable, Staged};
 use crate::testing::{Lake, Looks, at, manifest_list_of, manifest_of, run};
 use crate::{Role, Table};
 
+mod holds;
+
 const MANIFEST: &str = "t/metadata/t-3-m.avro";
 const LIST: &str = "t/metadata/snap-t-3.avro";
 const DOCUMENT: &str = "t/metadata/00003-t.metadata.json";
@@ -389,7 +391,7 @@ fn nothing_is_deleted_without_a_fresh_list_of_tables() {
 }
 
 #[test]
-fn a_chosen_folder_that_had_files_loses_only_those_that_its_table_has_named() {
+fn without_a_list_of_holds_a_shared_folder_loses_the_files_of_the_metadata_log() {
     let hour_us = 3_600_000_000;
     let mut lake = Lake::new();
     let others = ["raw/x/part-1.parquet", "t/data/000000_0", "t/hive/later.parquet"];
@@ -401,7 +403,7 @@ fn a_chosen_folder_that_had_files_loses_only_those_that_its_table_has_named() {
     lake.add("u", Live, &[]);
     lake.put("u/data/lost", "");
     lake.put(others[2], "x");
-    lake.inventory.chosen = ["t", "raw", "u"].map(|folder| (at(folder), hour_us)).into();
+    lake.inventory.chosen = ["t", "raw"].map(|folder| (at(folder), hour_us)).into();
     let wanted = Wanted { before_us: 2 * hour_us, ..usual() };
     assert_eq!(
         garbage(&lake, &wanted),

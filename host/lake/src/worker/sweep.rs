@@ -12,11 +12,11 @@ use super::guard::{Budget, Guarded};
 use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
 use crate::clean::{Amount, Observer, Scope, Summary, Wanted, clean_within};
+use crate::rows::Permit;
 use crate::statements::is_transient;
-use crate::{Catalog, Doubt, Inventory, Listed, Place, rows};
+use crate::store::PRECISION_US;
+use crate::{Catalog, Doubt, HoldList, Inventory, Kept, Listed, Place, rows};
 
-/// The precision of the times of files in object stores, in microseconds.
-const PRECISION_US: i64 = 1_000_000;
 /// Maximum number of attempts to read the inventory from a cluster that does not answer.
 const READS_MAX: usize = 5;
 
@@ -31,24 +31,25 @@ struct Sweep<'a> {
 
 #[derive(Default)]
 struct Found {
-    /// The folders of tables and views, with true for those in which files may be deleted.
-    cleaned: BTreeMap<Place, bool>,
-    /// The part that the tables of each name have in the task.
-    concerns: BTreeMap<String, Concern>,
+    /// The folders of tables and views.
+    permits: BTreeMap<Place, Permit>,
+    /// The names of the tables, with true for those that all who see the task may know.
+    names: BTreeMap<String, bool>,
+    /// A folder in which garbage has stayed for lack of a permit, and the number of such files.
+    spared: Option<(Place, u64)>,
+    /// True if nobody has decided on a take-over of the warehouse by this cluster.
+    is_undecided: bool,
     /// The time of the youngest garbage that must wait.
     youngest_us: Option<i64>,
     /// True if another cluster has taken the warehouse over.
     is_taken: bool,
 }
 
-/// The part that a table has in a task. Of tables with one name, the last of this list counts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Concern {
-    /// It is outside of the warehouse, so its doubts fail the cleans of its own catalog.
-    Elsewhere,
-    /// It is not cleaned. Those who see the task may have no right to know its name.
-    Spared,
-    Cleaned,
+impl Found {
+    fn permit(&self, file: &Place) -> Option<(&Place, Permit)> {
+        let nearest = file.ancestors().find_map(|folder| self.permits.get_key_value(folder));
+        nearest.map(|(folder, permit)| (folder, *permit))
+    }
 }
 
 pub async fn run(
@@ -80,8 +81,9 @@ pub async fn run(
     let summary = clean_within(&sweep, &store, &mut &sweep, &wanted, observer).await;
     let summary = sweep.budget.check().and(summary);
     let found = sweep.found.lock();
+    let note = summary.as_ref().map_or(String::new(), |summary| note(summary, &found));
     let (ending, message) = match summary.map(|summary| problem(&summary, &found)) {
-        Ok(None) => (Ending::Done, String::new()),
+        Ok(None) => (Ending::Done, note),
         Err(error) if found.is_taken => (Ending::Skipped, format!("{error:#}")),
         Err(error) if lease.is_lost() => (Ending::Yielded, format!("{error:#}")),
         Ok(Some(problem)) if lease.is_lost() => (Ending::Yielded, problem),
@@ -95,15 +97,38 @@ pub async fn run(
     Ok(Outcome { ending, message, amount, again_after })
 }
 
-/// Describes the doubts and the failed deletions, if there are any.
+/// Describes the files that stay by the rule, although no table names them.
+fn note(summary: &Summary, found: &Found) -> String {
+    let kept = summary.kept.iter().map(|(reason, Amount { files, .. })| {
+        let why = match reason {
+            Kept::Other => "other programs may own",
+            Kept::UnknownTable => "unknown tables may need",
+            Kept::Doubt => "dropped tables with missing files may need",
+            Kept::Shared => "gc.enabled keeps",
+            Kept::Staged => "writers may still commit",
+            Kept::Foreign => "are in other warehouses",
+            Kept::Link => "are symbolic links or lie behind one",
+        };
+        format!("{files} unused files that {why}")
+    });
+    let lost = found.is_undecided.then(|| "the commits from before a take-over".to_owned());
+    let all = kept.chain(lost).reduce(|one, other| format!("{one}; {other}"));
+    all.map_or(String::new(), |all| format!("Kept: {all}. See quorate.holds"))
+}
+
+/// Describes the work that is left undone, if there is any.
 fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<String> {
     let failed = failures
         .first()
         .map(|first| format!("{} files could not be deleted, such as: {first}", failures.len()));
-    let concern = |doubt: &Doubt| *found.concerns.get(&doubt.table).unwrap_or(&Concern::Cleaned);
-    let counts = |doubt: &&Doubt| doubt.is_everywhere || concern(doubt) != Concern::Elsewhere;
-    let doubts: Vec<_> = doubts.iter().filter(counts).collect();
-    let named = doubts.iter().filter(|doubt| concern(doubt) == Concern::Cleaned);
+    let spared = found.spared.as_ref().map(|(folder, files)| {
+        format!(
+            "{files} unused files stay in folders that tables share, such as {folder}. Switch \
+             maintenance on for the catalog and all these tables, or run `quorate lake clean`"
+        )
+    });
+    let named =
+        doubts.iter().filter(|doubt: &&Doubt| found.names.get(&doubt.table) != Some(&false));
     let example = named.min_by_key(|doubt| !doubt.is_everywhere).map_or_else(
         || "This task cleans none of them".to_owned(),
         |doubt| format!("{}: cannot use {}: {}", doubt.table, doubt.file, doubt.reason),
@@ -115,20 +140,38 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
             doubts.len()
         )
     });
-    [worst, failed].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
+    [worst, spared, failed].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
 }
 
-impl Catalog for &Sweep<'_> {
-    async fn look(&mut self) -> anyhow::Result<Inventory> {
-        let (cluster, mut reads) = (&*self.worker.parts.cluster, 1);
-        let (inventory, cleaned) = loop {
-            match rows::read_for_task(cluster, &self.task.catalog).await {
-                Err(error) if is_transient(&error) && reads < READS_MAX => reads += 1,
-                read => break read?,
+impl Sweep<'_> {
+    /// Repeats a query while the cluster does not answer.
+    async fn patiently<T, F>(&self, query: impl Fn() -> F) -> anyhow::Result<T>
+    where
+        F: Future<Output = anyhow::Result<T>>,
+    {
+        for _ in 1..READS_MAX {
+            match query().await {
+                Err(error) if is_transient(&error) => {}
+                read => return read,
             }
             sleep(RETRY_PAUSE).await;
             self.lease.renew().await?;
-        };
+        }
+        query().await
+    }
+}
+
+impl Catalog for &Sweep<'_> {
+    async fn holds(&mut self) -> anyhow::Result<HoldList> {
+        let holds = self.patiently(|| rows::holds(&*self.worker.parts.cluster)).await?;
+        self.found.lock().is_undecided = holds.is_taken_over(self.warehouse);
+        Ok(holds)
+    }
+
+    async fn look(&mut self) -> anyhow::Result<Inventory> {
+        let cluster = &*self.worker.parts.cluster;
+        let (inventory, permits) =
+            self.patiently(|| rows::read_for_task(cluster, &self.task.catalog)).await?;
         self.budget.count(&inventory)?;
         if let Some(reason) = cluster.other_owner(self.warehouse).await? {
             self.found.lock().is_taken = true;
@@ -136,30 +179,36 @@ impl Catalog for &Sweep<'_> {
         }
         // The lease still holds after the query, so the column `Cleaned` was that of this task.
         self.lease.renew().await?;
-        let mut concerns = BTreeMap::new();
+        let mut names = BTreeMap::new();
         for table in &inventory.tables {
-            let concern = match cleaned.get(&table.folder) {
-                Some(true) => Concern::Cleaned,
-                _ if table.folder.is_in(self.warehouse) => Concern::Spared,
-                _ => Concern::Elsewhere,
-            };
-            let known = concerns.entry(table.name.clone()).or_insert(concern);
-            *known = concern.max(*known);
+            // Only the administrators of a catalog see its scheduled cleans.
+            let is_known = permits.get(&table.folder) == Some(&Permit::Granted)
+                || self.task.table.is_none() && table.folder.is_in(self.warehouse);
+            *names.entry(table.name.clone()).or_insert(false) |= is_known;
         }
         let mut found = self.found.lock();
-        (found.cleaned, found.concerns) = (cleaned, concerns);
+        (found.permits, found.names) = (permits, names);
         Ok(inventory)
     }
 }
 
 impl Scope for Sweep<'_> {
     fn allows(&self, file: &Place) -> bool {
-        let found = self.found.lock();
-        file.ancestors().find_map(|folder| found.cleaned.get(folder)) == Some(&true)
+        self.found.lock().permit(file).is_some_and(|(_, permit)| permit != Permit::Outside)
     }
 
-    fn postpone(&self, file: &Listed) {
+    fn spares(&self, file: &Place) -> bool {
+        let mut found = self.found.lock();
+        let (folder, permit) = found.permit(file).expect("the file is allowed");
+        if permit != Permit::Granted {
+            let folder = folder.clone();
+            found.spared.get_or_insert((folder, 0)).1 += 1;
+        }
+        permit != Permit::Granted
+    }
+
+    fn postpone(&self, time_us: i64) {
         let youngest_us = &mut self.found.lock().youngest_us;
-        *youngest_us = Some(file.created_us).max(*youngest_us);
+        *youngest_us = Some(time_us).max(*youngest_us);
     }
 }

@@ -36,6 +36,8 @@ struct Script {
     other_owner: Option<String>,
     /// True if `u` has its location in another catalog.
     is_elsewhere: bool,
+    /// True if a user of `t` has ordered the task.
+    is_ordered: bool,
     wall_clock_us: i64,
     merging: merges::Merging,
 }
@@ -65,21 +67,24 @@ impl Script {
         if let Some(rows) = self.merging.answer(sql) {
             return Ok(rows);
         }
+        if sql.contains("warehouse_holds") {
+            let pause = ["1 PAUSE lake /lake - 0 1".to_owned()];
+            return Ok(rows("Part Type Name Location Detail State Total", &pause));
+        }
         if sql.starts_with("SELECT") {
-            let folder = if self.is_elsewhere { "/other/u" } else { "/lake/u" };
-            let other =
-                format!("TABLE u TABLE LIVE {folder} /lake/u/metadata/00003-u.metadata.json 5");
+            let folder = if self.is_elsewhere { "/second/u" } else { "/lake/u" };
             let found = [
-                "WAREHOUSE lake - - /lake - 5",
-                "TABLE t TABLE LIVE /lake/t /lake/t/metadata/00003-t.metadata.json 5",
-                other.as_str(),
-                "CLEANED t TABLE LIVE /lake/t LOCATION 5",
-                "FOLDER u TABLE LIVE /lake/u LOCATION 5",
+                "WAREHOUSE lake - - /lake -",
+                "WAREHOUSE second - - /second -",
+                "TABLE t TABLE LIVE /lake/t /lake/t/metadata/00003-t.metadata.json",
+                &format!("TABLE u TABLE LIVE {folder} {folder}/metadata/00003-u.metadata.json"),
+                "CLEANED t TABLE LIVE /lake/t LOCATION",
+                &format!("FOLDER u TABLE LIVE {folder} LOCATION"),
+                "CLEANED t TABLE LIVE /lake/all DATA",
+                "FOLDER off TABLE LIVE /lake/all DATA",
             ];
-            return Ok(rows(
-                "Part Name Type State Location Detail Total",
-                &found.map(str::to_owned),
-            ));
+            let found = found.map(|row| format!("{row} {}", found.len()));
+            return Ok(rows("Part Name Type State Location Detail Total", &found));
         }
         let is_claimed = |kind: &Kind| sql.starts_with("CLAIM") && sql.contains(kind.name());
         if let Some(at) = self.due.iter().position(is_claimed) {
@@ -87,9 +92,10 @@ impl Script {
                 self.due.remove(at);
                 return Ok(self.merging.task());
             }
-            let task =
-                format!("{} 1 lake /lake {{\"min_age_ms\":3600000}}", self.due.remove(at) as u8);
-            return Ok(rows("Task Lease Catalog Warehouse Arguments", &[task]));
+            let (number, table) =
+                (self.due.remove(at) as u8, if self.is_ordered { " t" } else { "" });
+            let task = format!("{number} 1 lake /lake {{\"min_age_ms\":3600000}}{table}");
+            return Ok(rows("Task Lease Catalog Warehouse Arguments Table", &[task]));
         }
         let renewals = self.sent("RENEW").len();
         if sql.starts_with("RENEW") && self.renewals.is_some_and(|most| renewals > most) {
@@ -232,22 +238,32 @@ async fn a_file_that_cannot_be_read_keeps_the_garbage_and_is_named() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_doubt_about_another_table_is_not_named_and_fails_only_its_own_catalog() {
-    for (is_elsewhere, state) in [(false, "'failed'"), (true, "'done'")] {
+async fn a_doubt_about_another_table_is_named_only_to_the_administrators_of_its_catalog() {
+    for is_ordered in [false, true] {
         let lake = lake();
-        lake.store.lock().files.remove(&at("u/metadata/u-3-m.avro")).unwrap();
-        let (script, deleted) = run(lake, Script { is_elsewhere, ..cleaning() }).await;
+        lake.delete("u/metadata/u-3-m.avro");
+        let (script, deleted) = run(lake, Script { is_ordered, ..cleaning() }).await;
         assert_eq!(deleted, [at("t/data/lost")]);
-        assert_finished(&script, &[state]);
-        assert!(!script.sent("FINISH")[0].contains("u-3-m.avro"));
+        assert_finished(&script, &["'failed'"]);
+        assert_eq!(script.sent("FINISH")[0].contains("u-3-m.avro"), !is_ordered);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn garbage_that_stays_in_a_path_of_several_tables_is_no_success() {
+    let lake = lake();
+    lake.put("all/old.parquet", "");
+    let (script, deleted) = run(lake, cleaning()).await;
+    assert_eq!(deleted, [at("t/data/lost")]);
+    assert_finished(&script, &["'failed'", "/lake/all"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_file_beyond_the_memory_is_a_doubt_about_its_table_alone() {
     for file in ["u-3-m.avro", "snap-u-3.avro", "00003-u.metadata.json"] {
         let lake = lake();
-        lake.put(&format!("u/metadata/{file}"), vec![0; 20 << 20]);
+        lake.write(("/second/u", "u"), 3, &[]);
+        lake.put(&format!("/second/u/metadata/{file}"), vec![0; 20 << 20]);
         let (script, deleted) = run(lake, Script { is_elsewhere: true, ..cleaning() }).await;
         assert_eq!(deleted, [at("t/data/lost")], "{file}");
         assert_finished(&script, &["'done'"]);

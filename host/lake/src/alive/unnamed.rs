@@ -1,0 +1,235 @@
+//! The files that no table names any more, or yet: held ones, dead ones, and those of writers.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use super::{Alive, Holds, Kept, Tree};
+use crate::holds::{HoldList, OwnerHolds, Pending};
+use crate::metadata::is_document;
+use crate::paths::Digests;
+use crate::reader::Fault;
+use crate::references::{Found, References};
+use crate::{Listed, Place};
+
+const DAY_US: i64 = 86_400_000_000;
+/// The pause after which a streaming writer counts as ended, if the catalog names none.
+const PAUSE_US: i64 = 30 * DAY_US;
+/// The time by which the files of a checkpoint may be older than its manifest.
+const CHECKPOINT_US: i64 = DAY_US;
+/// The ends of the names of statistics. A commit can call any file one.
+const STATISTICS: [&str; 2] = [".puffin", ".stats"];
+
+/// The proofs that files are dead, and the reasons to keep orphans.
+#[derive(Default)]
+pub(super) struct Unnamed {
+    /// The manifest lists in the newest documents of all tables.
+    pub present: Digests,
+    /// The listed documents with the UUID of a known table.
+    pub known_documents: Digests,
+    /// The documents that prove files dead, with true for those that can go after their files.
+    pub proofs: HashMap<Place, bool>,
+    dead: Digests,
+    /// The folders in which dead files may go.
+    folders: BTreeSet<Place>,
+    /// The files that writers may still commit, by folder.
+    pending: BTreeMap<Place, Vec<Pending>>,
+}
+
+/// The facts of a listing that concern the holds.
+pub struct Sightings<'l> {
+    /// The retired documents that the listing has not shown.
+    absent: HashSet<&'l Place>,
+    /// The times of the first and last uncommitted manifest of Flink, by the folders of tables.
+    checkpoints: BTreeMap<Place, (i64, i64)>,
+}
+
+impl<'l> Sightings<'l> {
+    pub fn new(list: &'l HoldList) -> Self {
+        let retired = list.owners.values().flat_map(|owner| &owner.retired);
+        Self { absent: retired.map(|(place, _)| place).collect(), checkpoints: BTreeMap::new() }
+    }
+
+    pub fn add(&mut self, alive: &Alive<'_>, Listed { place, created_us, .. }: &Listed) {
+        self.absent.remove(place);
+        if is_checkpoint(place.name())
+            && !alive.contains(place)
+            && let Some(folder) = alive.owners.table_folder(place)
+        {
+            let times = self.checkpoints.entry(folder.clone()).or_insert((i64::MAX, i64::MIN));
+            *times = (times.0.min(*created_us), times.1.max(*created_us));
+        }
+    }
+}
+
+/// Returns whether a file is named as a manifest that Flink writes for a checkpoint: after its job.
+/// The catalog knows no job before its first commit.
+fn is_checkpoint(name: &str) -> bool {
+    let is_id = |id: &str| id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let parts = name.strip_suffix(".avro").unwrap_or_default().split('-');
+    parts.clone().next().is_some_and(is_id) && parts.count() >= 5
+}
+
+impl Alive<'_> {
+    /// Marks the documents that holds keep, with their files. Snapshots that were in use at
+    /// `before_us` or later are too young to lose their files.
+    pub async fn obey(&mut self, list: &HoldList, before_us: i64) {
+        let mut holds = Holds::default();
+        for owner in list.owners.values() {
+            let young = owner.retired.iter().filter(|(_, used_us)| *used_us >= before_us);
+            let kept = owner.documents.iter().map(|document| (document, false));
+            for (document, is_retired) in kept.chain(young.map(|(document, _)| (document, true))) {
+                let metadata = self.reader.metadata(document).await;
+                let mut tree = self.follow(document, metadata).await;
+                // Engines delete the files that they expire, and users remove damaged snapshots.
+                tree.fault.take_if(|(_, fault)| {
+                    *fault == Fault::Missing || is_retired && !matches!(fault, Fault::Failed(_))
+                });
+                self.hold(&mut holds, (&owner.name, &tree), owner.folders.clone(), &|_| true);
+            }
+            self.unnamed.folders.extend(owner.folders.iter().cloned());
+            self.await_commits(&owner.folders, &owner.writers);
+        }
+        self.heads.add_forks(list);
+        self.holds[2] = holds;
+    }
+
+    fn await_commits(&mut self, folders: &[Place], writers: &[Pending]) {
+        for folder in folders.iter().filter(|_| !writers.is_empty()) {
+            self.unnamed.pending.entry(folder.clone()).or_default().extend(writers);
+        }
+    }
+
+    /// Finds the dead files in the folders in which orphans stay. All that is alive must be marked.
+    ///
+    /// # Errors
+    /// If a folder on a disk cannot be looked up.
+    pub async fn prove(
+        &mut self,
+        list: &HoldList,
+        seen: &Sightings<'_>,
+        before_us: i64,
+    ) -> anyhow::Result<()> {
+        self.await_checkpoints(list, seen, before_us);
+        let logged = if list.is_known { Vec::new() } else { self.by_metadata_logs().await };
+        let mut holds = std::mem::take(&mut self.holds[2]);
+        for owner in list.owners.values().chain(&logged) {
+            let keeps_orphans = |folder: &Place| {
+                folder.is_in(self.warehouse)
+                    && (self.owners.is_shared(folder) || self.unnamed.pending.contains_key(folder))
+            };
+            if !owner.folders.iter().any(keeps_orphans) {
+                continue;
+            }
+            let mut references = References::new(false);
+            for (document, used_us) in &owner.retired {
+                let is_absent = document.is_in(self.warehouse) && seen.absent.contains(document);
+                if *used_us < before_us && !is_absent {
+                    let fault = self.bury(&mut references, owner, document).await;
+                    let tree = Tree { fault, ..Tree::default() };
+                    self.hold(&mut holds, (&owner.name, &tree), owner.folders.clone(), &|_| true);
+                }
+            }
+        }
+        self.holds[2] = self.resolved(holds).await?;
+        Ok(())
+    }
+
+    fn await_checkpoints(&mut self, list: &HoldList, seen: &Sightings<'_>, before_us: i64) {
+        let pauses: BTreeMap<_, _> =
+            list.owners.values().filter_map(|it| it.pause.clone()).collect();
+        let mut found = Vec::new();
+        for table in &self.inventory.tables {
+            let since_us = pauses.get(&table.folder).or(pauses.get(self.warehouse));
+            let since_us = since_us.copied().unwrap_or(before_us.saturating_sub(PAUSE_US));
+            let folders = self.owners.of(table);
+            let times = folders.iter().filter_map(|folder| seen.checkpoints.get(folder));
+            let first_us = times.filter(|times| times.1 >= since_us).map(|times| times.0).min();
+            found.extend(first_us.map(|first_us| (folders, first_us.max(since_us))));
+        }
+        for (folders, first_us) in found {
+            let from_us = first_us.saturating_sub(CHECKPOINT_US);
+            self.await_commits(&folders, &[Pending { from_us, ends: true }]);
+        }
+    }
+
+    /// Takes the earlier documents of tables for retired ones, where a catalog does not list those.
+    async fn by_metadata_logs(&mut self) -> Vec<OwnerHolds> {
+        let mut all = Vec::new();
+        for table in &self.inventory.tables {
+            let folders = self.owners.of(table);
+            if folders.iter().any(|one| one.is_in(self.warehouse) && self.owners.is_shared(one))
+                && let Ok(last) = self.reader.metadata(&table.document).await
+            {
+                let earlier = last.earlier().filter_map(|path| Place::parse(path).ok());
+                let retired = earlier.chain([table.document.clone()]).map(|one| (one, i64::MIN));
+                let (name, retired) = (table.name.clone(), retired.collect());
+                self.unnamed.folders.extend(folders.iter().cloned());
+                all.push(OwnerHolds { name, folders, retired, ..OwnerHolds::default() });
+            }
+        }
+        all
+    }
+
+    /// Notes the files of a document's removed snapshots as dead, as far as they lie in the folders
+    /// of its table. Returns a file that the store has not delivered.
+    async fn bury(
+        &mut self,
+        references: &mut References,
+        owner: &OwnerHolds,
+        document: &Place,
+    ) -> Option<(String, Fault)> {
+        let Self { reader, owners, names, unnamed, .. } = self;
+        let mut metadata = match reader.metadata(document).await {
+            Ok(metadata) => metadata,
+            Err(fault @ Fault::Failed(_)) => return Some((document.to_string(), fault)),
+            Err(_) => return None,
+        };
+        let (mut is_spent, mut failed) = (true, None);
+        metadata.remove_snapshots(|list| {
+            // A later clean needs this proof for the files that a hold keeps now.
+            is_spent &= unnamed.present.contains(list) || !names.contains(list);
+            names.contains(list)
+        });
+        let is_table_file =
+            |path: &str| is_document(path) || STATISTICS.iter().any(|end| path.ends_with(end));
+        let report = &mut |found: Found<'_>| match found {
+            Found::Extra(path) if !is_table_file(path) => {}
+            Found::File(path) | Found::Extra(path) => {
+                if let Ok(file) = Place::parse(path)
+                    && owners.table_folder(&file).is_some_and(|at| owner.folders.contains(at))
+                {
+                    unnamed.dead.insert(file.as_str());
+                }
+            }
+            Found::Unread(path, fault @ Fault::Failed(_)) => {
+                failed = Some((path.to_owned(), fault))
+            }
+            Found::Unread(..) => {}
+        };
+        references.follow(reader, (document, &metadata), report).await;
+        unnamed.proofs.insert(document.clone(), is_spent);
+        failed
+    }
+
+    /// Returns the reason to keep a file in the folder of a table, unless it is known to be dead.
+    pub(super) fn keeps_orphan(&self, listed: &Listed, folder: &Place) -> Option<Kept> {
+        let (Unnamed { dead, folders, known_documents, .. }, file) = (&self.unnamed, &listed.place);
+        let is_own_document = folders.contains(folder) && known_documents.contains(file.as_str());
+        if is_own_document || dead.contains(file.as_str()) {
+            None
+        } else if self.writers_of(listed).next().is_some() {
+            Some(Kept::Staged)
+        } else {
+            self.owners.is_shared(folder).then_some(Kept::Other)
+        }
+    }
+
+    /// Returns the streaming writers that may still commit a file.
+    pub fn writers_of(&self, file: &Listed) -> impl Iterator<Item = &Pending> {
+        let folder =
+            self.owners.table_folder(&file.place).filter(|_| !is_document(file.place.name()));
+        let all = folder.and_then(|folder| self.unnamed.pending.get(folder)).into_iter().flatten();
+        all.filter(|pending| {
+            pending.from_us <= file.created_us.saturating_add(crate::store::PRECISION_US)
+        })
+    }
+}

@@ -1,0 +1,150 @@
+//! Tests of the clean and the check with a catalog that lists holds.
+
+use super::*;
+use crate::check::{Kind, check};
+use crate::{HoldList, Inventory};
+
+const SECOND_US: i64 = 1_000_000;
+const EARLIER: &str = "t/metadata/00001-t.metadata.json";
+
+struct Listing(Inventory, HoldList);
+
+impl Catalog for Listing {
+    async fn look(&mut self) -> anyhow::Result<Inventory> {
+        Ok(self.0.clone())
+    }
+
+    async fn holds(&mut self) -> anyhow::Result<HoldList> {
+        Ok(self.1.clone())
+    }
+}
+
+/// Returns a catalog with holds of `t`. Each has a kind, a path, seconds, and perhaps a detail.
+fn listing(lake: &Lake, holds: &[&str]) -> Listing {
+    let mut list = HoldList { is_known: true, ..HoldList::default() };
+    for hold in holds {
+        let parts: Vec<_> = hold.splitn(4, ' ').chain([""]).collect();
+        let (place, time_ms) = (at(parts[1]), format!("{}000", parts[2]));
+        list.add(["1", parts[0], "t", place.as_str(), parts[3], &time_ms].map(Into::into)).unwrap();
+    }
+    Listing(lake.inventory.clone(), list)
+}
+
+/// Cleans the files that are older than 100 seconds. Returns the deleted ones with rows.
+fn deleted(lake: &Lake, holds: &[&str]) -> Vec<String> {
+    let wanted = Wanted { before_us: 100 * SECOND_US, unknown_tables: true, ..usual() };
+    let mut all = clean_with(lake, &mut listing(lake, holds), &wanted).unwrap().0;
+    all.retain(|path| !path.contains("/metadata/"));
+    all
+}
+
+/// Returns a table whose document [`EARLIER`] has a snapshot that is gone, and with an orphan.
+fn overwritten() -> Lake {
+    let mut lake = Lake::new();
+    lake.write(("t", "t"), 1, &[("t/dead", 1), ("t/adopted", 1)]);
+    lake.add("t", Live, &[("t/adopted", 1)]);
+    lake.put("t/orphan", "");
+    lake
+}
+
+#[test]
+fn the_files_of_a_backup_and_of_a_snapshot_that_was_just_in_use_stay() {
+    for hold in [format!("DOCUMENT {EARLIER} 0"), format!("RETIRED {EARLIER} 100")] {
+        let lake = overwritten();
+        lake.fail(EARLIER, 1);
+        assert_eq!(deleted(&lake, &[&hold, "FOLDER t 0"]), [""; 0]);
+        assert_eq!(deleted(&lake, &[&hold, "FOLDER t 0"]), ["t/orphan"]);
+        assert!(lake.has(EARLIER));
+        assert_eq!(deleted(&lake, &[&format!("RETIRED {EARLIER} 99")]), ["t/dead"]);
+    }
+}
+
+#[test]
+fn a_shared_folder_loses_only_dead_files_and_a_foreign_one_none() {
+    let mut lake = overwritten();
+    lake.inventory.chosen.push((at("t"), 0));
+    lake.put("t/notes.metadata.json", "of another program");
+    let statistics = json!({ "statistics": [{ "statistics-path": "/lake/t/orphan" }] });
+    lake.edit(&at(EARLIER), &at(EARLIER), &statistics);
+    let (retired, files) = (format!("RETIRED {EARLIER} 0"), lake.store.lock().files.len());
+    deleted(&lake, &[&retired]);
+    assert_eq!(lake.store.lock().files.len(), files);
+    assert_eq!(deleted(&lake, &[&retired, "FOLDER t 0"]), ["t/dead"]);
+    assert_eq!(lake.store.lock().files.len(), files - 4);
+}
+
+#[test]
+fn the_proof_that_a_file_is_dead_outlasts_a_backup_that_needs_the_file() {
+    let mut lake = overwritten();
+    lake.inventory.chosen.push((at("t"), 0));
+    let (retired, saved) = (format!("RETIRED {EARLIER} 0"), "t/metadata/00000-x.metadata.json");
+    lake.edit(&at(EARLIER), &at(saved), &json!({}));
+    assert_eq!(deleted(&lake, &[&retired, "FOLDER t 0", &format!("DOCUMENT {saved} 0")]), [""; 0]);
+    assert_eq!(deleted(&lake, &[&retired, "FOLDER t 0"]), ["t/dead"]);
+}
+
+#[test]
+fn a_table_cannot_prove_a_file_dead_in_the_folder_of_another() {
+    let mut lake = overwritten();
+    lake.add("u", Live, &[]);
+    lake.write(("t", "t"), 1, &[("t/dead", 1), ("u/hive", 1)]);
+    lake.inventory.chosen = vec![(at("t"), 0), (at("u"), 0)];
+    assert_eq!(deleted(&lake, &[&format!("RETIRED {EARLIER} 0"), "FOLDER t 0"]), ["t/dead"]);
+}
+
+#[test]
+fn a_paused_writer_keeps_the_later_orphans_but_no_dead_file() {
+    let lake = overwritten();
+    lake.store.lock().now_us = 50 * SECOND_US;
+    ["t/pending", "t/dead"].iter().for_each(|path| lake.put(path, ""));
+    let holds = [&format!("RETIRED {EARLIER} 60"), "FOLDER t 0", "WRITER t 40"];
+    assert_eq!(deleted(&lake, &holds), ["t/dead", "t/orphan"]);
+    assert_eq!(deleted(&lake, &[]), ["t/pending"]);
+}
+
+#[test]
+fn a_checkpoint_of_flink_waits_for_the_first_commit_of_its_job() {
+    let (lake, job) = (overwritten(), "0f".repeat(16));
+    lake.put(&format!("t/metadata/{job}-{job}-00000-0-1-00001.avro"), "");
+    assert_eq!(deleted(&lake, &["PAUSE /lake 0"]), [""; 0]);
+    assert_eq!(deleted(&lake, &["PAUSE /lake 1"]), ["t/dead", "t/orphan"]);
+}
+
+#[test]
+fn commits_from_before_a_take_over_are_named_and_kept_after_later_ones() {
+    let mut lake = Lake::new();
+    lake.add("t", Live, &[]);
+    lake.write(("t", "t"), 4, &[("t/2", 1)]);
+    let lost = lake.write(("t", "t"), 5, &[("t/2", 1), ("t/3", 1)]);
+    let unknown = lake.write(("new", "new"), 1, &[("new/1", 1)]);
+    lake.store.lock().now_us = 20 * SECOND_US;
+    let own = |number: u32| at(&format!("t/metadata/{number:05}-own.metadata.json"));
+    for number in 4..=9 {
+        let before = std::mem::replace(&mut lake.inventory.tables[0].document, own(number));
+        let log = json!([{ "metadata-file": before.as_str() }]);
+        lake.edit(
+            &before,
+            &own(number),
+            &json!({ "metadata-log": log, "last-updated-ms": 20_000 }),
+        );
+    }
+    let holds = ["TAKE-OVER /lake 10", &format!("FORK {DOCUMENT} 10 t {}", own(4))];
+    for _ in 0..2 {
+        let catalog = &mut listing(&lake, &holds);
+        let found = run(check(&lake.store, catalog, (&at(""), 0), &mut |_| {})).unwrap();
+        let found: Vec<_> = found.iter().map(|one| (one.kind, &*one.file)).collect();
+        assert_eq!(found, [(Kind::Newer, lost.as_str()), (Kind::Unknown, unknown.as_str())]);
+        assert_eq!(deleted(&lake, &holds), [""; 0]);
+    }
+    assert_eq!(deleted(&lake, &[]), ["new/1", "t/2", "t/3"]);
+}
+
+#[test]
+fn a_broken_table_of_another_catalog_holds_nothing_here() {
+    let mut lake = lake();
+    let document = lake.add("/second/b", Live, &[]);
+    lake.edit(&document, &document, &json!({ "properties": { "gc.enabled": "false" } }));
+    lake.delete("/second/b/metadata/snap-b-3.avro");
+    let (deleted, summary) = cleaned(&lake, &usual());
+    assert_eq!((deleted, summary.doubts), (BOTH.map(String::from).into(), Vec::new()));
+}
