@@ -112,6 +112,11 @@ else
 	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
 endif
 
+.PHONY: trial
+trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
+	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
+		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
+
 .PHONY: test-console
 test-console: test-build  ## the console in Chromium, on three frontends; pictures go to target/console
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner

@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Installs the engines if they are missing, and runs the trial. `--help` lists the options.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../.." && pwd)
+"$root/xtask/setup.sh" client
+clients=$("$root/xtask/setup.sh" lake)
+SPARK_FOLDER=$("$root/xtask/setup.sh" spark)
+ENGINES_FOLDER=
+if command -v micromamba >/dev/null; then
+    ENGINES_FOLDER=$("$root/xtask/setup.sh" engines)
+fi
+export SPARK_FOLDER ENGINES_FOLDER HOME=$clients/home PYTHONPATH=$root/tests/lake
+export no_proxy='*' AWS_EC2_METADATA_DISABLED=true
+exec "$clients/bin/python" -B -u "$root/tests/trial/main.py" "$@"

@@ -1,0 +1,137 @@
+"""Moments are kept, restored, and treated by engines as if they were the present."""
+
+import time
+
+import checks
+from engines import ago
+from files import Unreadable
+from history import Skip
+from model import Excepted, Finding, Moment, without
+from rest import Refused
+from servers import insist
+from tools import sql
+
+from steps import step
+from steps.tables import widen
+from steps.writers import open_transaction
+
+TAGS_MAX = 3
+# The log's times are rounded, so a time of the trial keeps this distance from each commit.
+MARGIN_SECONDS = 0.01
+
+
+def keep(history, name, tables):
+    [position] = [row["Position"] for row in insist("SHOW TAGS FROM lake") if row["Tag"] == name]
+    history.model.moments.append(Moment((name, position), tables, name))
+    history.say(f"(tag {name} at {position})")
+    for oldest in [moment.tag for moment in history.model.moments if moment.tag][:-TAGS_MAX]:
+        history.say(f"(drops {oldest})")
+        history.drop_tag(oldest)
+
+
+@step(3)
+def tag(history):
+    name = history.fresh("tag")
+    insist(f"CREATE TAG IF NOT EXISTS {name} ON CATALOG lake")
+    keep(history, name, history.model.tables)
+
+
+@step(3)
+def drop_tag(history):
+    name = history.choose(moment.tag for moment in history.model.moments if moment.tag)
+    history.say(name)
+    history.drop_tag(name)
+
+
+@step(6)
+def note_time(history):
+    if not history.retention:
+        raise Skip
+    time.sleep(2 * MARGIN_SECONDS)
+    now = ago(MARGIN_SECONDS)
+    name, until = f"{now:%Y-%m-%dT%H:%M:%S.%fZ}", now.timestamp() + history.retention
+    history.say(name)
+    history.model.moments.append(
+        Moment((name,), history.model.tables, None, until - MARGIN_SECONDS)
+    )
+
+
+def with_restored(model, moment, table):
+    """Returns the tables after RESTORE TABLE. Another one with the name gives it up."""
+    tables, other = model.having(table), model.named(table.name)
+    if not other or other.uuid == table.uuid:
+        return tables
+    if earlier := moment.tables.get(other.uuid):
+        return tables | {other.uuid: other._replace(name=earlier.name)}
+    return without(tables, other.uuid)
+
+
+@step(4)
+def restore(history):
+    moment = history.choose(history.model.moments)
+    restore_to(history, moment, history.choose(moment.tables.values()))
+
+
+@step(1)
+def restore_narrow(history):
+    """A writer uses a widened column, and the table goes back to the time before that."""
+    table = history.table(formats=[2])
+    if history.versions[table.uuid].columns["v"]["type"] != "int":
+        raise Skip
+    tag(history)
+    widen(history, table)
+    checks.present(history)
+    open_transaction(history, table, history.new_rows(table))
+    restore_to(history, history.model.moments[-1], table)
+
+
+def restore_to(history, moment, table):
+    """Restores the table, its database or the catalog."""
+    model, before, answer = history.model, history.model.tables, []
+    what, tables = history.choose(["CATALOG lake", "DATABASE lake.db"]), moment.tables
+    if history.chance(0.6):
+        what, tables = f"TABLE lake.db.{table.name}", with_restored(model, moment, table)
+    statement = f"RESTORE {what} TO '{history.choose(moment.names)}'"
+    history.say(statement)
+    history.change(lambda: answer.extend(sql(statement, frontend=history.frontend)), tables)
+    if answer and answer[0]["Tag"] not in ("", "NULL"):
+        keep(history, answer[0]["Tag"], before)
+    for table in model.tables.values():
+        if model.ruined.get(table.uuid) == Excepted.PURGE:
+            try:
+                checks.read_head(history, table.name)
+            except (Unreadable, Refused) as error:
+                raise Finding(f"{table.name} is back without its files: {error}") from None
+
+
+def in_the_past(history, method, *arguments):
+    """The request may fail or succeed. Nothing is excepted for it."""
+    moment = history.choose(history.model.moments)
+    table = history.table(moment.tables)
+    engine = history.engine(method, table.format, f"lake@{history.choose(moment.names)}")
+    history.succeeds(lambda: getattr(engine, method)(table.name, *arguments))
+
+
+@step(3)
+def past_remove_orphans(history):
+    in_the_past(history, "remove_orphans", 0)
+
+
+@step(1)
+def past_expire(history):
+    in_the_past(history, "expire", 0)
+
+
+@step(1)
+def past_compact(history):
+    in_the_past(history, "compact")
+
+
+@step(1)
+def past_purge(history):
+    in_the_past(history, "purge")
+
+
+@step(1)
+def past_write(history):
+    in_the_past(history, history.choose(["append", "overwrite", "replace"]), {(0, 0)})

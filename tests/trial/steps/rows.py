@@ -1,0 +1,94 @@
+"""Engines write and read rows."""
+
+import time
+
+import checks
+from model import Finding
+from rest import main_is, move_main
+from servers import ATTEMPTS
+
+from steps import step
+
+
+def some_rows(history, table):
+    ordered = sorted(table.rows)
+    rows = {history.choose(ordered) for _ in range(3)}
+    ids = sorted(id for id, _ in rows)
+    history.say(ids)
+    return rows, ids
+
+
+def raised(rows):
+    return {(id, None if v is None else v + 1) for id, v in rows}
+
+
+@step(12)
+def append(history):
+    table = history.table()
+    engine, rows = history.engine("append", table.format), history.new_rows(table)
+    history.write(lambda: engine.append(table.name, rows), table, table.rows | rows)
+
+
+@step(4)
+def overwrite(history):
+    table = history.table()
+    engine, rows = history.engine("overwrite", table.format), history.new_rows(table)
+    history.write(lambda: engine.overwrite(table.name, rows), table, rows)
+
+
+@step(1)
+def replace(history):
+    table = history.table()
+    engine, rows = history.engine("replace", table.format), history.new_rows(table)
+    history.write(lambda: engine.replace(table.name, rows), table, rows)
+
+
+@step(4)
+def delete(history):
+    table = history.table()
+    engine, (rows, ids) = history.engine("delete", table.format), some_rows(history, table)
+    history.write(lambda: engine.delete(table.name, ids), table, table.rows - rows)
+
+
+@step(3)
+def update(history):
+    table = history.table()
+    engine, (rows, ids) = history.engine("update", table.format), some_rows(history, table)
+    history.write(lambda: engine.update(table.name, ids), table, table.rows - rows | raised(rows))
+
+
+@step(3)
+def upsert(history):
+    table = history.table()
+    engine, (old, _) = history.engine("upsert", table.format), some_rows(history, table)
+    rows = raised(old) | history.new_rows(table)
+    history.write(lambda: engine.upsert(table.name, rows), table, table.rows - old | rows)
+
+
+@step(2)
+def roll_back(history):
+    table, replaced = history.table(), history.model.replaced
+    head = history.versions[table.uuid].head
+    target = history.choose(id for uuid, id in replaced if uuid == table.uuid and id != head)
+    history.say("to", target)
+
+    def commit():
+        history.db.commit(table.name, move_main(target), requirements=[main_is(head)])
+
+    history.write(commit, table, replaced[table.uuid, target].rows)
+
+
+@step(6)
+def read(history):
+    """The checks read with PyIceberg. Here any engine reads, under any name of the warehouse."""
+    moment = history.choose([None, *history.model.moments])
+    table, found = history.table(moment and moment.tables), []
+    engine = history.engine("read", table.format, moment and f"lake@{history.choose(moment.names)}")
+    for _ in range(ATTEMPTS):
+        if history.change(lambda: found.extend(engine.read(table.name))):
+            if text := checks.difference(found, table.rows):
+                raise Finding(f"{history.by} reads {text} in {table.name}")
+            return
+    checks.everything(history)
+    if table.uuid not in history.model.ruined and (not moment or time.time() < moment.until):
+        raise Finding(f"{history.by} cannot read {table.name}: {history.errors[-1]}")
