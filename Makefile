@@ -121,10 +121,10 @@ trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside 
 test-console: test-build  ## the console in Chromium, on three frontends; pictures go to target/console
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
 	@xtask/setup.sh console chromium
-	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && \
+	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
-		node --test --test-reporter=spec host/console/tests/*.test.js
+		"$$node" --test --test-reporter=spec host/console/tests/*.test.js
 
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)

@@ -16,6 +16,8 @@
 #   ruff       the linter for Python. Prints its path
 #   console    the linter, type checker and browser driver of the console, with Node.js. Links them
 #              as host/console/node_modules
+#   node       Node.js 20 or later, for the browser driver. Needs micromamba on Debian 12. Prints its
+#              path
 #   chromium   the browser for the tests of the console, and a font for its pictures
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
@@ -303,6 +305,15 @@ setup_console() {
         ln -sfn "$folder/node_modules" "$console/node_modules"
 }
 
+# Prints a Node.js that is new enough for the browser driver.
+setup_node() {
+    local folder
+    node -e 'process.exit(+(parseInt(process.versions.node) < 20))' 2>/dev/null &&
+        command -v node && return 0
+    folder=$(setup_conda node-22 "Node.js 22 and its libraries" nodejs=22) || exit
+    printf '%s\n' "$folder/bin/node"
+}
+
 # Takes promtool out of Debian's package, into a folder that all clones share. An installation of
 # the package would start a Prometheus server. Since Debian 13 the tool has a package of its own.
 setup_promtool() {
@@ -517,6 +528,7 @@ for part in "${parts[@]}"; do
     python) setup_python ;;
     ruff) setup_ruff ;;
     console) setup_console ;;
+    node) setup_node ;;
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
