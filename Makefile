@@ -68,11 +68,13 @@ demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a r
 
 # Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
 # tool that compiles for four minutes. The second tests the simulation instead of the program. The
-# third needs Trino and MinIO.
+# third needs Trino, Spark and MinIO.
 component_tests = test(cargo_component)
 defect_tests = test(a_defect_put_in_on_purpose)
-engine_tests = test(/^trino::/)
-tests = not ($(component_tests) or $(defect_tests) or $(engine_tests))
+engine_tests = test(/^(spark|trino)::/)
+# These need Flink, and run before a release.
+streaming_tests = test(/^flink::/)
+tests = not ($(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
@@ -103,12 +105,12 @@ release = 81bc50a
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
 
-test-engines:     ## Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
+test-engines:     ## Spark, Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
 ifeq ($(shell command -v micromamba),)
 	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
 else
 	@$(MAKE) --no-print-directory test-build
-	@xtask/setup.sh lake engines provider >/dev/null
+	@xtask/setup.sh lake engines spark provider >/dev/null
 	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
 endif
 
@@ -116,6 +118,11 @@ endif
 trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
 	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
 		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
+
+.PHONY: test-streaming
+test-streaming: test-build  ## jobs of Flink pause across maintenance and a failover, and write each row once
+	@xtask/setup.sh lake flink >/dev/null
+	@cargo nextest run --locked --workspace -E '$(streaming_tests)'
 
 .PHONY: test-console
 test-console: test-build  ## the console in Chromium, on three frontends; pictures go to target/console

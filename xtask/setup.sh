@@ -32,6 +32,7 @@
 #              Prints their folder
 #   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
 #              folder
+#   flink      the libraries of tests/flink, and Java and Maven. Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
 #   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
@@ -475,6 +476,24 @@ setup_spark() {
     printf '%s\n' "$folder"
 }
 
+# Downloads the libraries of tests/flink into a folder that all clones share.
+setup_flink() {
+    local pins="$root/tests/flink/pom.xml" folder
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/flink-$(sha256sum "$pins" | cut -c 1-12)
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    setup_java
+    if [ ! -f "$folder/complete" ]; then
+        say "installing Flink with Iceberg (170 MB to download)"
+        cp "$pins" "$folder"
+        maven_dependency copy-dependencies --file "$folder/pom.xml" "-DoutputDirectory=$folder"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs SeaweedFS, which has an Iceberg catalog of its own.
 setup_seaweedfs() {
     local version=4.18
@@ -533,6 +552,7 @@ for part in "${parts[@]}"; do
     promtool) setup_promtool ;;
     engines) setup_engines ;;
     spark) setup_spark ;;
+    flink) setup_flink ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;

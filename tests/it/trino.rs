@@ -1,9 +1,29 @@
 //! Trino, PyIceberg and DuckDB on the same tables. `make test-engines` runs these tests.
 
+use std::path::Path;
+
 use quorate_tests::lake::{self, Minio, Python, Trino};
 use quorate_tests::{Cluster, Frontend, Provider};
 
 use crate::lake::run;
+
+/// Starts three frontends whose catalog lies on MinIO, and gives temporary keys to engines.
+pub fn start_on_minio(dir: &Path) -> (Minio, Cluster) {
+    let minio = Minio::start(&Python::new(), &dir.join("minio"));
+    let keys = dir.join("engine.keys");
+    std::fs::write(&keys, minio.engine_keys()).expect("a test may write files");
+    let cluster = Cluster::start_prepared(dir, 3, None, |_, frontend: &mut Frontend| {
+        for (name, value) in minio.environment() {
+            frontend.set_environment(&name, &value);
+        }
+        frontend.set_environment("QUORATE_ENGINE_KEYS_FILE", &keys.to_string_lossy());
+    });
+    lake::create_at(&cluster, &format!("s3://{}/lake", lake::BUCKET));
+    cluster.frontends[0]
+        .mariadb()
+        .ok("ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')");
+    (minio, cluster)
+}
 
 #[test]
 fn three_engines_share_tables_in_a_folder() {
@@ -23,19 +43,7 @@ fn three_engines_share_tables_in_a_folder() {
 #[test]
 fn three_engines_share_tables_on_minio_with_keys_from_the_catalog() {
     let dir = crate::folder();
-    let minio = Minio::start(&Python::new(), &dir.path().join("minio"));
-    let keys = dir.path().join("engine.keys");
-    std::fs::write(&keys, minio.engine_keys()).expect("a test may write files");
-    let cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend: &mut Frontend| {
-        for (name, value) in minio.environment() {
-            frontend.set_environment(&name, &value);
-        }
-        frontend.set_environment("QUORATE_ENGINE_KEYS_FILE", &keys.to_string_lossy());
-    });
-    lake::create_at(&cluster, &format!("s3://{}/lake", lake::BUCKET));
-    cluster.frontends[0]
-        .mariadb()
-        .ok("ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')");
+    let (minio, cluster) = start_on_minio(dir.path());
     let trino = Trino::start(&dir.path().join("trino"));
     let python = Python::of(&cluster).with(trino.environment()).with(lake::tools(&cluster));
     let tests = ["test_trino.Statements", "test_trino.Keys", "test_trino_moments.Keys"];

@@ -1,0 +1,34 @@
+//! Spark, PyIceberg and DuckDB on the same tables. `make test-engines` runs these tests.
+
+use std::process::Command;
+
+use quorate_tests::lake::{self, Python};
+use quorate_tests::{Cluster, Ended};
+
+use crate::lake::run;
+
+/// Installs a part of `xtask/setup.sh`. Returns a Python for the cluster, with the folder of the
+/// part in a variable such as `SPARK_FOLDER`.
+pub fn python_with(part: &str, cluster: &Cluster) -> Python {
+    let mut setup = Command::new(xtask::workspace().join("xtask/setup.sh"));
+    let folder = Ended::of(setup.arg(part)).expect(0, &[]).trim().to_owned();
+    let variable = (format!("{}_FOLDER", part.to_uppercase()), folder);
+    Python::of(cluster).with(lake::tools(cluster)).with(vec![variable])
+}
+
+#[test]
+fn spark_shares_tables_in_a_folder() {
+    let (dir, cluster) = (crate::folder(), Cluster::start(3));
+    lake::create(&cluster, dir.path());
+    run(&python_with("spark", &cluster), &["test_spark", "test_spark_moments"]);
+    cluster.assert_agreement(0);
+}
+
+#[test]
+fn spark_shares_tables_on_minio_with_keys_from_the_catalog() {
+    let dir = crate::folder();
+    let (minio, cluster) = crate::trino::start_on_minio(dir.path());
+    let python = python_with("spark", &cluster).with(minio.for_trino());
+    run(&python, &["test_spark.Writes", "test_spark.Keys", "test_spark_moments.Moments"]);
+    cluster.assert_agreement(0);
+}
