@@ -4,9 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::process::Command;
 use std::{env, fs};
 
-use quorate_tests::{Connection, Frontend, free_ports, modules};
+use quorate_tests::{Connection, Ended, Frontend, free_ports, modules};
 use serde_json::Value;
 
 /// Environment variable with the path of a list, whose lines without an outcome are to get one.
@@ -53,9 +54,12 @@ impl Client {
             return self.sql(&request);
         }
         let (status, body) = if method == "PAGE" {
-            let page = self.frontend.get(path);
-            let (head, body) = page.split_once("\r\n\r\n").expect("an answer has a head");
-            (head.split(' ').nth(1).expect("a head has a status").to_owned(), body.to_owned())
+            let url = format!("http://127.0.0.1:{}{path}", self.frontend.http_port());
+            let mut curl = Command::new("curl");
+            curl.args(["-sS", "--noproxy", "*", "-w", "\n%{http_code}", &url]);
+            let page = Ended::of(&mut curl).expect(0, &[]);
+            let (body, status) = page.rsplit_once('\n').expect("curl writes the status last");
+            (status.to_owned(), body.to_owned())
         } else {
             let (status, body) = self.frontend.ask(method, path, body);
             (status.to_string(), body)
