@@ -53,6 +53,8 @@ const OPEN_MESSAGE_BYTES_MAX: usize = 8 << 10;
 const ANSWER_BYTES_FREE: usize = 4 << 10;
 /// The privileges for a subscription, which shows the rows of all modules.
 const SUBSCRIBE: AllOf = &[SystemPrivilege::Repository];
+/// The header in the answer to `Subscribe` with [`FrontendServices::recovery_us`].
+pub const RECOVERY_HEADER: &str = "quorate-recovery";
 /// The privileges for the installation of a module.
 const INSTALL: AllOf = &[SystemPrivilege::Plugin];
 /// The timeout of a module installation, from the beginning of the call.
@@ -223,7 +225,12 @@ impl Service for ClientService {
     ) -> Result<Response<Self::SubscribeStream>, Status> {
         let login = self.permit(&*client(&request)?, SUBSCRIBE, "Subscribe").await?;
         let changes = self.services.subscribe(request.into_inner()).await;
-        replies(changes.map(|changes| self.while_allowed(changes, login, SUBSCRIBE)))
+        let mut response: Response<Self::SubscribeStream> =
+            replies(changes.map(|changes| self.while_allowed(changes, login, SUBSCRIBE)))?;
+        if let Some(us) = self.services.recovery_us() {
+            response.metadata_mut().insert(RECOVERY_HEADER, us.into());
+        }
+        Ok(response)
     }
 }
 

@@ -209,6 +209,29 @@ fn a_commit_after_a_take_over_neither_hides_nor_dooms_those_of_the_old_cluster()
 }
 
 #[test]
+fn a_second_restore_of_a_backup_does_not_own_what_the_first_has_taken_over() {
+    let mut site = Site::start();
+    let backup = site.schedule("saved");
+    site.restore("first", &backup);
+    site.take_over().expect("the folder is taken over");
+    assert_eq!(site.orders(&["+2"]), "1 2");
+
+    site.restore("twin", &backup);
+    let written = site.sql().run("CREATE TABLE lake.shop.more (id BIGINT)").map(drop);
+    let refusal = written.expect_err("the first one owns the folder");
+    assert!(refusal.contains("TAKE OVER WAREHOUSE"), "{refusal}");
+    let clean = site.quorate("lake clean lake");
+    assert!(clean.err.contains("TAKE OVER WAREHOUSE"), "{}{}", clean.out, clean.err);
+
+    site.take_over().expect("the folder is taken over");
+    let held = site.sql().ok("SELECT * FROM quorate.holds WHERE Kind = 'TAKE-OVER'");
+    assert_eq!(held.column("Catalog"), ["lake"]);
+    site.maintain();
+    site.register_newer();
+    assert_eq!(site.orders(&[]), "1 2");
+}
+
+#[test]
 fn a_take_over_holds_the_warehouses_below_the_marked_folder() {
     let mut site = Site { cluster: Cluster::start(1), dir: crate::folder() };
     lake::create(&site.cluster, &site.dir.path().join("lake"));

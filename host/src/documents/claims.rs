@@ -139,7 +139,7 @@ impl Documents {
             return Err(Failure::of(errors::INVALID_ARGUMENT, message));
         }
         let seen = self.inner.folders.look(&found, Duration::ZERO, deadline).await?;
-        if !Marker::names(&seen.content, self.inner.owner) {
+        if !Marker::names(&seen.content, self.inner.owner, self.inner.folders.recovery()) {
             let number = seen.number + 1;
             if number > MARKERS_MAX {
                 let message = format!("{folder} was taken over too often");
@@ -243,7 +243,9 @@ impl Documents {
         let ((cluster, generation), start) = (self.inner.owner, self.inner.start_number);
         let claim = self.inner.claims.fetch_add(1, Ordering::Relaxed);
         let claim = format!("{start:016x}-{claim}");
-        let content = Marker { cluster: cluster.0, generation: generation.0, claim }.pack();
+        let recovery = self.inner.folders.recovery();
+        let content =
+            Marker { cluster: cluster.0, generation: generation.0, recovery, claim }.pack();
         let location = Marker::location(folder, number);
         let (store, calls) = (&*self.inner.store, self.inner.folders.searches(folder));
         match calls.create(store, None, &location, &content, deadline).await {

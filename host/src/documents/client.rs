@@ -119,6 +119,14 @@ impl Documents {
         Self { inner: Arc::new(inner), peers: None, charge: None }
     }
 
+    /// Tells this cluster from others that were restored to the same generation. `find` returns
+    /// the time of the recovery that began it, in microseconds. Until it does, a folder whose
+    /// marker names a recovery counts as that of another cluster.
+    pub fn with_recovery(self, find: impl Fn() -> Option<u64> + Send + Sync + 'static) -> Self {
+        self.inner.folders.find_recovery.get_or_init(|| Box::new(find));
+        self
+    }
+
     /// Lets claims of folders on disks ask the other frontends.
     pub fn with_peers(self, peers: Arc<dyn Peers>) -> Self {
         Self { peers: Some(peers), ..self }

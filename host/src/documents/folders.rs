@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 use std::iter::successors;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, timeout_at};
 
 use super::calls::Calls;
-use super::marker::{MARKERS_MAX, Marker};
+use super::marker::{MARKERS_MAX, Marker, describe};
 use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
@@ -28,6 +28,9 @@ use crate::types::{ClusterId, Generation};
 pub(super) const OWNER_FRESH: Duration = Duration::from_secs(5);
 /// Maximum number of folders that are remembered.
 const FOLDERS_MAX: usize = 1000;
+
+/// Looks for the time of the recovery that began this generation.
+type FindRecovery = Box<dyn Fn() -> Option<u64> + Send + Sync>;
 
 /// A claimed folder.
 pub(super) struct Folder {
@@ -62,6 +65,8 @@ pub(super) struct Seen {
 pub(super) struct Folders {
     store: Arc<dyn DocumentStore>,
     owner: (ClusterId, Generation),
+    pub find_recovery: OnceLock<FindRecovery>,
+    recovery: OnceLock<u64>,
     known: Mutex<BTreeMap<Location, Arc<Folder>>>,
     /// The calls that look for markers in buckets.
     searches: Calls,
@@ -77,10 +82,30 @@ pub(super) struct Folders {
 impl Folders {
     /// Creates the list. `seed` decides the pauses between attempts.
     pub fn new(store: Arc<dyn DocumentStore>, owner: (ClusterId, Generation), seed: u64) -> Self {
-        let (known, unseen, markers) = Default::default();
+        let (known, unseen, markers, find_recovery, recovery) = Default::default();
         let searches = Calls::seeded(seed);
         let disk_searches = searches.sibling();
-        Self { store, owner, known, searches, disk_searches, unseen, markers }
+        Self {
+            store,
+            owner,
+            find_recovery,
+            recovery,
+            known,
+            searches,
+            disk_searches,
+            unseen,
+            markers,
+        }
+    }
+
+    /// Returns the time of the recovery that began this generation, once it is known.
+    pub fn recovery(&self) -> Option<u64> {
+        if self.owner.1 > Generation(1) && self.recovery.get().is_none() {
+            let find = self.find_recovery.get()?;
+            let found = find()?;
+            self.recovery.get_or_init(|| found);
+        }
+        self.recovery.get().copied()
     }
 
     /// Returns the calls for markers of a folder that may be unknown.
@@ -240,11 +265,11 @@ impl Folders {
         deadline: Instant,
     ) -> Result<Seen, Failure> {
         let mut seen = self.look(folder, fresh, deadline).await?;
-        if !fresh.is_zero() && !Marker::names(&seen.content, self.owner) {
+        if !fresh.is_zero() && !Marker::names(&seen.content, self.owner, self.recovery()) {
             // Another frontend of this cluster may have taken it over since.
             seen = self.look(folder, Duration::ZERO, deadline).await?;
         }
-        match Marker::names(&seen.content, self.owner) {
+        match Marker::names(&seen.content, self.owner, self.recovery()) {
             true => Ok(seen),
             false => Err(self.foreign(folder, &seen)),
         }
@@ -298,11 +323,10 @@ impl Folders {
 
     fn foreign(&self, folder: &Folder, seen: &Seen) -> Failure {
         let (folder, owner) = (&folder.location, Marker::owner(&seen.content));
-        let (cluster, generation) = self.owner;
+        let this = describe(self.owner, self.recovery());
         let message = format!(
-            "{folder} belongs to {owner}; this is cluster {cluster}, generation {generation}. \
-             Nothing was written. If the other cluster no longer uses the folder, run ALTER SYSTEM \
-             TAKE OVER WAREHOUSE '{folder}'"
+            "{folder} belongs to {owner}; this is {this}. Nothing was written. If the other \
+             cluster no longer uses the folder, run ALTER SYSTEM TAKE OVER WAREHOUSE '{folder}'"
         );
         Failure::of(errors::OTHER_OWNER, message)
     }

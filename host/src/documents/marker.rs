@@ -21,9 +21,22 @@ pub(super) struct Marker {
     pub cluster: u64,
     /// The generation of the cluster.
     pub generation: u64,
+    /// The time of the recovery that began the generation: two restores can reach one number.
+    /// Generation 1 has none. Releases before 0.3.0 neither write nor read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<u64>,
     /// A text that tells this marker from all others. By it, frontends find out whether a path
     /// leads them to the same folder.
     pub claim: String,
+}
+
+/// Describes an owner, for messages.
+pub(super) fn describe(
+    (cluster, generation): (ClusterId, Generation),
+    recovery: Option<u64>,
+) -> String {
+    let recovery = recovery.map(|us| format!(" (recovery {us})")).unwrap_or_default();
+    format!("cluster {cluster}, generation {generation}{recovery}")
 }
 
 impl Marker {
@@ -42,16 +55,23 @@ impl Marker {
     }
 
     /// Returns whether a marker names this owner. One that cannot be read names nobody.
-    pub fn names(content: &[u8], (cluster, generation): (ClusterId, Generation)) -> bool {
+    pub fn names(
+        content: &[u8],
+        (cluster, generation): (ClusterId, Generation),
+        recovery: Option<u64>,
+    ) -> bool {
         let marker = serde_json::from_slice::<Self>(content);
-        marker.is_ok_and(|marker| (marker.cluster, marker.generation) == (cluster.0, generation.0))
+        marker.is_ok_and(|marker| {
+            (marker.cluster, marker.generation) == (cluster.0, generation.0)
+                && (marker.recovery.is_none() || marker.recovery == recovery)
+        })
     }
 
     /// Returns the owner that a marker names, for messages.
     pub fn owner(content: &[u8]) -> String {
         match serde_json::from_slice::<Self>(content) {
-            Ok(Self { cluster, generation, .. }) => {
-                format!("cluster {cluster}, generation {generation}")
+            Ok(Self { cluster, generation, recovery, .. }) => {
+                describe((ClusterId(cluster), Generation(generation)), recovery)
             }
             Err(_) => "an unknown owner, because its marker is damaged".to_owned(),
         }

@@ -197,9 +197,10 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     });
     let cluster = Cluster::new(identity, frontend, machine, node, environment);
     let (timeline, record) = (Arc::<CommitTimeline>::default(), Arc::<AddressRecord>::default());
-    let owner = (identity.cluster, identity.generation);
+    let (owner, state) = ((identity.cluster, identity.generation), cluster.machine().clone());
     let documents =
         Documents::new(parts.documents, owner, start_number, config.document_cache_bytes)
+            .with_recovery(move || state.view().recovery_us(owner.1))
             .with_peers(Arc::new(cluster.clone()));
     let health =
         Health::new(cluster.clone(), Arc::clone(&timeline), Arc::clone(&record), documents.clone());

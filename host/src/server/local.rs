@@ -54,6 +54,12 @@ impl Local {
         self.cluster.machine().lsn().0
     }
 
+    /// Returns the time of the recovery that began this generation, in microseconds since 1970.
+    pub fn recovery_us(&self) -> Option<u64> {
+        let view = self.cluster.machine().view();
+        view.recovery_us(view.cluster()?.1)
+    }
+
     /// Returns whether the applied state has an active module.
     pub fn has_module(&self) -> bool {
         self.cluster.machine().view().active().is_some()

@@ -64,6 +64,11 @@ impl FrontendServices for LocalServices {
         self.health.cluster().config().get()
     }
 
+    fn recovery_us(&self) -> Option<u64> {
+        let view = self.health.cluster().machine().view();
+        view.recovery_us(view.cluster()?.1)
+    }
+
     fn added_metrics(&self) -> String {
         self.added_metrics.lock().clone()
     }

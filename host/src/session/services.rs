@@ -198,6 +198,11 @@ pub trait FrontendServices: Send + Sync + 'static {
         &self,
         request: SubscribeRequest,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>>;
+
+    /// Returns the time of the recovery that began this generation, in microseconds since 1970.
+    fn recovery_us(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// The status of a frontend, for probes and monitoring.

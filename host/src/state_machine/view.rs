@@ -380,6 +380,12 @@ impl MachineView {
         Recovery::load_all(&*self.published.view)
     }
 
+    /// Returns the time of the recovery that began a generation, if this state has it. Blocks.
+    pub(crate) fn recovery_us(&self, generation: Generation) -> Option<u64> {
+        let all = self.recoveries().ok()?;
+        all.into_iter().find(|one| one.generation == generation).map(|one| one.time_us)
+    }
+
     /// Returns the settings, by name.
     pub fn settings(&self) -> Vec<(String, String)> {
         let settings = &self.published.registry.settings;

@@ -12,7 +12,7 @@ from engines import PyIceberg
 from files import Unreadable, local
 from history import Skip
 from model import Backup, Finding
-from ports import COPY, MEMBERS
+from ports import COPY, MEMBERS, address
 from rest import Version
 from servers import ATTEMPTS, PATIENCE_SECONDS, Stuck, insist, persist
 from tools import applied_lsn, becomes_true
@@ -120,6 +120,23 @@ def try_backup(history):
         raise Finding(f"a restored copy has taken a backup: {taken}")
 
 
+@step(1)
+def try_twin(history):
+    """Restores again the backup from which the cluster began. The copy must not own the lake."""
+    file, cluster = history.folder / "restored.qbk", history.cluster
+    if not file.exists():
+        raise Skip
+    cluster.restore(file, COPY)
+    cluster.start(COPY)
+    insist("SHOW CATALOGS", frontend=COPY)
+    copy = address(COPY, "rpc_port")
+    ended = cluster.run("lake", "clean", "lake", "--delete", "--endpoints", copy)
+    cluster.kill(COPY)
+    shutil.rmtree(cluster.data(COPY))
+    if ended.returncode == 0:
+        raise Finding("a second restore of one backup cleans without a take-over")
+
+
 def read_version(url):
     return Version(url, json.loads(Path(local(url)).read_text()))
 
@@ -212,6 +229,7 @@ def lose_cluster(history):
         for document in history.warehouse.rglob("*.metadata.json"):
             os.utime(document, (document.stat().st_mtime - OUTAGE_SECONDS,) * 2)
     cluster.restore(file, 0)
+    shutil.copy(file, history.folder / "restored.qbk")
     cluster.generation += 1
     cluster.start(*MEMBERS)
     checks.state(history, "the restored cluster", 0, "lake", backup.tables, lambda: True)

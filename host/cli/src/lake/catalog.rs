@@ -14,7 +14,7 @@ use quorate_lake::{HoldList, Inventory, Place, rows};
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
-use super::remote::Remote;
+use super::remote::{Remote, recovery_us};
 use super::rest::Rest;
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, message, port};
@@ -64,8 +64,9 @@ impl Source {
         let (mut client, address) = endpoints.reach(&connector).await?;
         let (name, warehouse) = warehouse(&client, &name).await?;
         let stores = Stores::of_process(keys_file);
-        let owner = owner(&mut client).await?;
-        let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES);
+        let (owner, recovery) = owner(&mut client).await?;
+        let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES)
+            .with_recovery(move || recovery);
         let (address, files, must_own) = (address.to_owned(), Files::real(stores), false);
         Ok(Catalog {
             name,
@@ -91,17 +92,18 @@ async fn warehouse(client: &Client, name: &str) -> anyhow::Result<(String, Place
     Ok((names[at].clone(), inventory.warehouses[at].clone()))
 }
 
-/// Returns the id and the generation of the cluster.
-async fn owner(client: &mut Client) -> anyhow::Result<(ClusterId, Generation)> {
+/// Returns the id and the generation of the cluster, and the recovery that began it.
+async fn owner(client: &mut Client) -> anyhow::Result<((ClusterId, Generation), Option<u64>)> {
     let request = SubscribeRequest { start: Some(Start::FromNow(true)), ..Default::default() };
     let first = async {
         let stream = client.subscribe(request).await?;
-        stream.into_inner().message().await
+        let recovery = recovery_us(&stream);
+        stream.into_inner().message().await.map(|first| (first, recovery))
     };
     let first = timeout(OWNER_TIMEOUT, first).await.context("the frontend does not answer")?;
-    let first = first.map_err(|status| anyhow!(message(&status)))?;
+    let (first, recovery) = first.map_err(|status| anyhow!(message(&status)))?;
     let first = first.context("the frontend stops")?;
-    Ok((ClusterId(first.cluster_id), Generation(first.generation)))
+    Ok(((ClusterId(first.cluster_id), Generation(first.generation)), recovery))
 }
 
 impl quorate_lake::Catalog for Catalog {

@@ -29,6 +29,11 @@ impl Statements for Remote {
     }
 }
 
+/// Returns the recovery that the answer to a subscription names. Frontends before 0.3.0 name none.
+pub fn recovery_us<T>(response: &tonic::Response<T>) -> Option<u64> {
+    response.metadata().get(quorate::grpc::RECOVERY_HEADER)?.to_str().ok()?.parse().ok()
+}
+
 fn rows(found: client::Rows) -> Rows {
     let cell = |cell: client::Value| match cell.value {
         None => Value::Null,

@@ -52,10 +52,12 @@ async fn work(worker: &Worker, engines: &engines::File, stop: impl Future<Output
 async fn other_owner(
     stores: &Stores,
     owner: (ClusterId, Generation),
+    recovery: Option<u64>,
     warehouse: &Place,
 ) -> anyhow::Result<Option<String>> {
     // A new one remembers no earlier answer.
-    let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES);
+    let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES)
+        .with_recovery(move || recovery);
     match documents.check_owner(&location(warehouse)?, Instant::now() + OWNER_TIMEOUT).await {
         Ok(()) => Ok(None),
         Err(failure) if errors::OTHER_OWNER.is(&failure) => Ok(Some(failure.message)),

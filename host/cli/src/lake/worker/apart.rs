@@ -26,7 +26,7 @@ use super::{STATEMENT_TIMEOUT, engines, log, other_owner, work};
 use crate::Exit;
 use crate::client::{Client, Connector, Endpoints, message};
 use crate::lake::files::Files;
-use crate::lake::remote::Remote;
+use crate::lake::remote::{Remote, recovery_us};
 use crate::signals::StopSignals;
 
 /// Time after which a frontend counts as lost. It reports its LSN every second.
@@ -106,6 +106,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 struct Link {
     client: Client,
     owner: (ClusterId, Generation),
+    recovery: Option<u64>,
 }
 
 type Feed = Streaming<SubscribeResponse>;
@@ -118,10 +119,12 @@ impl Link {
         let request = SubscribeRequest { start, kinds, ..SubscribeRequest::default() };
         let feed = timeout(SILENCE_MAX, client.subscribe(request)).await;
         let feed = feed.context("the frontend does not answer")?;
-        let mut feed = feed.map_err(|status| anyhow!(message(&status)))?.into_inner();
+        let feed = feed.map_err(|status| anyhow!(message(&status)))?;
+        let recovery = recovery_us(&feed);
+        let mut feed = feed.into_inner();
         let first = next(&mut feed).await?;
         let owner = (ClusterId(first.cluster_id), Generation(first.generation));
-        Ok((Self { client, owner }, feed))
+        Ok((Self { client, owner, recovery }, feed))
     }
 }
 
@@ -221,8 +224,8 @@ impl Cluster for Frontends {
 
     fn other_owner<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
         let look = async move {
-            let owner = self.current()?.0.owner;
-            other_owner(&self.stores, owner, at).await
+            let Link { owner, recovery, .. } = self.current()?.0;
+            other_owner(&self.stores, owner, recovery, at).await
         };
         look.boxed()
     }

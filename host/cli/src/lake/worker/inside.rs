@@ -153,7 +153,7 @@ impl Cluster for Own {
             if at.is_on_disk() {
                 self.stores.check_folder(&location(at)?).await?;
             }
-            other_owner(&self.stores, self.owner, at).await
+            other_owner(&self.stores, self.owner, self.local.recovery_us(), at).await
         };
         look.boxed()
     }
