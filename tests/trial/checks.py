@@ -60,7 +60,7 @@ def read_head(history, name):
                 continue
             raise
         if version.head:
-            state = Replaced(frozenset(rows), asked + history.age)
+            state = Replaced(frozenset(rows), asked + history.age, version)
             history.model.replaced[version.uuid, version.head] = state
         return version, rows
 
@@ -128,11 +128,12 @@ def backups(history):
 def replaced(history):
     model = history.model
     model.replaced = {key: one for key, one in model.replaced.items() if time.time() < one.until}
-    for (uuid, snapshot), (rows, until) in model.replaced.items():
+    for (uuid, snapshot), (rows, until, then, displaced) in model.replaced.items():
         if table := model.tables.get(uuid):
             what = f"{table.name} as it was less than {history.age} s ago"
             with promised(history, what, uuid, lambda end=until: time.time() < end):
-                expect(history.files.rows(history.versions[uuid], snapshot), rows)
+                version = then if displaced else history.versions[uuid]
+                expect(history.files.rows(version, snapshot), rows)
 
 
 def paused_writers(history):

@@ -48,6 +48,9 @@ class Replaced(NamedTuple):
 
     rows: frozenset
     until: float
+    # The table at that time. It is read only if RESTORE has given the table another history since.
+    version: tuple
+    displaced: bool = False
 
 
 @dataclass
@@ -85,7 +88,7 @@ class Model:
         self.foreign, self.foreign_folders = set(), []
         # The folder of each table that was alone in it.
         self.own_folders = {}
-        # For each table that was registered, the moments from before that.
+        # For each table that was registered, the moments and backups with another history of it.
         self.registered = {}
         # The tables that have no promise any more, with the exception; None after ERASE.
         self.ruined = {}
@@ -102,6 +105,11 @@ class Model:
         self.tables = tables
         names = {(table.uuid, table.name) for table in tables.values()}
         self.writers = [one for one in self.writers if (one.table.uuid, one.table.name) in names]
+
+    def change_history(self, uuid):
+        self.registered[uuid] = [one.names for one in self.moments] + [
+            one.file for one in self.backups
+        ]
 
     def ruin(self, uuid, exception):
         self.ruined[uuid] = exception

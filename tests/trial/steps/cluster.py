@@ -179,7 +179,7 @@ def register(history, table, version):
 
     persist(command)
     model.adopt(model.having(table._replace(name=name)))
-    model.registered[table.uuid] = [moment.tag for moment in model.moments]
+    model.change_history(table.uuid)
     if table.uuid in model.own_folders:
         history.cluster.once(f"ALTER TABLE lake.db.{name} EXECUTE own_folders()")
 

@@ -97,6 +97,10 @@ def restore_to(history, moment, table):
     if answer and answer[0]["Tag"] not in ("", "NULL"):
         keep(history, answer[0]["Tag"], before)
     for table in model.tables.values():
+        if moment.names in model.registered.get(table.uuid, []):
+            model.change_history(table.uuid)
+            for key in [key for key in model.replaced if key[0] == table.uuid]:
+                model.replaced[key] = model.replaced[key]._replace(displaced=True)
         if model.ruined.get(table.uuid) == Excepted.PURGE:
             try:
                 checks.read_head(history, table.name)
