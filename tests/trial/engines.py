@@ -7,8 +7,9 @@ import pyarrow as pa
 import spark
 import trino
 from clients import URIS, duck, pyiceberg
-from files import pairs
+from files import local, pairs
 from pyiceberg.expressions import In
+from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.types import LongType, StringType
 
 # `p` is for partitions. `v` begins narrow and required, so that it can be widened.
@@ -42,10 +43,21 @@ class Engine:
         """Prepares the engine, once for all histories."""
 
 
+class NotingIO(PyArrowFileIO):
+    """Notes the metadata files that PyIceberg deletes, to tell them from those of the catalog."""
+
+    deleted = []
+
+    def delete(self, location):
+        super().delete(location)
+        if str(location).endswith(".metadata.json"):
+            self.deleted.append(local(location))
+
+
 class PyIceberg(Engine):
     @functools.cached_property
     def lake(self):
-        return pyiceberg(self.frontend, self.warehouse)
+        return pyiceberg(self.frontend, self.warehouse, **{"py-io-impl": "engines.NotingIO"})
 
     def load(self, name):
         return self.lake.load_table(f"db.{name}")

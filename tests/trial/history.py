@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from random import Random
 
 import checks
-from engines import ENGINES
-from files import Files
-from model import Model, without
+from engines import ENGINES, NotingIO
+from files import Files, local
+from model import Excepted, Model, without
 from ports import MEMBERS
 from rest import Database
 from servers import PATIENCE_SECONDS, Cluster, Stuck, insist
@@ -114,6 +114,7 @@ class History:
         return True
 
     def check(self):
+        self.forget_old_metadata()
         checks.everything(self)
         for table in self.model.tables.values():
             if table.uuid in self.model.ruined:
@@ -203,6 +204,36 @@ class History:
     def drop_tag(self, tag):
         self.model.moments = [moment for moment in self.model.moments if moment.tag != tag]
         insist(f"DROP TAG IF EXISTS {tag} ON CATALOG lake")
+
+    def forget_other_histories(self, uuid):
+        """An engine knows only the present history of a table that was registered."""
+        model = self.model
+        if not (others := model.registered.pop(uuid, [])):
+            return
+        model.excepted[Excepted.REGISTERED] += 1
+        for moment in model.moments:
+            if moment.tag and moment.names in others:
+                self.drop_tag(moment.tag)
+        model.moments = [moment for moment in model.moments if moment.names not in others]
+        model.backups = [backup for backup in model.backups if backup.file not in others]
+        gone = [key for key, one in model.replaced.items() if key[0] == uuid and one.displaced]
+        model.replaced = without(model.replaced, *gone)
+
+    def forget_old_metadata(self):
+        """Excepts the metadata files that PyIceberg has deleted after its commits."""
+        model = self.model
+        while NotingIO.deleted:
+            file = NotingIO.deleted.pop()
+            for backup in list(model.backups):
+                if any(
+                    local(one.location) == file
+                    for one in itertools.chain(*backup.versions.values())
+                ):
+                    model.backups.remove(backup)
+                    model.excepted[Excepted.OLD_METADATA] += 1
+            for uuid, version in self.versions.items():
+                if file.startswith(local(version.metadata["location"]) + "/"):
+                    self.forget_other_histories(uuid)
 
     def erase(self, name):
         self.model.erase(name)

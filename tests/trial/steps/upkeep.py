@@ -11,21 +11,6 @@ from steps import step
 from steps.tables import alter
 
 
-def forget_other_histories(history, table):
-    """An engine knows only the present history of a table that was registered."""
-    model = history.model
-    if not (others := model.registered.pop(table.uuid, [])):
-        return
-    model.excepted[Excepted.REGISTERED] += 1
-    for moment in model.moments:
-        if moment.tag and moment.names in others:
-            history.drop_tag(moment.tag)
-    model.moments = [moment for moment in model.moments if moment.names not in others]
-    model.backups = [backup for backup in model.backups if backup.file not in others]
-    gone = [key for key, one in model.replaced.items() if key[0] == table.uuid and one.displaced]
-    model.replaced = without(model.replaced, *gone)
-
-
 @step(2)
 def rest(history):
     """Files and snapshots grow old, and maintenance gets its turn."""
@@ -40,7 +25,7 @@ def expire(history):
     alter(history, table, "expire", history.choose([0, history.age]))
     # PyIceberg deletes no files.
     if history.by != "pyiceberg":
-        forget_other_histories(history, table)
+        history.forget_other_histories(table.uuid)
     left = history.db.load(table.name).snapshots
     if gone := [(uuid, id) for uuid, id in model.replaced if uuid == table.uuid and id not in left]:
         model.replaced = without(model.replaced, *gone)
@@ -53,7 +38,7 @@ def remove_orphans(history):
     table, model = history.table(), history.model
     before = below(local(history.versions[table.uuid].metadata["location"]))
     alter(history, table, "remove_orphans", history.age)
-    forget_other_histories(history, table)
+    history.forget_other_histories(table.uuid)
     version = history.db.load(table.name)
     unnamed = before - set(map(local, [version.location, *version.log]))
     gone = {file for file in unnamed if not os.path.exists(file)}
