@@ -54,7 +54,10 @@ impl Call<'_> {
         let list = table.current_snapshot_id.filter(|_| source != then.metadata);
         let list = list.and_then(|id| table.list_of(id));
         let location = list.unwrap_or_else(|| then.metadata.location.clone());
-        let json = if is_partial { table.without_history() } else { table }.to_json()?;
+        let whole = (!is_partial).then(|| table.to_json()).transpose()?;
+        // An unchanged table can be read at any size, as in the present.
+        let whole = whole.filter(|json| json.len() <= SHOWN_BYTES_MAX || source != then.metadata);
+        let json = whole.map_or_else(|| table.without_history().to_json(), Ok)?;
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
                 "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this moment. Let the \

@@ -71,3 +71,18 @@ fn the_keys_of_a_moment_name_the_real_folder_and_are_not_the_only_credential() {
     assert_eq!(Vec::from_iter(all.iter().map(|one| &one["prefix"])), [&folder, "quorate-moment"]);
     assert!(all[0]["config"].to_string().contains(&format!("\"read {folder}")), "{all:?}");
 }
+
+#[test]
+fn an_unchanged_table_that_is_too_large_for_an_answer_comes_with_its_heads() {
+    let mut client = with_snapshots(2);
+    let mut table = metadata(&mut client, ORDERS);
+    table["snapshots"][0]["summary"]["note"] =
+        "x".repeat(crate::iceberg::prepare::SHOWN_BYTES_MAX).into();
+    let location = format!("{}/metadata/9.metadata.json", table["location"].as_str().unwrap());
+    client.harness.documents.put(&location, table.to_string());
+    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
+    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    client.run_as_root(&[TAG]);
+    let shown = metadata(&mut client, &at("t", "orders"));
+    assert!(shown["snapshots"] == json!([table["snapshots"][1]]));
+}
