@@ -220,17 +220,9 @@ class History:
         model.replaced = without(model.replaced, *gone)
 
     def forget_old_metadata(self):
-        """Excepts the metadata files that PyIceberg has deleted after its commits."""
-        model = self.model
+        """Excepts the earlier tables in folders where PyIceberg has deleted metadata files."""
         while NotingIO.deleted:
             file = NotingIO.deleted.pop()
-            for backup in list(model.backups):
-                if any(
-                    local(one.location) == file
-                    for one in itertools.chain(*backup.versions.values())
-                ):
-                    model.backups.remove(backup)
-                    model.excepted[Excepted.OLD_METADATA] += 1
             for uuid, version in self.versions.items():
                 if file.startswith(local(version.metadata["location"]) + "/"):
                     self.forget_other_histories(uuid)

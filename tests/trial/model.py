@@ -19,7 +19,6 @@ class Excepted(enum.Enum):
     PURGE = "purge by an engine"
     EXPIRY = "expiry by an engine"
     ORPHANS = "orphan removal by an engine"
-    OLD_METADATA = "old metadata by an engine"
     REGISTERED = "registered again"
     SLOW_WRITER = "slow writer"
 

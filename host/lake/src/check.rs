@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::{HashMap, HashSet};
 
-use crate::metadata::is_document;
+use crate::metadata::{document_number, is_document};
 use crate::owners::Owners;
 use crate::paths::{Digests, PathSet};
 use crate::reader::{Fault, Reader};
@@ -74,11 +74,11 @@ pub async fn check(
 ) -> anyhow::Result<Vec<Finding>> {
     let inventory = catalog.look().await?;
     let reader = Reader::new(store, &inventory.warehouses).await;
-    let (mut heads, mut unread) = (Heads::default(), Vec::<&Place>::new());
+    let (mut heads, mut unread) = (Heads::default(), HashMap::<&Place, &Table>::new());
     for table in inventory.tables.iter().filter(|table| table.folder.is_in(warehouse)) {
         let metadata = reader.metadata(&table.document).await.ok();
         heads.add(&table.document, metadata.as_ref());
-        unread.extend(metadata.is_none().then_some(&table.folder));
+        unread.extend(metadata.is_none().then_some((&table.folder, table)));
     }
     heads.add_forks(&catalog.holds().await?);
     let (mut existing, mut young, mut listed) = (PathSet::new(), Digests::default(), 0);
@@ -127,16 +127,22 @@ pub async fn check(
         findings.push(Finding::new(Kind::Newer, table, file.as_str(), String::new()));
     }
     for stray in survey.strays(&now.tables, &heads, &Owners::new(&now)) {
-        let (kind, table) = match stray.table {
+        let numbers = stray.documents.iter().map(|(_, version)| version.number);
+        let (latest, highest) = (numbers.clone().next_back(), numbers.max());
+        // Without the document of a table, only their numbers tell of the others in its folder.
+        let broken = unread.get(stray.folder).copied();
+        let is_behind = |table: &&Table| Some(document_number(table.document.as_str())) < highest;
+        let (kind, table) = match stray.table.or(broken.filter(is_behind)) {
             Some(table) if table.state == State::Live => (Kind::Newer, &*table.name),
-            // Without the document of a table, the others in its folder cannot be compared.
-            None if !unread.contains(&stray.folder) && !survey.is_foreign(stray.folder) => {
+            None if broken.is_none() && !survey.is_foreign(stray.folder) => {
                 (Kind::Unknown, stray.folder.as_str())
             }
             _ => continue,
         };
-        let latest = stray.documents.last().map(|(_, version)| version.number);
-        for (file, _) in stray.documents.iter().filter(|(_, one)| Some(one.number) == latest) {
+        // Two clusters may have continued a table, each in a line of its own.
+        let is_last =
+            |number| latest == Some(number) || kind == Kind::Newer && highest == Some(number);
+        for (file, _) in stray.documents.iter().filter(|(_, one)| is_last(one.number)) {
             let may_be_running = kind == Kind::Newer && young.contains(file.as_str());
             let (kind, reason) = if may_be_running { (Kind::Unchecked, YOUNG) } else { (kind, "") };
             if !survey.lost.tips.contains_key(*file) {
@@ -146,7 +152,7 @@ pub async fn check(
     }
 
     let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
-    let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains(folder));
+    let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains_key(folder));
     let strays = strays.map(|(folder, (file, fault))| (folder, file, fault.to_string()));
     for (folder, file, reason) in unlisted.chain(strays).filter(|one| !survey.is_foreign(one.0)) {
         findings.push(Finding::new(Kind::Unchecked, folder.as_str(), file.as_str(), reason));

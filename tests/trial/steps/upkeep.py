@@ -42,14 +42,10 @@ def remove_orphans(history):
     version = history.db.load(table.name)
     unnamed = before - set(map(local, [version.location, *version.log]))
     gone = {file for file in unnamed if not os.path.exists(file)}
-
-    def is_whole(backup):
-        return gone.isdisjoint(local(one.location) for one in backup.versions.get(table.uuid, []))
-
     writers = [writer for writer in model.writers if gone.isdisjoint(writer.held)]
-    left = (model.foreign - gone, writers, list(filter(is_whole, model.backups)))
-    if left != (model.foreign, model.writers, model.backups):
-        model.foreign, model.writers, model.backups = left
+    left = (model.foreign - gone, writers)
+    if left != (model.foreign, model.writers):
+        model.foreign, model.writers = left
         model.excepted[Excepted.ORPHANS] += 1
 
 

@@ -109,3 +109,15 @@ fn a_commit_during_the_check_hides_only_the_missing_files_that_it_has_given_up()
     let findings = run(check(&lake.store, catalog, (&at(""), 1), &mut |_| {})).unwrap();
     assert_eq!(findings, [Finding::of("t", at("t/needed").as_str(), &Fault::Missing)]);
 }
+
+#[test]
+fn a_table_whose_document_is_gone_is_told_the_newer_one() {
+    let (mut lake, gone) = (Lake::new(), "t/metadata/00003-t.metadata.json");
+    lake.add("t", State::Live, &[]);
+    lake.delete(gone);
+    let newer = lake.write(("t", "t"), 7, &[]);
+    assert_eq!(
+        found(&lake),
+        [wanted(Kind::Missing, "t", gone), wanted(Kind::Newer, "t", newer.as_str())]
+    );
+}

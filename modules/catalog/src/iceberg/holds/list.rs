@@ -108,6 +108,17 @@ fn pause(now_us: u64, settings: &Settings<'_>) -> Hold {
     Hold::Pause { since_us: now_us.saturating_sub(settings.pause_us()) }
 }
 
+/// Returns the earlier documents of a table or view that backups name. They stay in the metadata
+/// log, because PyIceberg and the removal of orphans by engines delete what has left it.
+pub fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
+    let backups =
+        BACKUPS.iter(store).map(|(lsn, _)| lsn).filter(|lsn| *lsn >= warehouse.created.lsn);
+    records_at(store, warehouse.id, id, backups)
+        .into_iter()
+        .map(|it| it.metadata.location)
+        .collect()
+}
+
 /// Returns the holds of a table or view.
 pub fn of_object(
     store: &dyn ReadStore,
@@ -116,9 +127,7 @@ pub fn of_object(
     object: &Object,
 ) -> Vec<Hold> {
     let (id, ledger, last) = (object.id, Ledger::of(store, object), &object.metadata.location);
-    let backups = BACKUPS.iter(store).map(|(lsn, _)| lsn);
-    let saved = records_at(store, warehouse.id, id, backups).into_iter();
-    let mut holds: Vec<_> = saved.map(|then| Hold::Document(then.metadata.location)).collect();
+    let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
     let Some(owner) = OWNERS.get(store, &id) else { return holds };
     let namespace = live_namespace(store, object.namespace);
     let around = match &namespace {

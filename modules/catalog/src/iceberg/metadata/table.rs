@@ -187,8 +187,20 @@ impl Table<'_> {
 
     /// Returns the locations of the earlier documents that the table remembers, the oldest first.
     pub fn earlier_documents(&self) -> impl Iterator<Item = String> {
-        let location = |entry: &str| Object::parse(entry).ok()?.need("metadata-file").ok();
-        self.metadata_log.iter().filter_map(move |entry| location(entry))
+        self.metadata_log.iter().filter_map(|entry| logged_document(entry))
+    }
+
+    /// Takes back the entries of the metadata log that `old` has and this successor has dropped, if
+    /// they name one of the `wanted` documents.
+    pub(crate) fn keep_documents(&mut self, old: &Self, wanted: impl FnOnce() -> Vec<String>) {
+        let dropped =
+            old.metadata_log.iter().take_while(|one| Some(*one) != self.metadata_log.first());
+        let mut kept: Vec<_> = dropped.cloned().collect();
+        if !kept.is_empty() {
+            let wanted = wanted();
+            kept.retain(|entry| logged_document(entry).is_some_and(|url| wanted.contains(&url)));
+            self.metadata_log.splice(..0, kept);
+        }
     }
 
     /// Removes all snapshots to which no branch or tag refers, for clients that ask for
@@ -200,4 +212,9 @@ impl Table<'_> {
         self.snapshots.retain(|snapshot| wanted.contains(&snapshot.id));
         self
     }
+}
+
+/// Returns the location in an entry of the metadata log.
+fn logged_document(entry: &str) -> Option<String> {
+    Object::parse(entry).ok()?.need("metadata-file").ok()
 }

@@ -127,7 +127,7 @@ pub(crate) fn records_at(
     let (key, mut records) = (OBJECTS.stored_key(&id), Vec::new());
     let mut from = ERASED.get(store, &(warehouse, id)).unwrap_or(0);
     for lsn in lsns {
-        if lsn < from || !undo::has_tag(store, warehouse, lsn, lsn + 1) {
+        if lsn < from {
             continue;
         }
         let Some((changed, row)) = undo::near(store, &key, (lsn, false), 1).pop() else { break };

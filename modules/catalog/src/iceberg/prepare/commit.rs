@@ -213,6 +213,7 @@ impl Scope<'_> {
             earlier = moments::keep(self.store, table, old, new)?;
             let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
             is_repartitioned = old.default_spec_id != new.default_spec_id || last(old) < last(new);
+            new.keep_documents(old, || holds::list::saved(self.store, warehouse, object.id));
             obsolete = self.obsolete(warehouse, object, old, new);
         }
         let exchanged = self.exchange((warehouse, object), source, &new, random)?;

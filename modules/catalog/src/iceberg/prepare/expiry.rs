@@ -11,6 +11,7 @@ use super::source::Source;
 use super::{Found, Place, Scope};
 use crate::iceberg::appends;
 use crate::iceberg::holds::ledger::Ledger;
+use crate::iceberg::holds::list::saved;
 use crate::iceberg::maintenance::model::{Order, Round};
 use crate::iceberg::maintenance::settings::Settings;
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -83,6 +84,7 @@ impl Scope<'_> {
             return Ok(Some((Round { is_partial: false, ..round }, Vec::new())));
         }
         new.forget_documents(now_ms.saturating_sub(kept_ms));
+        new.keep_documents(&old, || saved(self.store, warehouse, object.id));
         let obsolete = self.obsolete(warehouse, object, &old, &new);
         obsolete.iter().take(DELETIONS_MAX).for_each(|url| delete_after_command(self.store, url));
 

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::metadata::{Before, Metadata, effects};
 use super::{Found, Scope, no_file};
 use crate::iceberg::command::{Swap, Target};
+use crate::iceberg::holds::list::saved;
 use crate::iceberg::metadata::{Earlier, Need, Restored, Table, View};
 use crate::iceberg::model::{Kind, Object, Warehouse};
 use crate::iceberg::moments::{Past, table_at};
@@ -65,7 +66,8 @@ impl<'a> Scope<'a> {
             });
         }
         let then = table_at(past, then, old.clone())?;
-        old.restored(&then, &now.metadata.location, now_ms)?.try_map(|new, needs: &[Need]| {
+        old.restored(&then, &now.metadata.location, now_ms)?.try_map(|mut new, needs: &[Need]| {
+            new.keep_documents(&old, || saved(self.store, warehouse, id));
             // The document loses nothing, so no later tag can make it wrong.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;

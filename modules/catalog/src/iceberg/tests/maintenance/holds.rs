@@ -43,6 +43,8 @@ fn a_backup_keeps_its_snapshot_and_its_metadata_file_until_it_is_released() {
     client.pass(9 * DAY);
     client.work();
     assert_eq!(client.snapshots(), [1, 4]);
+    let log = client.get(ORDERS).body["metadata"]["metadata-log"].take();
+    assert_eq!((&log[0]["metadata-file"], log.as_array().unwrap().len()), (&json!(saved), 2));
     let exists = [&saved, &unsaved].map(|url| client.harness.documents.get(url).is_some());
     assert_eq!((exists, for_clean(&client, "DOCUMENT", 3)), ([true, false], vec![saved]));
     assert_eq!(client.shown("holds", &[3, 4]), [format!("BACKUP {lsn}")]);
