@@ -457,7 +457,7 @@ impl Change<'_> {
 }
 
 /// Returns whether the catalog gives this path to all new tables.
-pub(super) fn is_given(warehouse: &Warehouse, url: &str) -> bool {
+fn is_given(warehouse: &Warehouse, url: &str) -> bool {
     let names =
         [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| PATHS.map(|name| format!("{start}{name}")));
     let mut values = names.iter().flatten().filter_map(|name| warehouse.properties.get(name));

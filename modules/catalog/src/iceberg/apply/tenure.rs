@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Change;
-use super::folders::{Claimant, is_given};
+use super::folders::Claimant;
 use crate::iceberg::delegation::{fits_policy, gives_keys};
 use crate::iceberg::folders::is_in;
 use crate::iceberg::holds::sharing::{self, Sharing, TENURES};
@@ -29,19 +29,20 @@ impl Change<'_> {
             let is_empty = is_assigned || self.seen.empty.iter().any(|empty| empty == url);
             let sharing = is_empty
                 .then_some(Sharing::Own)
-                .or_else(|| sharing::known(self.store, Some(who.id), url))
+                .or_else(|| sharing::known(self.store, Some(who.id), who.uuid, who.effects, url))
                 .or_else(|| gained.get(location).copied().filter(|_| is_in(url, location)))
-                .or_else(|| self.may_adopt(who, url).then_some(Sharing::Shared));
-            gained.insert(url.to_owned(), sharing.unwrap_or(Sharing::Foreign));
+                .unwrap_or(Sharing::Shared);
+            let is_foreign =
+                sharing == Sharing::Shared && !owner.contains(url) && !self.may_adopt(who, url);
+            gained.insert(url.to_owned(), if is_foreign { Sharing::Foreign } else { sharing });
         }
         gained
     }
 
     /// Returns whether the caller may make the files in a folder those of a table.
     fn may_adopt(&self, who: &Claimant<'_>, url: &str) -> bool {
-        let home = || WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
-        is_given(&who.place.warehouse, url)
-            || self.uses_tables(home().map_or(who.place.warehouse.id, |(id, _)| id), ALL)
+        let home = WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
+        self.uses_tables(home.map_or(who.place.warehouse.id, |(id, _)| id), ALL)
     }
 
     /// Adds the sharing of new folders, and forgets that of folders which the owner has lost.

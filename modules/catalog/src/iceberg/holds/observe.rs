@@ -34,7 +34,9 @@ pub fn observe(
             && old.as_ref().is_none_or(|old| old.location != swap.location);
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         let (urls, id) = (paths.chain(is_chosen.then_some(&swap.location)), old.map(|old| old.id));
-        new.extend(urls.filter(|url| sharing::known(*store, id, url).is_none()));
+        new.extend(
+            urls.filter(|url| sharing::known(*store, id, &swap.uuid, effects, url).is_none()),
+        );
     }
     let (mut seen, mut unread) = (Observed::default(), Vec::new());
     for url in new.into_iter().take(SURVEYS_MAX) {

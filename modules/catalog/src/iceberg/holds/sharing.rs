@@ -6,7 +6,10 @@ use quorate_guest::{ReadStore, Table, codec};
 
 use super::ESTATES;
 use crate::iceberg::folders::is_in;
-use crate::iceberg::owners::{self, Folder, Owner, Part};
+use crate::iceberg::keys::OWNERS;
+use crate::iceberg::metadata::{Effects, Origin};
+use crate::iceberg::owners::{self, Folder, Holder, Owner, Part};
+use crate::iceberg::removal;
 use crate::shared::keys::tag;
 
 /// The sharing of the folders of a table or view, by URL. Folders of earlier releases are missing.
@@ -58,15 +61,29 @@ fn has_random_name(folder: &Folder) -> bool {
         && (end.len() == 32 || end.len() == 8 && folder.chosen_us.is_none() && !is_date)
 }
 
-/// Returns the sharing that a folder has already: for the owner `id`, also as a part of its
-/// location, or for a staged, dropped or other table that has the same folder.
-pub fn known(store: &dyn ReadStore, id: Option<u64>, url: &str) -> Option<Sharing> {
+/// Returns the sharing that a folder has already for a table or view, which has no `id` while it is
+/// new: as a part of its own folders, as the path of another table, or from its staged or dropped
+/// self. Other programs may have come to a location that any other table has left.
+pub fn known(
+    store: &dyn ReadStore,
+    id: Option<u64>,
+    uuid: &str,
+    effects: &Effects,
+    url: &str,
+) -> Option<Sharing> {
+    let is_same_table = |other: &u64| match OWNERS.get(store, other).map(|owner| owner.holder) {
+        // Of the requests that create a table, only the end of a staging is a commit.
+        Some(Holder::Staged { .. }) => effects.request.is_some(),
+        _ => removal::dropped(store, *other).is_some_and(|(_, dropped)| {
+            effects.origin == Origin::Registered && dropped.object.uuid.eq_ignore_ascii_case(uuid)
+        }),
+    };
     let at = |id: u64| {
         let owner = owners::find(store, id)?;
         let has = |one: &Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
         let around = of(store, id, &owner).into_iter().filter(|(one, _)| has(one));
         around.max_by_key(|(one, _)| one.url.len()).map(|(_, sharing)| sharing)
     };
-    let parts = [Part::Locations, Part::Paths].into_iter();
-    id.into_iter().chain(parts.flat_map(|part| owners::at(store, part, url))).find_map(at)
+    let earlier = owners::at(store, Part::Locations, url).filter(is_same_table);
+    id.into_iter().chain(earlier).chain(owners::at(store, Part::Paths, url)).find_map(at)
 }

@@ -147,13 +147,25 @@ fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
     for name in ["hive", "sales", "crm"] {
         client.harness.documents.put(&format!("{}/a.parquet", folder(name)), "rows");
     }
-    let mut staged = placed("staged", &folder("staged"));
-    staged["stage-create"] = true.into();
-    client.done("POST", TABLES, &staged);
-    client.harness.documents.put(&format!("{}/data/own.parquet", folder("staged")), "rows");
-    for name in ["empty", "hive", "staged"] {
+    for name in ["staged", "abandoned"] {
+        let mut staged = placed(name, &folder(name));
+        staged["stage-create"] = true.into();
+        client.done("POST", TABLES, &staged);
+        client.harness.documents.put(&format!("{}/data/a.parquet", folder(name)), "rows");
+    }
+    let updates = json!([{ "action": "add-schema", "schema": placed("", "")["schema"] },
+        { "action": "set-current-schema", "schema-id": -1 },
+        { "action": "add-spec", "spec": { "spec-id": 0, "fields": [] } },
+        { "action": "set-default-spec", "spec-id": -1 },
+        { "action": "add-sort-order", "sort-order": { "order-id": 0, "fields": [] } },
+        { "action": "set-default-sort-order", "sort-order-id": -1 },
+        { "action": "set-location", "location": folder("staged") }]);
+    let commit = json!({ "requirements": [{ "type": "assert-create" }], "updates": updates });
+    client.done("POST", &format!("{TABLES}/staged"), &commit);
+    for name in ["empty", "hive", "abandoned"] {
         client.done("POST", TABLES, &placed(name, &folder(name)));
     }
+    assert_eq!(sharing(&client, "abandoned"), ["SHARED"]);
     let mut crm = client.get(ORDERS).body["metadata"].take();
     crm["location"] = folder("crm").into();
     client.harness.documents.put(&folder("crm.metadata.json"), crm.to_string());
@@ -179,6 +191,21 @@ fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
     client.sql("ALTER TABLE `lake`.shop.empty EXECUTE share_folders();");
     assert_eq!([sharing(&client, "crm"), sharing(&client, "empty")], [["OWN"], ["SHARED"]]);
     client.check();
+}
+
+#[test]
+fn a_weak_user_does_not_inherit_the_right_to_make_files_dead_in_a_given_path() {
+    let mut client = maintained();
+    client.harness.documents.put(&format!("{LAKE}/data/hive.parquet"), "rows");
+    client
+        .sql(&format!("ALTER CATALOG lake SET ('table-default.write.data.path' = '{LAKE}/data')"));
+    client.create("strong");
+    client.sql("GRANT CREATE TABLE ON DATABASE lake.shop TO jack");
+    client.log_in(JACK);
+    client.create("weak");
+    client.run_as_root(&[]);
+    let found = ["strong", "weak"].map(|table| sharing(&client, table));
+    assert_eq!(found, [["OWN", "SHARED"], ["OWN", "FOREIGN"]]);
 }
 
 #[test]
