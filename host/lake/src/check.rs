@@ -80,7 +80,8 @@ pub async fn check(
         heads.add(&table.document, metadata.as_ref());
         unread.extend(metadata.is_none().then_some((&table.folder, table)));
     }
-    heads.add_forks(&catalog.holds().await?);
+    let holds = catalog.holds().await?;
+    heads.add_forks(&holds);
     let (mut existing, mut young, mut listed) = (PathSet::new(), Digests::default(), 0);
     let see = &mut |file: &Listed| {
         listed += 1;
@@ -91,7 +92,8 @@ pub async fn check(
         }
         Ok(())
     };
-    let survey = Survey::take(&reader, (warehouse, before_us), &heads, see).await?;
+    let mut survey = Survey::take(&reader, (warehouse, before_us), &heads, see).await?;
+    survey.lost.forget_registered(&reader, &holds).await;
 
     let is_checked = |table: &&Table| table.state == State::Live && table.folder.is_in(warehouse);
     let checked: Vec<_> = inventory.tables.iter().filter(is_checked).collect();

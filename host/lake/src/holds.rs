@@ -36,8 +36,9 @@ pub(crate) struct OwnerHolds {
 /// The files that a streaming writer may still commit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Pending {
-    /// The time of the oldest one.
+    /// The times of the oldest and of the youngest one.
     pub from_us: i64,
+    pub to_us: i64,
     /// True if time alone ends the hold.
     pub ends: bool,
 }
@@ -50,6 +51,8 @@ pub(crate) struct Fork {
     pub base: Place,
     /// The document with which this cluster has continued it.
     pub first: Option<Place>,
+    /// The documents that clients have registered since.
+    pub registered: Vec<Place>,
     /// The time of the take-over.
     pub time_us: i64,
 }
@@ -71,15 +74,34 @@ impl HoldList {
             "FOLDER" => owner.folders.extend(place.ok()),
             "DOCUMENT" => owner.documents.push(place?),
             "RETIRED" => owner.retired.push((place?, time_us)),
-            "WRITER" => owner.writers.push(Pending { from_us: time_us, ends: true }),
-            "LAST-WRITER" => owner.writers.push(Pending { from_us: time_us, ends: false }),
+            "WRITER" => {
+                owner.writers.push(Pending { from_us: time_us, to_us: i64::MAX, ends: true })
+            }
+            "LAST-WRITER" => {
+                owner.writers.push(Pending { from_us: time_us, to_us: i64::MAX, ends: false })
+            }
             "PAUSE" => owner.pause = Some((place?, time_us)),
             "TAKE-OVER" => owner.taken_over = Some(place?),
             "FORK" => {
                 let (uuid, first) = detail.split_once(' ').unwrap_or((&detail, ""));
                 let first = (!first.is_empty()).then(|| Place::parse(first)).transpose()?;
                 let (table, uuid) = (name.clone(), uuid.to_ascii_lowercase());
-                owner.forks.push(Fork { table, uuid, base: place?, first, time_us });
+                owner.forks.push(Fork {
+                    table,
+                    uuid,
+                    base: place?,
+                    first,
+                    registered: Vec::new(),
+                    time_us,
+                });
+                // The earlier owner may have known writers that this cluster does not.
+                owner.writers.push(Pending { from_us: i64::MIN, to_us: time_us, ends: false });
+            }
+            "REGISTERED" => {
+                let (fork, document) =
+                    (owner.forks.last_mut().context("a fork is missing")?, place?);
+                fork.registered.push(document.clone());
+                owner.documents.push(document);
             }
             other => bail!("the catalog has the unknown hold '{other}'; use a newer program"),
         }

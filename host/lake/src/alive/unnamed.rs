@@ -8,6 +8,7 @@ use crate::metadata::is_document;
 use crate::paths::Digests;
 use crate::reader::Fault;
 use crate::references::{Found, References};
+use crate::store::PRECISION_US;
 use crate::{Listed, Place};
 
 const DAY_US: i64 = 86_400_000_000;
@@ -147,7 +148,7 @@ impl Alive<'_> {
         }
         for (folders, first_us) in found {
             let from_us = first_us.saturating_sub(CHECKPOINT_US);
-            self.await_commits(&folders, &[Pending { from_us, ends: true }]);
+            self.await_commits(&folders, &[Pending { from_us, to_us: i64::MAX, ends: true }]);
         }
     }
 
@@ -228,8 +229,8 @@ impl Alive<'_> {
         let folder =
             self.owners.table_folder(&file.place).filter(|_| !is_document(file.place.name()));
         let all = folder.and_then(|folder| self.unnamed.pending.get(folder)).into_iter().flatten();
-        all.filter(|pending| {
-            pending.from_us <= file.created_us.saturating_add(crate::store::PRECISION_US)
-        })
+        let [early_us, late_us] =
+            [-1, 1].map(|way| file.created_us.saturating_add(way * PRECISION_US));
+        all.filter(move |pending| pending.from_us <= late_us && early_us <= pending.to_us)
     }
 }

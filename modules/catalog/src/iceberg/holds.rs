@@ -2,21 +2,24 @@
 //!
 //! [`list`] is the one list of them. People read it in `quorate.holds`, and a clean in
 //! `quorate.warehouse_holds`. An expiry reads the same rows: a backup is a moment without a name,
-//! and the [`Ledger`](ledger::Ledger) of a table has the times from which its ages count.
+//! and the [`Ledger`] of a table has the times from which its ages count.
 //!
 //! | tag | key | value |
 //! |---|---|---|
 //! | 100 | LSN | [`BackupHold`] |
 //! | 101 | warehouse id | [`Estate`] |
 //! | 102 | id of an owner | the [`Sharing`] of its folders, by URL |
-//! | 103 | object id | [`Ledger`](ledger::Ledger) |
+//! | 103 | object id | [`Ledger`] |
 //! | 104 | history id, snapshot id | the time at which the snapshot was last a head |
-//! | 105 | object id | its [`Retired`](retired::Retired) documents |
+//! | 105 | object id | its [`Retired`] documents |
 
 use quorate_guest::{Table, WriteStore, codec, versioned};
 
-use self::sharing::Sharing;
+use self::ledger::{LEDGERS, Ledger};
+use self::retired::{RETIRED, Retired};
+use self::sharing::{Sharing, TENURES};
 use super::command::Command;
+use super::model::Dropped;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
@@ -92,9 +95,25 @@ pub struct Observed {
 }
 versioned!(struct Observed { 1 = { empty, writers } });
 
+/// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
+pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {
+    let Dropped { object, at, .. } = dropped;
+    let mut tenures = TENURES.get(store, &object.id).unwrap_or_default();
+    tenures.extend(TENURES.get(store, &id).unwrap_or_default());
+    TENURES.put(store, &id, &tenures);
+    let both = [object.id, id].into_iter().filter_map(|id| RETIRED.get(store, &id)).flatten();
+    let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
+    let all = both.chain([last]).collect();
+    retired::save(store, id, all);
+    if !LEDGERS.contains(store, &id) {
+        let ledger = Ledger::with_forks(store, warehouse, object);
+        LEDGERS.put(store, &id, &ledger);
+    }
+}
+
 /// Removes the rows of a table or view that the catalog forgets.
 pub fn forget(store: &mut dyn WriteStore, id: u64) {
-    sharing::TENURES.delete(store, &id);
-    ledger::LEDGERS.delete(store, &id);
-    retired::RETIRED.delete(store, &id);
+    TENURES.delete(store, &id);
+    LEDGERS.delete(store, &id);
+    RETIRED.delete(store, &id);
 }

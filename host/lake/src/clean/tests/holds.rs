@@ -117,6 +117,7 @@ fn commits_from_before_a_take_over_are_named_and_kept_after_later_ones() {
     lake.write(("t", "t"), 4, &[("t/2", 1)]);
     let lost = lake.write(("t", "t"), 5, &[("t/2", 1), ("t/3", 1)]);
     let unknown = lake.write(("new", "new"), 1, &[("new/1", 1)]);
+    lake.put("t/pending", "");
     lake.store.lock().now_us = 20 * SECOND_US;
     let own = |number: u32| at(&format!("t/metadata/{number:05}-own.metadata.json"));
     for number in 4..=9 {
@@ -128,15 +129,17 @@ fn commits_from_before_a_take_over_are_named_and_kept_after_later_ones() {
             &json!({ "metadata-log": log, "last-updated-ms": 20_000 }),
         );
     }
-    let holds = ["TAKE-OVER /lake 10", &format!("FORK {DOCUMENT} 10 t {}", own(4))];
-    for _ in 0..2 {
+    let fork = format!("FORK {DOCUMENT} 10 t {}", own(4));
+    let lacking = [(Kind::Newer, lost.as_str()), (Kind::Unknown, unknown.as_str())];
+    for (registered, wanted) in [(own(8), &lacking[..]), (lost.clone(), &lacking[1..])] {
+        let holds =
+            ["TAKE-OVER /lake 10", &fork, &format!("REGISTERED {registered} 0"), "FOLDER t 0"];
+        assert_eq!(deleted(&lake, &holds), [""; 0]);
         let catalog = &mut listing(&lake, &holds);
         let found = run(check(&lake.store, catalog, (&at(""), 0), &mut |_| {})).unwrap();
-        let found: Vec<_> = found.iter().map(|one| (one.kind, &*one.file)).collect();
-        assert_eq!(found, [(Kind::Newer, lost.as_str()), (Kind::Unknown, unknown.as_str())]);
-        assert_eq!(deleted(&lake, &holds), [""; 0]);
+        assert_eq!(found.iter().map(|one| (one.kind, &*one.file)).collect::<Vec<_>>(), wanted);
     }
-    assert_eq!(deleted(&lake, &[]), ["new/1", "t/2", "t/3"]);
+    assert_eq!(deleted(&lake, &[]), ["new/1", "t/2", "t/3", "t/pending"]);
 }
 
 #[test]

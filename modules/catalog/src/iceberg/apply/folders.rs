@@ -10,7 +10,7 @@ use quorate_sql::ObjectPrivilege;
 use super::{Change, Place, tenure};
 use crate::iceberg::delegation::{gives_keys, is_nameable};
 use crate::iceberg::folders::{self, is_in};
-use crate::iceberg::holds::sharing::TENURES;
+use crate::iceberg::holds;
 use crate::iceberg::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
 };
@@ -281,11 +281,7 @@ impl Change<'_> {
                         || is_namesake && !is_registered && !gives_keys(warehouse);
                     if is_back {
                         owner.folders.extend(other.folders);
-                        self.save_sharing(
-                            who.id,
-                            owner,
-                            TENURES.get(self.store, &id).unwrap_or_default(),
-                        );
+                        holds::hand_on(self.store, warehouse.id, &dropped, who.id);
                     } else if is_namesake && !is_purged && is_trusted {
                         self.share(&key, dropped);
                         is_alone = false;

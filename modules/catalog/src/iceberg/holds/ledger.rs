@@ -22,8 +22,8 @@ const STAMPS_MAX: usize = 256;
 const WRITERS_MAX: usize = 32;
 /// The number of merges behind which the last writer is sought. Beyond it, each may be the last.
 const MERGES_MAX: usize = 64;
-/// The number of documents that registrations can displace after one take-over. The first stay.
-const DISPLACED_MAX: usize = 16;
+/// The number of registrations of a table that are remembered after one take-over.
+const REGISTERED_MAX: usize = 16;
 
 /// The facts about one table or view.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -58,14 +58,18 @@ codec!(struct StreamingWriter { name, snapshot, last_us, pending_us, resumed_us 
 /// The last document of a table that this cluster and the earlier owner of the warehouse share.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Fork {
+    /// The time of the take-over.
+    pub time_us: u64,
     /// That document.
     pub base: String,
     /// The document with which this cluster has continued it.
     pub first: Option<String>,
+    /// The documents that clients have registered since.
+    pub registered: Vec<String>,
     /// The documents with commits of this cluster that registrations have replaced.
     pub displaced: Vec<String>,
 }
-codec!(struct Fork { base, first, displaced });
+codec!(struct Fork { time_us, base, first, registered, displaced });
 
 /// A commit to a table or view.
 pub struct Passage<'a> {
@@ -84,6 +88,23 @@ impl Ledger {
     pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
         let unknown = || Self { since_us: object.changed.time_us, ..Self::default() };
         LEDGERS.get(store, &object.id).unwrap_or_else(unknown)
+    }
+
+    /// Reads the ledger with a fork for each take-over, also if no commit has followed that.
+    pub fn with_forks(store: &dyn ReadStore, warehouse: u64, object: &Object) -> Self {
+        let mut ledger = Self::of(store, object);
+        ledger.follow_take_overs(store, warehouse, object);
+        ledger
+    }
+
+    /// Begins and ends forks. `object` is the record after the last commit that the ledger knows.
+    fn follow_take_overs(&mut self, store: &dyn ReadStore, warehouse: u64, object: &Object) {
+        let take_overs = ESTATES.get(store, &warehouse).unwrap_or_default().take_overs;
+        self.forks.retain(|lsn, _| take_overs.iter().any(|one| one.lsn == *lsn));
+        for at in take_overs {
+            let (time_us, base) = (at.time_us, object.metadata.location.clone());
+            self.forks.entry(at.lsn).or_insert(Fork { time_us, base, ..Fork::default() });
+        }
     }
 
     /// Returns a function that tells when a snapshot last stopped being a head, or else was added.
@@ -117,7 +138,8 @@ impl Ledger {
             None => ledger.since_us = at.new.changed.time_us,
         }
         ledger.follow_writers(store, settings, at);
-        ledger.fork(store, settings.warehouse.id, at);
+        ledger.follow_take_overs(store, settings.warehouse.id, at.old.unwrap_or(at.new));
+        ledger.continue_forks(at);
         if stored.as_ref() != Some(&ledger) {
             LEDGERS.put(store, &at.new.id, &ledger);
         }
@@ -164,17 +186,22 @@ impl Ledger {
 
     fn follow_writers(&mut self, store: &dyn ReadStore, settings: &Settings<'_>, at: &Passage<'_>) {
         let now_us = at.new.changed.time_us;
-        let is_added = |(id, _): &&(i64, String)| at.summary.added.iter().any(|one| one.id == *id);
-        for (snapshot, name) in at.seen.writers.iter().filter(is_added).cloned() {
+        for (snapshot, name) in at.seen.writers.iter().cloned() {
+            let Some(added) = at.summary.added.iter().find(|one| one.id == snapshot) else {
+                continue;
+            };
+            // A registered snapshot was committed elsewhere, at a time that only its writer tells.
+            let made_us = u64::try_from(added.timestamp_ms).unwrap_or(0).saturating_mul(1000);
             let age_us = settings.file_age_us();
-            let (mut pending_us, mut resumed_us) = (now_us.saturating_sub(age_us), 0);
+            let (mut pending_us, mut resumed_us) = (now_us.min(made_us).saturating_sub(age_us), 0);
             if let Some(place) = self.writers.iter().position(|one| one.name == name) {
                 let known = self.writers.remove(place);
                 let has_paused = known.last_us < pending_us;
                 resumed_us = if has_paused { now_us } else { known.resumed_us };
                 if resumed_us > pending_us {
                     let before_pause = known.last_us.saturating_sub(age_us);
-                    pending_us = if has_paused { before_pause } else { known.pending_us };
+                    pending_us =
+                        pending_us.min(if has_paused { before_pause } else { known.pending_us });
                 }
             }
             let last_us = now_us;
@@ -188,20 +215,15 @@ impl Ledger {
             .retain(|one| now_us <= one.pause_end_us(settings) || one.is_last(store, at.new));
     }
 
-    fn fork(&mut self, store: &dyn ReadStore, warehouse: u64, at: &Passage<'_>) {
-        let take_overs = ESTATES.get(store, &warehouse).unwrap_or_default().take_overs;
-        self.forks.retain(|lsn, _| take_overs.iter().any(|one| one.lsn == *lsn));
+    fn continue_forks(&mut self, at: &Passage<'_>) {
         let (old, new) = (&at.old.unwrap_or(at.new).metadata.location, &at.new.metadata.location);
-        for take_over in take_overs {
-            let unchanged = || Fork { base: old.clone(), ..Fork::default() };
-            let fork = self.forks.entry(take_over.lsn).or_insert_with(unchanged);
-            if !at.is_registered {
+        for fork in self.forks.values_mut() {
+            if !at.is_registered && fork.registered.is_empty() {
                 fork.first.get_or_insert_with(|| new.clone());
-            } else if old != new {
-                if fork.first.take().is_some() && fork.displaced.len() < DISPLACED_MAX {
-                    fork.displaced.push(old.clone());
-                }
-                fork.base.clone_from(new);
+            } else if at.is_registered && fork.registered.len() < REGISTERED_MAX {
+                fork.registered.push(new.clone());
+                let has_commits = *old != fork.base && !fork.registered.contains(old);
+                fork.displaced.extend(has_commits.then(|| old.clone()));
             }
         }
     }

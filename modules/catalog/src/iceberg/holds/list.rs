@@ -2,7 +2,7 @@
 
 use quorate_guest::ReadStore;
 
-use super::ledger::{Fork, Ledger};
+use super::ledger::Ledger;
 use super::retired::{RETIRED, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
@@ -34,6 +34,8 @@ pub enum Hold {
     Displaced(String),
     /// The documents that continue `base` up to a take-over are commits that the catalog lacks.
     Fork { base: String, first: Option<String>, time_us: u64 },
+    /// A client has brought back the commits up to this document, after the last fork in the list.
+    Registered(String),
     /// The files of removed snapshots stay until they are old enough.
     Retired { document: String, used_us: u64, until_us: u64 },
     /// A streaming writer may still commit the files from a time on.
@@ -126,7 +128,8 @@ pub fn of_object(
     warehouse: &Warehouse,
     object: &Object,
 ) -> Vec<Hold> {
-    let (id, ledger, last) = (object.id, Ledger::of(store, object), &object.metadata.location);
+    let (id, ledger, last) =
+        (object.id, Ledger::with_forks(store, warehouse.id, object), &object.metadata.location);
     let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
     let Some(owner) = OWNERS.get(store, &id) else { return holds };
     let namespace = live_namespace(store, object.namespace);
@@ -136,18 +139,17 @@ pub fn of_object(
     };
     let (settings, is_purged) = (around.table(store, id), !DEFINITIONS.contains(store, &id));
 
-    for at in ESTATES.get(store, &warehouse.id).unwrap_or_default().take_overs {
-        let unchanged = || Fork { base: last.clone(), ..Fork::default() };
-        let fork = ledger.forks.get(&at.lsn).cloned().unwrap_or_else(unchanged);
+    for (taken, fork) in ledger.forks {
         holds.extend(fork.displaced.into_iter().map(Hold::Displaced));
         match removal::dropped(store, id).map(|(_, dropped)| dropped.at.lsn) {
             // The purge is a decision about the table.
-            Some(lsn) if lsn > at.lsn && is_purged => continue,
+            Some(lsn) if lsn > taken && is_purged => continue,
             // The earlier owner may have recovered it.
             Some(_) => holds.push(Hold::Document(last.clone())),
             None => {}
         }
-        holds.push(Hold::Fork { base: fork.base, first: fork.first, time_us: at.time_us });
+        holds.push(Hold::Fork { base: fork.base, first: fork.first, time_us: fork.time_us });
+        holds.extend(fork.registered.into_iter().map(Hold::Registered));
     }
     let purged = is_purged.then(|| Retired { document: last.clone(), used_us: 0 });
     for Retired { document, used_us } in RETIRED.get(store, &id).into_iter().flatten().chain(purged)
@@ -181,6 +183,7 @@ impl Hold {
     pub fn keeps(&self, url: &str) -> bool {
         match self {
             Self::Document(document)
+            | Self::Registered(document)
             | Self::Displaced(document)
             | Self::Retired { document, .. } => {
                 resolve(document).is_ok_and(|document| document == url)

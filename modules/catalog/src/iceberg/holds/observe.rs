@@ -7,7 +7,9 @@ use quorate_guest::{Request, folders, turns};
 use super::{Observed, sharing};
 use crate::iceberg::command::{Action, Target};
 use crate::iceberg::keys::OBJECTS;
-use crate::iceberg::metadata::{Origin, streaming_writers};
+use crate::iceberg::maintenance::settings::is_registered;
+use crate::iceberg::metadata::{Origin, plain, streaming_writers};
+use crate::iceberg::prepare;
 use crate::shared::sql::Scope;
 
 /// The number of folders that one change has listed. Further ones count as not empty.
@@ -15,7 +17,7 @@ const SURVEYS_MAX: usize = 32;
 
 /// Returns the facts about a change, or the locations that the host must read first.
 pub fn observe(
-    Scope { store, documents, .. }: &Scope<'_>,
+    scope @ Scope { store, documents, .. }: &Scope<'_>,
     request: Request<'_>,
     action: &Action,
 ) -> Result<Observed, Vec<String>> {
@@ -48,7 +50,14 @@ pub fn observe(
     if !unread.is_empty() {
         return Err(unread);
     }
-    if let Request::Http(request) = request
+    if let [swap] = swaps
+        && is_registered(&swap.summary)
+    {
+        // The registered file is the first one that the request has read, also if it is copied.
+        let file = documents.first().and_then(|it| prepare::Scope::of(scope).bytes_of(it));
+        let json = file.as_ref().and_then(|file| plain(file, prepare::DOCUMENT_BYTES_MAX).ok());
+        seen.writers = json.map_or(Vec::new(), |json| streaming_writers(&json));
+    } else if let Request::Http(request) = request
         && swaps.iter().any(|swap| !swap.summary.added.is_empty())
     {
         let waiting = if action.further().is_empty() { Vec::new() } else { turns::waiting(*store) };

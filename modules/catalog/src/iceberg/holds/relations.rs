@@ -98,6 +98,7 @@ fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<
             Hold::Fork { base, first, time_us } => {
                 ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_us)
             }
+            Hold::Registered(document) => ("REGISTERED", document, none, 0),
             Hold::Retired { document, used_us, .. } => ("RETIRED", document, none, used_us),
             Hold::Writer { name, pending_us, until_us } => {
                 (if until_us.is_some() { "WRITER" } else { "LAST-WRITER" }, here, name, pending_us)
@@ -183,7 +184,7 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         Hold::Gc => ("GC", None, [None; 2], GC),
         // These keep nothing, or are parts of a hold of the whole catalog.
         Hold::Pause { .. } | Hold::Document(_) | Hold::Fork { .. } => return None,
-        Hold::Retired { .. } | Hold::Folder { .. } => return None,
+        Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
     };
     Some(Told { kind, name, times, reason })
 }

@@ -40,10 +40,15 @@ pub fn record(
         let before_us = at.new.changed.time_us.saturating_sub(settings.file_age_us());
         all.retain(|one| one.used_us >= before_us);
     }
+    save(store, old.id, all);
+}
+
+/// Stores the newest documents of a table.
+pub(super) fn save(store: &mut dyn WriteStore, id: u64, mut all: Vec<Retired>) {
     all.drain(..all.len().saturating_sub(RETIRED_MAX));
     match all.is_empty() {
-        true => RETIRED.delete(store, &old.id),
-        false => RETIRED.put(store, &old.id, &all),
+        true => RETIRED.delete(store, &id),
+        false => RETIRED.put(store, &id, &all),
     }
 }
 
@@ -52,5 +57,7 @@ fn needs_proof(store: &dyn ReadStore, id: u64, ledger: &Ledger) -> bool {
     let owner = OWNERS.get(store, &id).expect("a commit gives its table folders");
     // Another table with the same path may have it as a shared one, or have a streaming writer.
     let mut folders = sharing::of(store, id, &owner).into_iter();
-    !ledger.writers.is_empty() || folders.any(|(one, is)| is == Sharing::Shared || one.is_path())
+    !ledger.writers.is_empty()
+        || !ledger.forks.is_empty()
+        || folders.any(|(one, is)| is == Sharing::Shared || one.is_path())
 }

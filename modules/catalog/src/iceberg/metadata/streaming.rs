@@ -1,5 +1,7 @@
 //! Recognises the snapshots of streaming writers by their summaries.
 
+use std::collections::BTreeSet;
+
 use serde_json::value::RawValue;
 
 use super::error::Result;
@@ -13,7 +15,7 @@ const WRITER_IDS: [&str; 3] = ["flink.job-id", "flink.operator-id", "spark.sql.s
 const OFFSETS: &str = "kafka.connect.offsets";
 /// The length of the name of a writer, in bytes. A digest stands for the rest.
 const NAME_BYTES_MAX: usize = 200;
-/// The number of snapshots of writers that count in one request: the last ones.
+/// The number of snapshots of writers that count in one request.
 const SNAPSHOTS_MAX: usize = 100;
 
 fn may_name_writer(json: &str) -> bool {
@@ -39,21 +41,27 @@ pub(super) fn writer(snapshot: &str) -> Result<Option<String>> {
     Ok(Some(name).filter(|name| !name.is_empty()))
 }
 
-/// Returns the snapshots that streaming writers add in a commit or a transaction, with the names of
-/// the writers. The catalog has accepted the request.
+/// Returns the last snapshot of each streaming writer in each table of a request or document,
+/// with the name of the writer. The catalog has accepted the text.
 pub(crate) fn streaming_writers(body: &[u8]) -> Vec<(i64, String)> {
-    fn items<'a>(json: &'a str, field: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    fn items<'a>(json: &'a str, field: &str) -> impl DoubleEndedIterator<Item = &'a str> + use<'a> {
         let list = Object::parse(json).and_then(|object| object.get::<Vec<&RawValue>>(field));
         list.ok().flatten().into_iter().flatten().map(RawValue::get)
     }
     let Some(json) = text_of(body).ok().filter(|json| may_name_writer(json)) else {
         return Vec::new();
     };
-    let commits = items(json, "table-changes").chain([json]);
-    let added = commits.flat_map(|commit| items(commit, "updates")).filter_map(|update| {
-        let snapshot = Object::parse(update).ok()?.raw("snapshot")?;
-        Some((SnapshotFacts::parse(snapshot).ok()?.id, writer(snapshot).ok()??))
-    });
-    let mut added: Vec<_> = added.collect();
-    added.split_off(added.len().saturating_sub(SNAPSHOTS_MAX))
+    let mut found = Vec::new();
+    for table in items(json, "table-changes").chain([json]) {
+        let added =
+            items(table, "updates").filter_map(|one| Object::parse(one).ok()?.raw("snapshot"));
+        let mut names = BTreeSet::new();
+        let last = added.chain(items(table, "snapshots")).rev().filter_map(|snapshot| {
+            let name = writer(snapshot).ok()?.filter(|name| names.insert(name.clone()))?;
+            Some((SnapshotFacts::parse(snapshot).ok()?.id, name))
+        });
+        found.extend(last.take(SNAPSHOTS_MAX - found.len()));
+    }
+    found.reverse();
+    found
 }

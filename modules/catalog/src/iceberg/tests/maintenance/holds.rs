@@ -7,6 +7,7 @@ use super::super::client::{Client, JACK, LAKE, ORDERS, TABLES, placed, set, upda
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
 use crate::AnyCommand;
 use crate::iceberg::holds::Care;
+use crate::iceberg::holds::ledger::LEDGERS;
 use crate::iceberg::holds::sharing::{Sharing, TENURES};
 
 const REGISTER: &str = "/v1/lake/namespaces/shop/register";
@@ -102,7 +103,7 @@ fn a_take_over_remembers_where_the_histories_part_whatever_is_committed_later() 
     client.commit(json!({}));
     let first = document(&mut client);
     client.commit(json!({}));
-    assert_eq!(for_clean(&client, "FORK", 3), [base]);
+    assert_eq!(for_clean(&client, "FORK", 3), [&*base]);
     assert_eq!(for_clean(&client, "FORK", 4), [format!("{uuid} {first}")]);
 
     let displaced = document(&mut client);
@@ -110,7 +111,8 @@ fn a_take_over_remembers_where_the_histories_part_whatever_is_committed_later() 
     client.harness.documents.put(&lost, table.take().to_string());
     let register = json!({ "name": "orders", "metadata-location": lost, "overwrite": true });
     client.done("POST", REGISTER, &register);
-    assert_eq!(for_clean(&client, "FORK", 3), [lost]);
+    assert_eq!(for_clean(&client, "FORK", 3), [base]);
+    assert_eq!(for_clean(&client, "REGISTERED", 3), [lost]);
     assert_eq!(for_clean(&client, "DOCUMENT", 3), [displaced]);
 
     client.sql(&format!("RELEASE WAREHOUSE '{LAKE}'"));
@@ -138,6 +140,23 @@ fn a_streaming_writer_holds_its_pending_files_as_long_as_its_snapshot() {
         assert_eq!(client.shown("holds", &[3]), [""; 0]);
         client.check();
     }
+}
+
+#[test]
+fn a_registered_table_has_the_writers_of_its_document_and_the_holds_of_its_dropped_self() {
+    let mut client = maintained();
+    client.commit(json!({ "flink.job-id": "j" }));
+    let (older, pending) = (document(&mut client), for_clean(&client, "LAST-WRITER", 5));
+    client.pass(9 * DAY);
+    client.commit(json!({}));
+    let last = document(&mut client);
+    LEDGERS.clear(&mut client.harness.store);
+    client.sql(&format!("HOLD WAREHOUSE '{LAKE}'"));
+    client.sql("DROP TABLE lake.shop.orders");
+    client.done("POST", REGISTER, &json!({ "name": "orders", "metadata-location": older }));
+    assert_eq!(for_clean(&client, "LAST-WRITER", 5), pending);
+    assert_eq!(["FORK", "RETIRED"].map(|kind| for_clean(&client, kind, 3)), [[&*last]; 2]);
+    assert_eq!(sharing(&client, "orders"), ["OWN"]);
 }
 
 #[test]
