@@ -79,6 +79,8 @@ struct Tree {
     folders: Vec<Place>,
     is_shared: bool,
     may_be_anywhere: bool,
+    /// The result of [`Metadata::streamed_us`].
+    streamed: Option<(i64, bool)>,
     /// The UUID of the table.
     uuid: Option<String>,
 }
@@ -198,6 +200,7 @@ impl<'a> Alive<'a> {
             folders: metadata.folders(),
             is_shared: !metadata.allows_deletion(),
             may_be_anywhere: metadata.has_adopted_files(),
+            streamed: metadata.streamed_us(),
             uuid: metadata.uuid(),
         };
         let Self { names, owners, .. } = self;

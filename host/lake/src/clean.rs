@@ -127,6 +127,7 @@ pub(crate) async fn clean_within(
     let mut alive = Alive::new(store, &wanted.warehouse).await?;
     alive.mark(catalog.look().await?, observer.progress).await?;
     let holds = catalog.holds().await?;
+    let holds = if holds.is_known { holds } else { alive.list_by_logs().await };
     alive.obey(&holds, wanted.before_us).await;
     for (document, used_us) in holds.owners.values().flat_map(|owner| &owner.retired) {
         if *used_us >= wanted.before_us && scope.allows(document) {

@@ -8,7 +8,7 @@ use std::io::Read;
 use anyhow::{Context, ensure};
 use flate2::read::MultiGzDecoder;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::Value;
 
 use crate::memory::Held;
@@ -21,6 +21,9 @@ const FORMAT_MAX: u64 = 3;
 pub(crate) const GZIP: &[u8] = &[0x1f, 0x8b];
 /// The ends of the names of documents. Old clients write the second one.
 const ENDINGS: [&str; 2] = [".metadata.json", ".metadata.json.gz"];
+/// The beginnings of the fields in which streaming writers record their progress.
+const STREAMING: [&str; 3] =
+    ["flink.job-id", "spark.sql.streaming.queryId", "kafka.connect.offsets"];
 
 /// A metadata document, without the parts that say nothing about files.
 #[derive(Debug, Deserialize)]
@@ -72,14 +75,44 @@ pub struct Snapshot {
     /// The paths of manifests. Version 1 of the format may have them instead of a list.
     pub manifests: Option<Vec<String>>,
     summary: Option<Summary>,
+    #[serde(default)]
+    timestamp_ms: i64,
 }
 const _: () = assert!(size_of::<Snapshot>() <= ITEM_BYTES);
 
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Default)]
 struct Summary {
-    #[serde(default, deserialize_with = "scalar")]
-    total_data_files: Option<Value>,
+    has_files: bool,
+    is_streamed: bool,
+}
+
+impl<'de> Deserialize<'de> for Summary {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        input.deserialize_map(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for Summary {
+    type Value = Self;
+
+    fn expecting(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("the summary of a snapshot")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self, A::Error> {
+        #[derive(Deserialize)]
+        struct Total(#[serde(deserialize_with = "scalar")] Option<Value>);
+        while let Some(name) = fields.next_key::<String>()? {
+            self.is_streamed |= STREAMING.iter().any(|start| name.starts_with(start));
+            if name == "total-data-files" {
+                let Total(total) = fields.next_value()?;
+                self.has_files = total.and_then(|it| it.as_str()?.parse::<u64>().ok()) > Some(0);
+            } else {
+                fields.next_value::<IgnoredAny>()?;
+            }
+        }
+        Ok(self)
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -111,8 +144,7 @@ impl Version {
 impl Snapshot {
     /// Returns whether the summary says that the snapshot has files with rows.
     pub fn has_files(&self) -> bool {
-        let total = self.summary.as_ref().and_then(|summary| summary.total_data_files.as_ref());
-        total.and_then(|total| total.as_str()?.parse::<u64>().ok()).is_some_and(|total| total > 0)
+        self.summary.as_ref().is_some_and(|summary| summary.has_files)
     }
 }
 
@@ -193,9 +225,24 @@ impl Metadata {
         statistics.flatten().map(|file| &*file.statistics_path).chain(self.earlier())
     }
 
-    /// Returns the time of the last change in microseconds since 1970, or 0 if it has none.
+    /// Returns the time of the last change in microseconds since 1970; the highest for a view.
     pub(crate) fn updated_us(&self) -> i64 {
-        self.last_updated_ms.unwrap_or(0).saturating_mul(1000)
+        self.last_updated_ms.unwrap_or(i64::MAX).saturating_mul(1000)
+    }
+
+    /// Returns the paths of earlier documents, each with the time at which it was replaced.
+    pub(crate) fn replaced(&self) -> impl Iterator<Item = (&str, i64)> {
+        let next = self.metadata_log.iter().flatten().skip(1).map(|next| next.timestamp_ms);
+        let next = next.chain([self.last_updated_ms]);
+        self.earlier().zip(next.map(|ms| ms.unwrap_or(i64::MAX).saturating_mul(1000)))
+    }
+
+    /// Returns the time of the newest snapshot of a streaming writer, and whether it is the last.
+    pub(crate) fn streamed_us(&self) -> Option<(i64, bool)> {
+        let mut all = self.snapshots().iter().rev().enumerate();
+        let (later, newest) =
+            all.find(|(_, it)| it.summary.as_ref().is_some_and(|it| it.is_streamed))?;
+        Some((newest.timestamp_ms.saturating_mul(1000), later == 0))
     }
 
     /// Removes the snapshots for whose manifest lists a function returns true.

@@ -9,12 +9,12 @@ use crate::paths::Digests;
 use crate::reader::Fault;
 use crate::references::{Found, References};
 use crate::store::PRECISION_US;
-use crate::{Listed, Place};
+use crate::{Listed, Place, State};
 
 const DAY_US: i64 = 86_400_000_000;
 /// The pause after which a streaming writer counts as ended, if the catalog names none.
 const PAUSE_US: i64 = 30 * DAY_US;
-/// The time by which the files of a checkpoint may be older than its manifest.
+/// The time by which the files of a checkpoint may be older than its manifest or snapshot.
 const CHECKPOINT_US: i64 = DAY_US;
 /// The ends of the names of statistics. A commit can call any file one.
 const STATISTICS: [&str; 2] = [".puffin", ".stats"];
@@ -109,10 +109,9 @@ impl Alive<'_> {
         seen: &Sightings<'_>,
         before_us: i64,
     ) -> anyhow::Result<()> {
-        self.await_checkpoints(list, seen, before_us);
-        let logged = if list.is_known { Vec::new() } else { self.by_metadata_logs().await };
+        self.await_unlisted(list, seen, before_us);
         let mut holds = std::mem::take(&mut self.holds[2]);
-        for owner in list.owners.values().chain(&logged) {
+        for owner in list.owners.values() {
             let keeps_orphans = |folder: &Place| {
                 folder.is_in(self.warehouse)
                     && (self.owners.is_shared(folder) || self.unnamed.pending.contains_key(folder))
@@ -134,7 +133,9 @@ impl Alive<'_> {
         Ok(())
     }
 
-    fn await_checkpoints(&mut self, list: &HoldList, seen: &Sightings<'_>, before_us: i64) {
+    /// Finds the writers that the catalog has not seen commit: those of an earlier release, and
+    /// jobs of Flink before their first commit.
+    fn await_unlisted(&mut self, list: &HoldList, seen: &Sightings<'_>, before_us: i64) {
         let pauses: BTreeMap<_, _> =
             list.owners.values().filter_map(|it| it.pause.clone()).collect();
         let mut found = Vec::new();
@@ -144,30 +145,37 @@ impl Alive<'_> {
             let folders = self.owners.of(table);
             let times = folders.iter().filter_map(|folder| seen.checkpoints.get(folder));
             let first_us = times.filter(|times| times.1 >= since_us).map(|times| times.0).min();
-            found.extend(first_us.map(|first_us| (folders, first_us.max(since_us))));
+            let first = first_us.map(|first_us| (first_us.max(since_us), false));
+            let tree = self.trees.get(&(table.document.clone(), table.state == State::Purged));
+            let listed = self.unnamed.pending.get(&table.folder).into_iter().flatten();
+            let is_listed = listed.map(|pending| pending.to_us).max() == Some(i64::MAX);
+            let streamed = tree.and_then(|tree| tree.streamed).filter(|_| !is_listed);
+            let streamed = streamed.filter(|(time_us, is_last)| *is_last || *time_us >= since_us);
+            found.extend(first.into_iter().chain(streamed).map(|one| (folders.clone(), one)));
         }
-        for (folders, first_us) in found {
-            let from_us = first_us.saturating_sub(CHECKPOINT_US);
-            self.await_commits(&folders, &[Pending { from_us, to_us: i64::MAX, ends: true }]);
+        for (folders, (time_us, is_last)) in found {
+            let from_us = time_us.saturating_sub(CHECKPOINT_US);
+            self.await_commits(&folders, &[Pending { from_us, to_us: i64::MAX, ends: !is_last }]);
         }
     }
 
-    /// Takes the earlier documents of tables for retired ones, where a catalog does not list those.
-    async fn by_metadata_logs(&mut self) -> Vec<OwnerHolds> {
-        let mut all = Vec::new();
-        for table in &self.inventory.tables {
+    /// Makes the list for a catalog that has none: the earlier documents of a table in a shared
+    /// folder count as retired.
+    pub async fn list_by_logs(&self) -> HoldList {
+        let mut list = HoldList::default();
+        for (id, table) in (0..).zip(&self.inventory.tables) {
             let folders = self.owners.of(table);
             if folders.iter().any(|one| one.is_in(self.warehouse) && self.owners.is_shared(one))
                 && let Ok(last) = self.reader.metadata(&table.document).await
             {
-                let earlier = last.earlier().filter_map(|path| Place::parse(path).ok());
-                let retired = earlier.chain([table.document.clone()]).map(|one| (one, i64::MIN));
-                let (name, retired) = (table.name.clone(), retired.collect());
-                self.unnamed.folders.extend(folders.iter().cloned());
-                all.push(OwnerHolds { name, folders, retired, ..OwnerHolds::default() });
+                let earlier =
+                    last.replaced().filter_map(|(path, us)| Some((Place::parse(path).ok()?, us)));
+                let retired = earlier.chain([(table.document.clone(), i64::MIN)]).collect();
+                let name = table.name.clone();
+                list.owners.insert(id, OwnerHolds { name, folders, retired, ..Default::default() });
             }
         }
-        all
+        list
     }
 
     /// Notes the files of a document's removed snapshots as dead, as far as they lie in the folders

@@ -404,6 +404,7 @@ fn without_a_list_of_holds_a_shared_folder_loses_the_files_of_the_metadata_log()
     lake.put("u/data/lost", "");
     lake.put(others[2], "x");
     lake.inventory.chosen = ["t", "raw"].map(|folder| (at(folder), hour_us)).into();
+    assert_eq!(garbage(&lake, &usual()), [""; 0]);
     let wanted = Wanted { before_us: 2 * hour_us, ..usual() };
     assert_eq!(
         garbage(&lake, &wanted),

@@ -111,6 +111,16 @@ fn a_checkpoint_of_flink_waits_for_the_first_commit_of_its_job() {
 }
 
 #[test]
+fn a_writer_that_only_an_earlier_release_has_seen_keeps_its_files_for_its_pause() {
+    let (lake, list) = (overwritten(), at(LIST).to_string());
+    let streamed = json!({ "manifest-list": list, "summary": { "kafka.connect.offsets.t": "{}" } });
+    let snapshots = json!({ "snapshots": [streamed, { "manifest-list": list }] });
+    lake.edit(&at(DOCUMENT), &at(DOCUMENT), &snapshots);
+    assert_eq!(deleted(&lake, &["PAUSE /lake 0"]), [""; 0]);
+    assert_eq!(deleted(&lake, &["PAUSE /lake 1"]), ["t/dead", "t/orphan"]);
+}
+
+#[test]
 fn commits_from_before_a_take_over_are_named_and_kept_after_later_ones() {
     let mut lake = Lake::new();
     lake.add("t", Live, &[]);
