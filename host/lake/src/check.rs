@@ -128,6 +128,8 @@ pub async fn check(
     for (file, table) in survey.lost.tips.iter().filter(|(file, _)| !heads.names(file)) {
         findings.push(Finding::new(Kind::Newer, table, file.as_str(), String::new()));
     }
+    // The catalog knows these, such as a document that a registration has displaced.
+    let held: HashSet<_> = holds.owners.values().flat_map(|owner| &owner.documents).collect();
     for stray in survey.strays(&now.tables, &heads, &Owners::new(&now)) {
         let numbers = stray.documents.iter().map(|(_, version)| version.number);
         let (latest, highest) = (numbers.clone().next_back(), numbers.max());
@@ -147,7 +149,7 @@ pub async fn check(
         for (file, _) in stray.documents.iter().filter(|(_, one)| is_last(one.number)) {
             let may_be_running = kind == Kind::Newer && young.contains(file.as_str());
             let (kind, reason) = if may_be_running { (Kind::Unchecked, YOUNG) } else { (kind, "") };
-            if !survey.lost.tips.contains_key(*file) {
+            if !survey.lost.tips.contains_key(*file) && !held.contains(file) {
                 findings.push(Finding::new(kind, table, file.as_str(), reason.to_owned()));
             }
         }

@@ -103,7 +103,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         }
         Some(Kind::Newer) => Err(anyhow!("the warehouse is newer than the catalog").into()),
         Some(Kind::Unchecked) => Err(anyhow!("a part of the warehouse was not checked").into()),
-        Some(Kind::Unknown) if catalog.is_undecided || before_us == i64::MAX => {
+        Some(Kind::Unknown) if catalog.is_undecided => {
             Err(anyhow!("the catalog may lack tables from after its backup").into())
         }
         Some(Kind::Unknown) | None => Ok(()),

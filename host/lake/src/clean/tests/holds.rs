@@ -161,3 +161,15 @@ fn a_broken_table_of_another_catalog_holds_nothing_here() {
     let (deleted, summary) = cleaned(&lake, &usual());
     assert_eq!((deleted, summary.doubts), (BOTH.map(String::from).into(), Vec::new()));
 }
+
+#[test]
+fn a_document_that_a_registration_has_displaced_is_not_called_newer() {
+    let mut lake = Lake::new();
+    lake.add("t", Live, &[]);
+    let displaced = lake.write(("t", "t"), 5, &[]);
+    let found = |holds: &[&str]| {
+        run(check(&lake.store, &mut listing(&lake, holds), (&at(""), 1), &mut |_| {})).unwrap()
+    };
+    assert_eq!(found(&[])[0].file, displaced.as_str());
+    assert_eq!(found(&["DOCUMENT t/metadata/00005-t.metadata.json 0"]), []);
+}
