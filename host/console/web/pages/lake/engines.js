@@ -60,6 +60,7 @@ const ENGINES = {
       `spark.sql.catalog.${catalog}.type=rest`,
       `spark.sql.catalog.${catalog}.uri=${uri}`,
       `spark.sql.catalog.${catalog}.warehouse=${catalog}`,
+      `spark.sql.catalog.${catalog}.rest-catalog-purge=true`,
       needsLogin && `spark.sql.catalog.${catalog}.credential=USER:TOKEN`,
     ],
     [table.length > 0 && `SELECT * FROM ${name(catalog, ...levels(table))} LIMIT 10;`],
