@@ -54,17 +54,50 @@ pub mod quorate {
             #[doc(hidden)]
             static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
             use super::super::super::_rt;
+            #[allow(unused_unsafe, clippy::all)]
+            /// Returns a location for `read`: `survey:` and the URL of the folder. Its document exists, with
+            /// no bytes, only if a new listing has shown no file and no link at any depth. A folder that does
+            /// not exist is empty. The document is absent if the listing fails or is late, or if the folder
+            /// is not in a marked one. The request never fails because of it.
+            ///
+            /// Traps outside of `evaluate`, and if the URL exceeds 4 KiB.
+            #[allow(async_fn_in_trait)]
             pub fn survey(folder: &str) -> _rt::String {
                 unsafe {
-                    let mut ret_area = [0usize; 2];
+                    #[cfg_attr(target_pointer_width = "64", repr(align(8)))]
+                    #[cfg_attr(target_pointer_width = "32", repr(align(4)))]
+                    struct RetArea(
+                        [::core::mem::MaybeUninit<
+                            u8,
+                        >; 2 * ::core::mem::size_of::<*const u8>()],
+                    );
+                    let mut ret_area = RetArea(
+                        [::core::mem::MaybeUninit::uninit(); 2
+                            * ::core::mem::size_of::<*const u8>()],
+                    );
+                    let vec0 = folder;
+                    let ptr0 = vec0.as_ptr().cast::<u8>();
+                    let len0 = vec0.len();
+                    let ptr1 = ret_area.0.as_mut_ptr().cast::<u8>();
+                    #[cfg(target_arch = "wasm32")]
                     #[link(wasm_import_module = "quorate:folders/folders@0.3.0")]
                     unsafe extern "C" {
                         #[link_name = "survey"]
                         fn wit_import2(_: *mut u8, _: usize, _: *mut u8);
                     }
-                    wit_import2(folder.as_ptr().cast_mut(), folder.len(), ret_area.as_mut_ptr().cast());
-                    let [at, len] = ret_area;
-                    _rt::string_lift(_rt::Vec::from_raw_parts(at as *mut u8, len, len))
+                    #[cfg(not(target_arch = "wasm32"))]
+                    unsafe extern "C" fn wit_import2(_: *mut u8, _: usize, _: *mut u8) {
+                        unreachable!()
+                    }
+                    wit_import2(ptr0.cast_mut(), len0, ptr1);
+                    let l3 = *ptr1.add(0).cast::<*mut u8>();
+                    let l4 = *ptr1
+                        .add(::core::mem::size_of::<*const u8>())
+                        .cast::<usize>();
+                    let len5 = l4;
+                    let bytes5 = _rt::Vec::from_raw_parts(l3.cast(), len5, len5);
+                    let result6 = _rt::string_lift(bytes5);
+                    result6
                 }
             }
         }
