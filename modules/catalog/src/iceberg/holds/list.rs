@@ -148,6 +148,8 @@ pub fn of_object(
             Some(_) => holds.push(Hold::Document(last.clone())),
             None => {}
         }
+        // A registration before the take-over may have brought it, with the lost commits.
+        holds.extend((fork.base != *last).then(|| Hold::Document(fork.base.clone())));
         holds.push(Hold::Fork { base: fork.base, first: fork.first, time_us: fork.time_us });
         holds.extend(fork.registered.into_iter().map(Hold::Registered));
     }

@@ -62,8 +62,8 @@ fn has_random_name(folder: &Folder) -> bool {
 }
 
 /// Returns the sharing that a folder has already for a table or view, which has no `id` while it is
-/// new: as a part of its own folders, as the path of another table, or from its staged or dropped
-/// self. Other programs may have come to a location that any other table has left.
+/// new: as a part of its own folders, as the path of a live table, or from its staged or dropped
+/// self. Other programs may have come to a folder that any other table has left.
 pub fn known(
     store: &dyn ReadStore,
     id: Option<u64>,
@@ -85,5 +85,7 @@ pub fn known(
         around.max_by_key(|(one, _)| one.url.len()).map(|(_, sharing)| sharing)
     };
     let earlier = owners::at(store, Part::Locations, url).filter(is_same_table);
-    id.into_iter().chain(earlier).chain(owners::at(store, Part::Paths, url)).find_map(at)
+    let is_live = |id: &u64| OWNERS.get(store, id).is_some_and(|it| it.holder == Holder::Live);
+    let sharers = owners::at(store, Part::Paths, url).filter(|id| is_live(id) || is_same_table(id));
+    id.into_iter().chain(earlier).chain(sharers).find_map(at)
 }

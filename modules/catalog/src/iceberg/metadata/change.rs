@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::additions::Additions;
 use super::commit::Update;
 use super::error::{Error, Result, ensure};
-use super::json::{Json, Output};
+use super::json::Json;
 use super::properties::{FORMAT_VERSION, PREVIOUS_MAX, RESERVED, format_version};
 use super::requirement::Requirement;
 use super::snapshot::{Parents, SnapshotRef};
@@ -236,13 +236,8 @@ impl<'a> Change<'a> {
         }
         let limit = self.table.properties.get(PREVIOUS_MAX).and_then(|limit| limit.parse().ok());
         let limit = limit.map(|limit: i32| usize::try_from(limit).unwrap_or(0));
-        let mut entry = Output::default();
-        entry.open('{');
-        entry.field("timestamp-ms").number(previous_ms);
-        entry.field("metadata-file").string(previous);
-        entry.close('}');
         let log = &mut self.table.metadata_log;
-        log.push(entry.finish().into());
+        log.push(super::table::log_entry(previous_ms, previous).into());
         let excess = log.len().saturating_sub(limit.unwrap_or(PREVIOUS_DEFAULT).max(1));
         log.drain(..excess);
         self.checked().map(Some)

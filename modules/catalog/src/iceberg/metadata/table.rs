@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::Result;
-use super::json::{Json, Object, find_number};
+use super::json::{Json, Object, Output, find_number};
 use super::partition::FIRST_FIELD_ID;
 use super::schema::Schema;
 use super::snapshot::{MAIN, Snapshot, SnapshotRef};
@@ -195,11 +195,15 @@ impl Table<'_> {
     pub(crate) fn keep_documents(&mut self, old: &Self, wanted: impl FnOnce() -> Vec<String>) {
         let dropped =
             old.metadata_log.iter().take_while(|one| Some(*one) != self.metadata_log.first());
-        let mut kept: Vec<_> = dropped.cloned().collect();
+        let mut kept: Vec<_> = dropped.filter_map(|entry| logged_document(entry)).collect();
         if !kept.is_empty() {
             let wanted = wanted();
-            kept.retain(|entry| logged_document(entry).is_some_and(|url| wanted.contains(&url)));
-            self.metadata_log.splice(..0, kept);
+            kept.retain(|url| wanted.contains(url));
+            // DuckDB searches the log by time, and must not end before the gap.
+            let next = self.metadata_log.first();
+            let next_ms = next.and_then(|entry| find_number(entry, "timestamp-ms").ok());
+            let time_ms = next_ms.unwrap_or(self.last_updated_ms);
+            self.metadata_log.splice(..0, kept.iter().map(|url| log_entry(time_ms, url).into()));
         }
     }
 
@@ -212,6 +216,16 @@ impl Table<'_> {
         self.snapshots.retain(|snapshot| wanted.contains(&snapshot.id));
         self
     }
+}
+
+/// Writes an entry of the metadata log.
+pub(super) fn log_entry(time_ms: i64, document: &str) -> String {
+    let mut entry = Output::default();
+    entry.open('{');
+    entry.field("timestamp-ms").number(time_ms);
+    entry.field("metadata-file").string(document);
+    entry.close('}');
+    entry.finish()
 }
 
 /// Returns the location in an entry of the metadata log.

@@ -46,6 +46,7 @@ fn a_backup_keeps_its_snapshot_and_its_metadata_file_until_it_is_released() {
     assert_eq!(client.snapshots(), [1, 4]);
     let log = client.get(ORDERS).body["metadata"]["metadata-log"].take();
     assert_eq!((&log[0]["metadata-file"], log.as_array().unwrap().len()), (&json!(saved), 2));
+    assert_eq!(log[0]["timestamp-ms"], log[1]["timestamp-ms"]);
     let exists = [&saved, &unsaved].map(|url| client.harness.documents.get(url).is_some());
     assert_eq!((exists, for_clean(&client, "DOCUMENT", 3)), ([true, false], vec![saved]));
     assert_eq!(client.shown("holds", &[3, 4]), [format!("BACKUP {lsn}")]);
@@ -111,9 +112,9 @@ fn a_take_over_remembers_where_the_histories_part_whatever_is_committed_later() 
     client.harness.documents.put(&lost, table.take().to_string());
     let register = json!({ "name": "orders", "metadata-location": lost, "overwrite": true });
     client.done("POST", REGISTER, &register);
-    assert_eq!(for_clean(&client, "FORK", 3), [base]);
+    assert_eq!(for_clean(&client, "FORK", 3), [&*base]);
     assert_eq!(for_clean(&client, "REGISTERED", 3), [lost]);
-    assert_eq!(for_clean(&client, "DOCUMENT", 3), [displaced]);
+    assert_eq!(for_clean(&client, "DOCUMENT", 3), [displaced, base]);
 
     client.sql(&format!("RELEASE WAREHOUSE '{LAKE}'"));
     assert!(
@@ -210,6 +211,20 @@ fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
     client.sql("ALTER TABLE `lake`.shop.empty EXECUTE share_folders();");
     assert_eq!([sharing(&client, "crm"), sharing(&client, "empty")], [["OWN"], ["SHARED"]]);
     client.check();
+}
+
+#[test]
+fn the_path_of_a_dropped_table_is_not_the_own_folder_of_the_next_one() {
+    let mut client = maintained();
+    client
+        .sql(&format!("ALTER CATALOG lake SET ('table-default.write.data.path' = '{LAKE}/data')"));
+    client.create("first");
+    client.harness.documents.put(&format!("{LAKE}/data/a.parquet"), "rows");
+    client.create("beside");
+    assert_eq!(sharing(&client, "beside"), ["OWN", "OWN"]);
+    client.run_as_root(&["DROP TABLE lake.shop.first", "DROP TABLE lake.shop.beside"]);
+    client.create("next");
+    assert_eq!(sharing(&client, "next"), ["OWN", "SHARED"]);
 }
 
 #[test]
