@@ -21,6 +21,7 @@ class Excepted(enum.Enum):
     ORPHANS = "orphan removal by an engine"
     REGISTERED = "registered again"
     SLOW_WRITER = "slow writer"
+    PARTITIONING = "deletes after partition evolution"
 
 
 class Table(NamedTuple):

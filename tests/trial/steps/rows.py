@@ -3,7 +3,8 @@
 import time
 
 import checks
-from model import Finding
+from history import Skip
+from model import Excepted, Finding
 from rest import main_is, move_main
 from servers import ATTEMPTS
 
@@ -11,6 +12,10 @@ from steps import step
 
 
 def some_rows(history, table):
+    """Chooses rows for the engine of this step to delete or replace."""
+    if history.by == "duckdb" and len(history.versions[table.uuid].metadata["partition-specs"]) > 1:
+        history.model.excepted[Excepted.PARTITIONING] += 1
+        raise Skip
     ordered = sorted(table.rows)
     rows = {history.choose(ordered) for _ in range(3)}
     ids = sorted(id for id, _ in rows)
