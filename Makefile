@@ -69,7 +69,7 @@ demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a r
 # Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
 # tool that compiles for four minutes. The second tests the simulation instead of the program. The
 # third needs Trino, Spark and MinIO.
-component_tests = test(cargo_component)
+component_tests = (test(cargo_component) or test(own_rules::a_rule_is_installed_bound))
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino)::/)
 # These need Flink, and run before a release.
