@@ -45,12 +45,15 @@ const BELOW_SERVICES: &[&str] =
     &["storage", "documents", "wasm", "state_machine", "maintenance", "raft", "cluster"];
 
 /// Folders of the catalog, each with the others that it may import.
-const CATALOG_FOLDERS: [(&str, &[&str]); 4] = [
+const CATALOG_FOLDERS: [(&str, &[&str]); 5] = [
     ("shared", &[]),
     ("starrocks", &["shared"]),
     ("iceberg", &["shared"]),
     ("route", &["shared", "starrocks", "iceberg"]),
+    ("earlier", &["shared", "route", "Command", "WholeCatalog"]),
 ];
+/// The items at the root of the catalog with which tests run the whole module.
+const WHOLE_MODULE: [&str; 4] = ["Catalog", "Command", "WholeCatalog", "AnyCommand"];
 
 /// Maximum length of a source file, in lines.
 const FILE_LINES_MAX: usize = 500;
@@ -188,11 +191,10 @@ fn the_two_catalogs_import_what_they_share_and_never_each_other() {
         let code = line.split("//").next()?;
         let by_super = first_names(code, &to_root);
         let by_super = by_super.filter(|used| CATALOG_FOLDERS.iter().any(|(name, _)| name == used));
-        // Tests run the whole module.
         let is_wrong = |used: &&str| {
             *used != own
                 && !allowed.contains(used)
-                && (*used != "Catalog" || !name.contains("test"))
+                && (!WHOLE_MODULE.contains(used) || !name.contains("test"))
         };
         let wrong = first_names(code, "crate::").chain(by_super).find(is_wrong)?;
         Some(format!("{own} imports '{wrong}'"))

@@ -86,21 +86,26 @@ impl Site {
     }
 
     /// Expires and cleans until a file is gone.
-    fn maintain_until_gone(&self, file: &std::path::Path) {
+    fn maintain_until(&self, mut is_gone: impl FnMut() -> bool) {
         eventually("maintenance deletes the file", || {
             self.sql().ok("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots()");
             // A clean that keeps something in doubt reports a failure.
             let _ = self.sql().run("ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()");
-            (!file.exists()).then_some(())
+            is_gone().then_some(())
         });
     }
 
     /// Runs maintenance until all that is garbage now is old enough to go.
     fn maintain(&self) {
-        for name in ["before-expiry.parquet", "after-expiry.parquet"] {
-            let orphan = self.data().join(name);
-            fs::write(&orphan, "x").expect("a test may write files");
-            self.maintain_until_gone(&orphan);
+        for name in ["before-expiry", "after-expiry"] {
+            // A take-over also holds the orphans of the seconds after it, so each round adds one.
+            let mut orphans = Vec::new();
+            self.maintain_until(|| {
+                let orphan = self.data().join(format!("{name}-{}.parquet", orphans.len()));
+                fs::write(&orphan, "x").expect("a test may write files");
+                orphans.push(orphan);
+                orphans.iter().any(|orphan| !orphan.exists())
+            });
         }
     }
 
@@ -149,7 +154,7 @@ fn the_files_of_a_scheduled_backup_stay_until_a_full_series_has_replaced_it() {
     site.sql().ok(&format!("RELEASE WAREHOUSE '{}'", site.url("lake")));
     assert_eq!(site.orders(&["=3"]), "3");
     site.sql().ok(&format!("{}; {}", set("backup_keep", 2), set("backup_interval_seconds", 1)));
-    site.maintain_until_gone(&first);
+    site.maintain_until(|| !first.exists());
     eventually("only kept backups have holds", || (site.held() == 2).then_some(()));
 }
 

@@ -5,8 +5,10 @@ use quorate_guest::{
     Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request, Session, WriteStore,
 };
 
+use crate::Command;
+use crate::WholeCatalog;
+use crate::route;
 use crate::shared::sql::Scope;
-use crate::{Command, WholeCatalog, route};
 
 /// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds
 /// no backups, knows no streaming writers, and takes each folder that a client chooses as shared.

@@ -76,7 +76,7 @@ fn a_registered_document_gets_the_spelling_of_its_table_and_only_older_ones_are_
     let register = json!({ "name": "orders", "metadata-location": first.replace(SPELLED, LAKE) });
     let registered = client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
     assert_eq!(registered.text("/metadata-location"), first);
-    let later = ["a", "b"].map(|value| {
+    let [_, logged, last] = ["a", "b", "c"].map(|value| {
         let properties = json!({
             "write.metadata.delete-after-commit.enabled": "true",
             "write.metadata.previous-versions-max": "1",
@@ -84,5 +84,7 @@ fn a_registered_document_gets_the_spelling_of_its_table_and_only_older_ones_are_
         });
         client.done("POST", ORDERS, &set(properties)).text("/metadata-location").to_owned()
     });
-    assert_eq!(client.harness.documents.iter().map(|(url, _)| url).collect::<Vec<_>>(), later);
+    // The last document of the dropped table has a hold.
+    let left: Vec<_> = client.harness.documents.iter().map(|(url, _)| url).collect();
+    assert_eq!(left, [first, logged, last]);
 }

@@ -71,15 +71,17 @@ fn an_append_only_table_loses_no_rows() {
     client.harness.documents.put(file, old);
     client.run("CREATE TAG one ON CATALOG lake");
     append(&mut client, 2);
+    let head = json!({ "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": 2 });
+    // An append with another parent is a conflict before any rule sees it.
+    let stale = [snapshot(3, 1, "append"), branch("main", 3)];
+    let body = json!({ "requirements": [head], "updates": stale }).to_string();
+    assert_eq!(rest(&mut client, "POST", ORDERS, &body).0, 409);
     for updates in [
         vec![snapshot(3, 2, "delete"), branch("main", 3)],
         vec![snapshot(3, 2, "overwrite"), snapshot(4, 3, "append"), branch("main", 4)],
-        vec![snapshot(3, 1, "append"), branch("main", 3)],
         vec![branch("main", 1)],
         vec![json!({ "action": "remove-snapshot-ref", "ref-name": "main" })],
     ] {
-        // Without the requirement, a snapshot with another parent is taken for a lost race.
-        let head = json!({ "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": 2 });
         let body = json!({ "requirements": [head], "updates": updates }).to_string();
         let (status, answer) = rest(&mut client, "POST", ORDERS, &body);
         assert!(status == 403 && answer.contains("rule.append-only"), "{body}: {answer}");
