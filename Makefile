@@ -87,7 +87,7 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the tests (some six minutes the first time))
 	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
-	$(call say,running the tests (some nine minutes on two cores))
+	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
 	@$(compile_catalog)
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
