@@ -22,6 +22,7 @@ mod exchange_key;
 mod external;
 mod password;
 mod pauses;
+mod proofs;
 mod providers;
 mod sha256_crypt;
 #[cfg(test)]
@@ -77,7 +78,7 @@ pub struct Login {
     /// since 1970. `None` if it logged in in another way. The client gets no further token for it,
     /// so that a stolen one is of no use after that time.
     pub until_us: Option<u64>,
-    /// The user in the token of an identity provider. That token ends at `until_us`.
+    /// The user in the token of an identity provider. Its session ends at `until_us`.
     pub external: Option<Arc<ExternalUser>>,
 }
 
@@ -150,6 +151,7 @@ pub struct Logins {
     token_us: u64,
     pauses: Pauses,
     providers: Arc<Providers>,
+    proofs: parking_lot::Mutex<proofs::Proofs>,
     known: Cache<Credential, Arc<Known>>,
     workers: Arc<Semaphore>,
     exchange_key: Arc<OnceLock<Option<ExchangeKey>>>,
@@ -173,6 +175,7 @@ impl Logins {
             // Java's clients read the lifetime as a signed number with 32 bits.
             token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
             pauses: Pauses::new(),
+            proofs: parking_lot::Mutex::default(),
             known: Cache::new(KNOWN_MAX),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             exchange_key: Arc::default(),

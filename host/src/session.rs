@@ -374,8 +374,7 @@ impl Session {
         if self.stored_lsn != self.last_lsn {
             self.store_lsn();
         }
-        let accounts = self.sessions.logins().accounts();
-        self.identity.refresh(&accounts).inspect_err(|_| self.released = true)
+        self.identity.confirm(self.sessions.logins()).inspect_err(|_| self.released = true)
     }
 
     /// Returns the name of the module that the client has chosen, if it has.

@@ -67,7 +67,9 @@ pub use filter::{Comparison, Filter, Operand};
 pub use iceberg::{
     IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
 };
-pub use integration::{IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES};
+pub use integration::{
+    IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES, public_integration_properties,
+};
 pub use materialized::{MaterializedAction, MaterializedLayout, MaterializedStatement, Refresh};
 pub use module::{
     ActivateModule, ModuleFrom, ModuleGate, ModuleStatement, ModuleTime, ModuleVersion,

@@ -85,6 +85,7 @@ fn users_of_a_provider_have_the_rights_of_their_groups_whatever_happens_to_it() 
     each_port_takes_a_token(&cluster.frontends[1], &provider);
     a_session_follows_the_grants_of_its_groups(&cluster.frontends[1], &provider);
     each_refusal_is_in_the_audit_log(&cluster.frontends[1], &provider, &logs);
+    mistakes_in_an_integration_are_named(&cluster.frontends[1], &provider);
     let token = a_new_key_replaces_the_old_one(&cluster, &provider);
 
     drop(provider);
@@ -185,12 +186,36 @@ fn each_refusal_is_in_the_audit_log(frontend: &Frontend, provider: &Provider, lo
     assert!(!audit.contains(SECRET) && !audit.contains(signature), "{audit}");
 }
 
+fn mistakes_in_an_integration_are_named(frontend: &Frontend, provider: &Provider) {
+    let root = frontend.mariadb();
+    let alter = |name: &str, change: &str| {
+        root.ok(&format!("ALTER SECURITY INTEGRATION {name} SET ({change}); SHOW WARNINGS")).text
+    };
+    let unused = "'portal' is never used for the audience 'quorate'";
+    assert!(alter("portal", "'required_audience' = 'quorate'").contains(unused));
+    let warned = alter("company", "'groups_field' = 'realm_access.roles'");
+    assert!(warned.contains(unused) && warned.contains("'/realm_access/roles'"), "{warned}");
+    assert_eq!(ask(frontend, &provider.token("etl")).0, 403);
+    let shown = root.ok("SHOW SECURITY INTEGRATIONS");
+    let problems = shown.column("Problems");
+    assert!(problems[0].contains("no claim 'realm_access.roles'"), "{}", shown.text);
+    assert!(problems[1].contains(unused), "{}", shown.text);
+    alter("portal", "'required_audience' = ''");
+    alter("company", "'groups_field' = '', 'quorate.session_seconds' = '7200'");
+    let created = root.ok("SHOW CREATE SECURITY INTEGRATION company").text;
+    assert!(created.contains(r#""quorate.session_seconds" = "7200""#), "{created}");
+}
+
 /// Returns a token with the new key.
 fn a_new_key_replaces_the_old_one(cluster: &Cluster, provider: &Provider) -> String {
     let (frontend, old) = (&cluster.frontends[0], provider.token("etl"));
+    let mut session = frontend.mariadb().login("company:", &old).open();
+    assert!(session.run("SELECT CURRENT_ROLE()").contains("writers"));
     provider.replace_key();
     let new = provider.token("etl");
     eventually("the new key is known", || (ask(frontend, &new).0 == 200).then_some(()));
+    let ended = session.finish("SELECT CURRENT_ROLE()");
+    assert!(ended.contains("has ended: the token's key"), "{ended}");
     let (before, began) = (provider.fetches(), Instant::now());
     for _ in 0..100 {
         assert_eq!(ask(frontend, &old).0, 401);

@@ -71,13 +71,16 @@ impl Logins {
 
     fn find_external(&self, token: &Jwt<'_>) -> Result<Login, Refusal> {
         let accounts = self.accounts();
-        let (user, expires_us) = token.verify(accounts.integrations(), self.source.now_us())?;
+        let (user, until_us) = token.verify(accounts.integrations(), self.source.now_us())?;
+        self.providers.note(token, &user, &accounts);
+        let user = Arc::new(user);
+        self.proofs.lock().keep(&user, token.text(), &accounts);
         Ok(Login {
             caller: accounts.external_caller(&user, None).unwrap_or_default(),
             account: AccountName { name: user.name.clone(), host: "%".to_owned() },
             token: None,
-            until_us: Some(expires_us),
-            external: Some(Arc::new(user)),
+            until_us: Some(until_us),
+            external: Some(user),
         })
     }
 }

@@ -9,6 +9,7 @@ mod browser;
 mod calls;
 mod jwt;
 mod keys;
+mod problems;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -56,6 +57,7 @@ struct Contact {
     /// Locked while the keys are being read.
     turn: Arc<tokio::sync::Mutex<()>>,
     last: Mutex<Option<Reading>>,
+    notices: Mutex<BTreeMap<jwt::Lack, problems::Notice>>,
 }
 
 /// An attempt to read the keys of a provider.
@@ -96,7 +98,7 @@ impl Providers {
     /// Reads the keys of a provider and replicates them, unless this frontend has tried that with
     /// the same properties less than `pause` ago.
     pub async fn renew(&self, id: u64, pause: Duration) {
-        let contact = Arc::clone(self.contacts.lock().entry(id).or_default());
+        let contact = self.contact(id);
         let turn = Arc::clone(&contact.turn).lock_owned().await;
         let Some(integration) = self.source.accounts().integrations().get(&id).cloned() else {
             return;
@@ -118,6 +120,10 @@ impl Providers {
         let _ = reading.await;
     }
 
+    fn contact(&self, id: u64) -> Arc<Contact> {
+        Arc::clone(self.contacts.lock().entry(id).or_default())
+    }
+
     /// Returns the reason why this frontend's last attempt to renew a provider's keys has failed.
     pub fn failure(&self, id: u64) -> Option<String> {
         let contact = Arc::clone(self.contacts.lock().get(&id)?);
@@ -133,7 +139,7 @@ impl Contact {
             (Some(reason), false) => tracing::warn!(
                 integration = name,
                 ?reason,
-                "cannot renew the keys of a provider; the known ones stay valid"
+                "cannot renew the keys of a provider; those of its last set stay valid"
             ),
             (None, true) => tracing::info!(integration = name, "the provider answers again"),
             _ => {}
@@ -144,9 +150,12 @@ impl Contact {
 
 async fn read(source: &dyn AccountSource, id: u64, old: &Integration) -> anyhow::Result<()> {
     let published = calls::read(Settings(&old.properties)).await?;
+    // A set without keys is reported, and counts all the same: the provider has withdrawn them.
+    let usable = keys::require_one(&published.keys);
     if published == old.published {
-        return Ok(());
+        return usable;
     }
     let run = source.run(ExternalCommand::Publish { id, version: old.version, published }).await;
-    run.map_err(|failure| anyhow::anyhow!("the keys cannot be replicated: {}", failure.message))
+    run.map_err(|failure| anyhow::anyhow!("the keys cannot be replicated: {}", failure.message))?;
+    usable
 }

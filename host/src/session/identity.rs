@@ -9,7 +9,7 @@ use std::sync::Arc;
 use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPrivilege};
 use quorate_wire::{Failure, errors};
 
-use crate::access::Login;
+use crate::access::{Login, Logins};
 use crate::state_machine::{Accounts, ROOT_USER};
 use crate::types::{AccountName, Caller, ExternalUser};
 
@@ -55,6 +55,18 @@ impl Identity {
         let allowed = is_limited.then(|| caller.roles.clone());
         let account = login.account.to_string();
         Self { login: Some(login), user, allowed, caller, account, ..Self::none() }
+    }
+
+    /// Checks that the login still holds, and looks up the user and its roles.
+    ///
+    /// # Errors
+    /// Those of [`Logins::confirm`] and [`refresh`](Self::refresh).
+    pub fn confirm(&mut self, logins: &Logins) -> Result<(), Failure> {
+        let accounts = logins.accounts();
+        if let Some(login) = &self.login {
+            logins.confirm(login, &accounts)?;
+        }
+        self.refresh(&accounts)
     }
 
     /// Looks up the user and its roles, unless `accounts` are the same as before.

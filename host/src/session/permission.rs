@@ -78,7 +78,9 @@ pub fn while_allowed<T: Send + 'static>(
 ) -> Messages<T> {
     let (logins, mut checked) = (Arc::clone(logins), None);
     let check = move |message: Result<T, Failure>| {
-        check(&logins.accounts(), &login, privileges, &mut checked)?;
+        let accounts = logins.accounts();
+        logins.confirm(&login, &accounts)?;
+        check(&accounts, &login, privileges, &mut checked)?;
         message
     };
     messages.map(check).boxed()

@@ -47,7 +47,18 @@ pub enum IntegrationStatement {
     ShowGrants(String),
 }
 
-/// The properties of a security integration whose values are public. No other value is printed.
+/// Returns the properties of a security integration whose values are public. No other value is
+/// printed.
+pub fn public_integration_properties() -> impl Iterator<Item = &'static str> {
+    PUBLIC_INTEGRATION_PROPERTIES.into_iter().chain([
+        "quorate.allow_bound_tokens",
+        "quorate.assume_verified",
+        "quorate.session_seconds",
+        "quorate.token_types",
+    ])
+}
+
+/// Those of the [`public_integration_properties`] that release 0.2.3 had.
 pub const PUBLIC_INTEGRATION_PROPERTIES: [&str; 18] = [
     "type",
     "comment",

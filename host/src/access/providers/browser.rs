@@ -11,7 +11,7 @@ use quorate_wire::{Failure, errors, percent_encode};
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
-use super::jwt::shown;
+use super::jwt::{Jwt, shown};
 use super::settings::Settings;
 use super::{EXCHANGES_MAX, OWN_EXCHANGES_MAX, PAUSE, Providers, calls};
 use crate::types::Integration;
@@ -82,7 +82,8 @@ impl Providers {
         Ok(Begun { url: url.into(), state, verifier, issuer: settings.issuer().to_owned() })
     }
 
-    /// Asks a provider for an ID token. Returns it unchecked, with a refresh token if there is one.
+    /// Asks a provider for an ID token. Returns it, with a refresh token if there is one. The
+    /// caller must log in with it, because only its issuer and client are checked here.
     ///
     /// # Errors
     /// 1045 if the provider refuses, 1105 if it does not answer, or after too many recent requests.
@@ -120,7 +121,12 @@ impl Providers {
         let text = |member: &str| answer[member].as_str().map(str::to_owned);
         let reason = match text("id_token") {
             _ if status.is_server_error() => return Err(away(name)),
-            Some(token) if status.is_success() => return Ok((token, text("refresh_token"))),
+            Some(token) if status.is_success() => {
+                match Jwt::parse(&token).and_then(|parsed| parsed.check_answer(settings)) {
+                    Ok(()) => return Ok((token, text("refresh_token"))),
+                    Err(reason) => reason,
+                }
+            }
             None if status.is_success() => "it sent no ID token; the scope needs openid".to_owned(),
             _ => shown(answer.get("error_description").unwrap_or(&answer["error"])),
         };

@@ -4,6 +4,9 @@
 //! and its header one of that integration's keys and algorithms. Addresses and keys in the header
 //! are ignored.
 
+mod groups;
+mod purpose;
+
 use std::collections::BTreeMap;
 
 use base64::Engine;
@@ -13,6 +16,8 @@ use serde_json::Value;
 use super::keys;
 use super::settings::Settings;
 use crate::types::{ExternalUser, Integration, format_time};
+
+pub(super) use groups::Lack;
 
 /// Maximum length of a provider's token, in bytes.
 pub const JWT_BYTES_MAX: usize = 64 << 10;
@@ -26,7 +31,8 @@ const SKEW_US: u64 = 60_000_000;
 /// The reason why a token is refused.
 #[derive(Debug)]
 pub struct Refusal {
-    /// The words for the client and the audit log. They tell nothing of the configuration.
+    /// The words for the client and the audit log. They tell nothing of the configuration
+    /// unless the provider has signed the token.
     pub reason: String,
     /// The number of the integration, if newer keys of its provider could change the answer.
     pub lacks_key: Option<u64>,
@@ -69,7 +75,12 @@ impl<'a> Jwt<'a> {
         Ok(Self { text, header, claims })
     }
 
-    /// Returns the user of a valid token, and the time at which the token expires. Times are in
+    /// Returns the token as the client has sent it.
+    pub fn text(&self) -> &'a str {
+        self.text
+    }
+
+    /// Returns the user of a valid token, and the end of a session that begins now. Times are in
     /// microseconds since 1970.
     ///
     /// # Errors
@@ -83,6 +94,7 @@ impl<'a> Jwt<'a> {
         let expires_us = self.expiry(now_us)?;
         self.check_signature(id, integration)?;
         let settings = Settings(&integration.properties);
+        self.check_purpose(settings)?;
         let principal = self.principal(settings)?;
         let name = format!("{}:{principal}", integration.name);
         if name.len() > NAME_BYTES_MAX || name.contains(char::is_control) {
@@ -96,18 +108,26 @@ impl<'a> Jwt<'a> {
             integrations.values().any(|integration| first == Some(&integration.name))
         };
         let prefix = settings.get("group_prefix").unwrap_or_default();
-        let claimed = texts(self.claim(settings.get("groups_field").unwrap_or("groups")));
-        let groups = claimed.map(|group| format!("{prefix}{group}")).filter(|it| !names_user(it));
+        let claimed = self.claim(settings.groups_field());
+        let groups =
+            texts(claimed).map(|group| format!("{prefix}{group}")).filter(|it| !names_user(it));
         let groups: Vec<_> = groups.chain([name.clone()]).collect();
         let is_own = |permitted: &str| groups.iter().any(|group| group == permitted);
         if settings.get("permitted_groups").is_some()
             && !settings.list("permitted_groups").any(is_own)
         {
-            return Err(format!("the user '{name}' is in none of the permitted_groups").into());
+            let why = match self.lack(settings) {
+                Some(lack) => self.explain(lack, settings),
+                None => format!("the token has {}", shown(claimed)),
+            };
+            return Err(
+                format!("the user '{name}' is in none of the permitted_groups: {why}").into()
+            );
         }
         let subject = self.claims["sub"].as_str().filter(|subject| !subject.is_empty());
         let subject = subject.unwrap_or(principal).to_owned();
-        Ok((ExternalUser { integration: id, subject, name, groups }, expires_us))
+        let until_us = expires_us.min(now_us.saturating_add(settings.session_us()));
+        Ok((ExternalUser { integration: id, subject, name, groups }, until_us))
     }
 
     /// Returns the oldest integration for the token's issuer and audience.
@@ -122,9 +142,13 @@ impl<'a> Jwt<'a> {
             let issuer = shown(issuer);
             return Err(format!("no security integration has the token's issuer, {issuer}"));
         }
-        let is_named = |wanted: &str| texts(audience).any(|named| named == wanted);
+        let is_named = |wanted: &str| self.is_for(wanted);
         let found = of_issuer.find(|(.., settings)| settings.audiences().any(is_named));
-        let other = || format!("the token is for another audience, {}", shown(audience));
+        let remedy = match audience {
+            Value::Null => "it has no claim aud, so let the provider add one, or send an ID token",
+            _ => "send an access token that has the required_audience in its claim aud",
+        };
+        let other = || format!("the token is for another audience, {}; {remedy}", shown(audience));
         found.map(|(id, integration, _)| (id, integration)).ok_or_else(other)
     }
 
@@ -168,14 +192,29 @@ impl<'a> Jwt<'a> {
 
     /// Returns the name of the user, as the provider has it.
     fn principal(&self, settings: Settings<'_>) -> Result<&str, String> {
-        let field = settings.get("principal_field").unwrap_or("sub");
-        let verified = &self.claims["email_verified"];
-        let is_doubted = !(verified.is_null() || verified == true || verified == "true");
-        if matches!(field, "email" | "/email") && is_doubted {
-            return Err("the provider has not verified the user's email".to_owned());
+        let all = settings.get("principal_field").unwrap_or("sub");
+        // The key of a claim can have a comma.
+        let found = [all].into_iter().chain(settings.list("principal_field")).find_map(|field| {
+            Some((field, self.claim(field).as_str().filter(|name| !name.is_empty())?))
+        });
+        let (field, name) =
+            found.ok_or_else(|| format!("the token has no claim '{all}' with the user's name"))?;
+        // Users can enter any address or number at many providers. `xms_edov` is Entra ID's mark.
+        let field = field.trim_start_matches('/');
+        let marks: &[&str] = match field {
+            "email" => &["email_verified", "xms_edov"],
+            "phone_number" => &["phone_number_verified"],
+            _ => return Ok(name),
+        };
+        match marks.iter().map(|mark| &self.claims[*mark]).find(|mark| !mark.is_null()) {
+            Some(mark) if mark == true || mark == "true" => Ok(name),
+            Some(_) => Err(format!("the provider has not verified the user's {field}")),
+            None if settings.is_on("quorate.assume_verified") => Ok(name),
+            None => Err(format!(
+                "the token has no claim '{field}_verified'; if users cannot choose their {field} \
+                 at the provider, set the integration's quorate.assume_verified to true"
+            )),
         }
-        let principal = self.claim(field).as_str().filter(|name| !name.is_empty());
-        principal.ok_or_else(|| format!("the token has no claim '{field}' with the user's name"))
     }
 
     /// Returns a claim by its name, or by a JSON Pointer (RFC 6901). It is null if there is none.

@@ -14,17 +14,22 @@ const KEYS_MAX: usize = 100;
 /// parts must not be stored even if a provider publishes them.
 const MEMBERS: [&str; 7] = ["kty", "alg", "n", "e", "crv", "x", "y"];
 
-/// Returns the keys of a set that can check signatures, in ascending order.
+/// Returns the keys of a set that can check signatures, in ascending order. There may be none.
 pub(super) fn of_set(json: &[u8]) -> Result<Vec<PublicKey>> {
     let set: Value = serde_json::from_slice(json).context("the set of keys is no JSON")?;
     let keys = set["keys"].as_array().context("the set of keys has no list 'keys'")?;
-    let signing = keys.iter().filter(|key| key["use"].is_null() || key["use"] == "sig");
+    let signing = keys.iter().filter(|key| is_for_signatures(key));
     let mut keys: Vec<_> = signing.map(reduced).filter(|key| decoded(key).is_some()).collect();
     keys.sort_unstable();
     keys.dedup();
-    ensure!(!keys.is_empty(), "the set has no public key for signatures");
     ensure!(keys.len() <= KEYS_MAX, "the set has more than {KEYS_MAX} keys");
     Ok(keys)
+}
+
+/// Checks that a set has a key.
+pub(super) fn require_one(keys: &[PublicKey]) -> Result<()> {
+    ensure!(!keys.is_empty(), "the set has no public key for signatures");
+    Ok(())
 }
 
 /// Returns whether a key of a set has a private part or a shared secret.
@@ -32,6 +37,12 @@ pub(super) fn has_secret(json: &str) -> bool {
     let set: Value = serde_json::from_str(json).unwrap_or_default();
     let is_secret = |key: &Value| !key["d"].is_null() || !key["k"].is_null();
     set["keys"].as_array().is_some_and(|keys| keys.iter().any(is_secret))
+}
+
+fn is_for_signatures(key: &Value) -> bool {
+    let signs = |operation: &Value| operation == "verify" || operation == "sign";
+    (key["use"].is_null() || key["use"] == "sig")
+        && key["key_ops"].as_array().is_none_or(|all| all.is_empty() || all.iter().any(signs))
 }
 
 fn reduced(key: &Value) -> PublicKey {

@@ -1,9 +1,10 @@
 //! The meaning of the properties of a security integration.
 
 use std::net::IpAddr;
+use std::num::NonZeroU32;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use quorate_sql::PUBLIC_INTEGRATION_PROPERTIES;
+use quorate_sql::public_integration_properties;
 use reqwest::{Certificate, Url};
 
 use super::keys;
@@ -18,6 +19,8 @@ const OF_BROWSERS: [&str; 6] =
 /// check tokens could also make them.
 const ALGORITHMS: [&str; 9] =
     ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"];
+/// The default for the longest time of a session, in seconds.
+const SESSION_SECONDS: u32 = 86_400;
 
 /// Reads the properties of an integration.
 #[derive(Clone, Copy)]
@@ -32,6 +35,20 @@ impl<'a> Settings<'a> {
     pub fn list(self, name: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         let items = self.get(name).unwrap_or_default().split(',');
         items.map(str::trim).filter(|item| !item.is_empty())
+    }
+
+    pub fn is_on(self, name: &str) -> bool {
+        self.get(name) == Some("true")
+    }
+
+    pub fn groups_field(self) -> &'a str {
+        self.get("groups_field").unwrap_or("groups")
+    }
+
+    /// Returns the longest time of a session, in microseconds.
+    pub fn session_us(self) -> u64 {
+        let seconds = self.get("quorate.session_seconds").and_then(|text| text.parse().ok());
+        u64::from(seconds.unwrap_or(SESSION_SECONDS)) * 1_000_000
     }
 
     pub fn issuer(self) -> &'a str {
@@ -106,9 +123,14 @@ impl<'a> Settings<'a> {
             !self.get("group_prefix").is_some_and(|prefix| prefix.contains(':')),
             "group_prefix cannot contain a colon, which marks the names of users: end it with '/'"
         );
+        for name in ["allow_http", "quorate.assume_verified", "quorate.allow_bound_tokens"] {
+            let is_flag = matches!(self.get(name), None | Some("true" | "false"));
+            ensure!(is_flag, "{name} must be true or false");
+        }
+        let seconds = self.get("quorate.session_seconds");
         ensure!(
-            matches!(self.get("allow_http"), None | Some("true" | "false")),
-            "allow_http must be true or false"
+            seconds.is_none_or(|text| text.parse::<NonZeroU32>().is_ok()),
+            "quorate.session_seconds must be a number above 0"
         );
         ensure!(self.get(SECRET) != Some("***"), "replace *** by the {SECRET} itself");
         self.check_sources()
@@ -117,9 +139,9 @@ impl<'a> Settings<'a> {
     fn check_names(self) -> Result<()> {
         for name in self.0.0.keys().map(String::as_str) {
             ensure!(
-                name == SECRET || PUBLIC_INTEGRATION_PROPERTIES.contains(&name),
+                name == SECRET || public_integration_properties().any(|known| known == name),
                 "there is no property '{name}'; there are {SECRET}, {}",
-                PUBLIC_INTEGRATION_PROPERTIES.join(", ")
+                public_integration_properties().collect::<Vec<_>>().join(", ")
             );
             ensure!(
                 self.is_for_browsers() || !OF_BROWSERS.contains(&name),
@@ -150,7 +172,9 @@ impl<'a> Settings<'a> {
                 "jwks has a private key, and its value is shown and logged: replace that key at the \
                  provider, and give only public keys"
             ),
-            (Some(set), None) => keys::of_set(set.as_bytes()).map(drop).context("jwks"),
+            (Some(set), None) => keys::of_set(set.as_bytes())
+                .and_then(|keys| keys::require_one(&keys))
+                .context("jwks"),
             (None, _) => Ok(()),
         }
     }

@@ -1,6 +1,7 @@
 //! Tests of logins with the tokens of a provider that runs in the test.
 #![allow(clippy::unwrap_used)]
 
+mod kinds;
 mod site;
 
 use std::sync::atomic::Ordering::Relaxed;
@@ -89,8 +90,9 @@ async fn claims_can_be_nested_and_groups_can_have_a_prefix() {
 }
 
 #[tokio::test]
-async fn an_email_names_its_user_unless_the_provider_doubts_it() {
-    let site = Site::start(&[("principal_field", "/email")]).await;
+async fn an_email_can_count_as_verified_unless_the_provider_doubts_it() {
+    let site =
+        Site::start(&[("principal_field", "/email"), ("quorate.assume_verified", "true")]).await;
     for verified in [json!(false), json!("False"), json!(0)] {
         let claims = json!({ "email": "ada@example.com", "email_verified": verified });
         assert!(site.log_in(claims).await.unwrap_err().message.contains("has not verified"));
@@ -162,7 +164,7 @@ async fn known_keys_outlast_every_failure_of_the_provider_and_a_restart() {
         (json!({ "jwks_uri": format!("{elsewhere}/keys") }), "set jwks_url to it"),
         (json!({ "jwks_uri": format!("{}/moved", site.issuer) }), "status 307"),
         (json!({ "jwks_uri": format!("{}/large", site.issuer) }), "more than 1048576 bytes"),
-        (json!({ "jwks_uri": format!("{}/secrets", site.issuer) }), "no public key"),
+        (json!({ "jwks_uri": format!("{}/error", site.issuer) }), "no list 'keys'"),
         (json!({ "jwks_uri": "file:///keys" }), "must be a URL"),
     ] {
         *site.provider.document.lock() = document;
@@ -200,6 +202,9 @@ fn a_mistake_in_the_properties_is_named() {
         (("group_prefix", "company:"), "cannot contain a colon"),
         (("jwks_url", "keys.json"), "jwks_url: this must be a URL"),
         (("jwks_url", "https://a:b@id.example"), "without user and password"),
+        (("quorate.session_seconds", "0"), "a number above 0"),
+        (("quorate.assume_verified", "yes"), "true or false"),
+        (("jwks", r#"{"keys": []}"#), "no public key"),
         (("jwks", "{}"), "jwks: the set of keys has no list"),
         (("jwks", r#"{"keys": [{"kty": "EC", "d": "AA"}]}"#), "has a private key"),
         (("ca_certificate", "/etc/ca.crt"), "the text of a file"),

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use axum::extract::State;
 use axum::response::Redirect;
-use axum::routing::get;
+use axum::routing::{get, post};
 use axum::{Json, Router};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -44,7 +44,13 @@ impl Key {
     }
 
     pub fn sign(&self, claims: &Value) -> String {
+        self.sign_as("JWT", claims)
+    }
+
+    /// Signs a token whose header has this `typ`, or none if it is empty.
+    pub fn sign_as(&self, typ: &str, claims: &Value) -> String {
         let mut header = Header::new(Algorithm::ES256);
+        header.typ = (!typ.is_empty()).then(|| typ.to_owned());
         header.kid = self.jwk["kid"].as_str().map(str::to_owned);
         jsonwebtoken::encode(&header, claims, &self.private).unwrap()
     }
@@ -56,6 +62,8 @@ pub struct Provider {
     pub keys: Mutex<Vec<Value>>,
     /// Members that replace those of the usual discovery document.
     pub document: Mutex<Value>,
+    /// The token that `/answer` gives for every request.
+    pub id_token: Mutex<String>,
     /// The number of requests for the keys.
     pub fetches: AtomicUsize,
 }
@@ -115,6 +123,14 @@ impl Site {
         Self { issuer, provider, key, logins: Logins::new(Arc::<Source>::clone(&source)), source }
     }
 
+    /// Changes properties of the integration.
+    pub fn alter(&self, changes: &[(&str, &str)]) {
+        let accounts = Accounts::clone(&self.source.accounts());
+        let mut integration = accounts.integrations()[&ID].clone();
+        integration.properties = integration.properties.with(&of(changes));
+        *self.source.0.lock() = Arc::new(accounts.with_integration(ID, integration));
+    }
+
     /// Returns a frontend that knows only the state.
     pub fn restarted(&self) -> Arc<Logins> {
         Logins::new(Arc::<Source>::clone(&self.source))
@@ -139,9 +155,6 @@ impl Site {
 
 /// Returns the properties of an integration, with changes.
 pub fn properties(issuer: &str, changes: &[(&str, &str)]) -> Properties {
-    let of = |pairs: &[(&str, &str)]| {
-        Properties(pairs.iter().map(|&(key, value)| (key.into(), value.into())).collect())
-    };
     let usual = [
         ("type", "jwt"),
         ("required_issuer", issuer),
@@ -149,6 +162,10 @@ pub fn properties(issuer: &str, changes: &[(&str, &str)]) -> Properties {
         ("algorithms", "ES256"),
     ];
     of(&usual).with(&of(changes))
+}
+
+fn of(pairs: &[(&str, &str)]) -> Properties {
+    Properties(pairs.iter().map(|&(key, value)| (key.into(), value.into())).collect())
 }
 
 fn routes(issuer: &str) -> Router<Arc<Provider>> {
@@ -160,12 +177,16 @@ fn routes(issuer: &str) -> Router<Arc<Provider>> {
         provider.fetches.fetch_add(1, Ordering::Relaxed);
         Json(json!({ "keys": *provider.keys.lock() }))
     };
+    let answer = async |State(provider): State<Arc<Provider>>, _form: String| {
+        Json(json!({ "id_token": *provider.id_token.lock() }))
+    };
     Router::new()
+        .route("/answer", post(answer))
         .route("/.well-known/openid-configuration", get(document))
         .route("/keys", get(keys))
         .route("/moved", get(async || Redirect::temporary("/keys")))
         .route("/large", get(async || " ".repeat(2 << 20)))
-        .route("/secrets", get(async || r#"{"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}"#))
+        .route("/error", get(async || r#"{"error": "try again"}"#))
 }
 
 fn merged(mut object: Value, changes: Value) -> Value {

@@ -33,7 +33,8 @@ impl Services {
             IntegrationStatement::Show => {
                 let seen = accounts.integrations().iter().filter(|_| TO_SEE.iter().any(may));
                 let rows = seen.map(|(id, integration)| self.integration_row(*id, integration));
-                return listed(&["Name", "Type", "Comment", "Issuer", "Keys"], rows.collect());
+                let columns = ["Name", "Type", "Comment", "Issuer", "Keys", "Problems"];
+                return listed(&columns, rows.collect());
             }
             IntegrationStatement::ShowCreate(name) => {
                 self.check_privilege(context, TO_SEE).await?;
@@ -83,7 +84,7 @@ impl Services {
         self.change_external(context, command).await
     }
 
-    /// Runs a command. Tries a new or changed integration at once, and warns if that fails.
+    /// Runs a command. Tries a new or changed integration at once, and warns of its faults.
     async fn change_external(
         &self,
         context: &StatementContext,
@@ -103,12 +104,8 @@ impl Services {
         let mut warnings = Vec::new();
         if let Some(id) = id {
             self.providers.renew(id, Duration::ZERO).await;
-            warnings.extend(self.providers.failure(id).map(|reason| Warning {
-                code: errors::OTHER.number,
-                message: format!(
-                    "the provider's keys cannot be read; frontends try again: {reason}"
-                ),
-            }));
+            let warning = |message| Warning { code: errors::OTHER.number, message };
+            warnings.extend(self.providers.warnings(id).into_iter().map(warning));
         }
         Ok(Answer::new(Reply { warnings, ..Reply::done() }, lsn.0))
     }
@@ -121,7 +118,8 @@ impl Services {
         };
         let [kind, comment, issuer] = ["type", "comment", "required_issuer"]
             .map(|name| Value::from(integration.properties.get(name)));
-        vec![integration.name.as_str().into(), kind, comment, issuer, keys.into()]
+        let problems = self.providers.problems(id).join(". ");
+        vec![integration.name.as_str().into(), kind, comment, issuer, keys.into(), problems.into()]
     }
 }
 
