@@ -153,6 +153,14 @@ fn a_session_follows_the_grants_of_its_groups(frontend: &Frontend, provider: &Pr
     assert!(session.run("SELECT CURRENT_ROLE()").contains("analysts"));
     root.ok("REVOKE analysts FROM EXTERNAL GROUP readers");
     assert!(session.run("SELECT CURRENT_ROLE()").contains("NONE"));
+
+    root.ok("CREATE ROLE deputies; GRANT IMPERSONATE ON USER joiner TO ROLE deputies;
+         GRANT deputies TO EXTERNAL GROUP readers");
+    session.run("EXECUTE AS joiner WITH NO REVERT");
+    assert!(session.run("SELECT CURRENT_ROLE()").contains("db_admin"));
+    root.ok("REVOKE deputies FROM EXTERNAL GROUP readers");
+    let ended = session.finish("SELECT CURRENT_ROLE()");
+    assert!(ended.contains("has lost the privilege IMPERSONATE"), "{ended}");
 }
 
 fn each_refusal_is_in_the_audit_log(frontend: &Frontend, provider: &Provider, logs: &Path) {

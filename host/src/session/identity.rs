@@ -4,6 +4,7 @@
 //! both up in the accounts that this frontend has applied. So a revoked role is gone at the next
 //! statement, and the session of a dropped user ends.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPrivilege};
@@ -19,6 +20,8 @@ pub(super) struct Identity {
     login: Option<Login>,
     /// The number of the user. `EXECUTE AS` changes it.
     user: u64,
+    /// The users that `EXECUTE AS` has chosen, each once, with the caller who first did so.
+    impersonated: BTreeMap<u64, Caller>,
     /// The roles that the login allows, if it was made with a token for some of the user's roles.
     allowed: Option<Vec<u64>>,
     /// The roles that `SET ROLE` has chosen. `None` for those that are active after the login.
@@ -36,6 +39,7 @@ impl Identity {
         Self {
             login: None,
             user: Caller::NOBODY.id,
+            impersonated: BTreeMap::new(),
             allowed: None,
             chosen: None,
             accounts: None,
@@ -72,8 +76,8 @@ impl Identity {
     /// Looks up the user and its roles, unless `accounts` are the same as before.
     ///
     /// # Errors
-    /// 1045 if the client has not authenticated, if the user was dropped, and the errors of
-    /// [`Login::check`].
+    /// 1045 if the client has not authenticated, if the user was dropped, if the privilege for an
+    /// `EXECUTE AS` is gone, and the errors of [`Login::check`].
     pub fn refresh(&mut self, accounts: &Arc<Accounts>) -> Result<(), Failure> {
         let Some(login) = &self.login else { return Err(denied("Access denied: log in first")) };
         login.check(accounts)?;
@@ -93,6 +97,14 @@ impl Identity {
             let message = format!("Access denied: user {} was dropped", self.account);
             return Err(denied(&message));
         };
+        let mut steps = self.impersonated.iter();
+        if let Some((_, by)) = steps.find(|(user, by)| !accounts.may_impersonate(by, **user)) {
+            return Err(denied(&format!(
+                "Access denied: user '{}' has lost the privilege IMPERSONATE that this session \
+                 has used; log in again",
+                by.name
+            )));
+        }
         self.account = account.to_string();
         let names = accounts.role_names(&caller, true);
         self.roles = if names.is_empty() { "NONE".to_owned() } else { names.join(", ") };
@@ -168,6 +180,9 @@ impl Identity {
                 return Err(accounts.denied(&self.caller, "IMPERSONATE", &object));
             }
         };
+        // `Login::check` decides whether a client without a password may go on.
+        let by = Caller { is_anonymous: false, ..self.caller.clone() };
+        self.impersonated.entry(target).or_insert(by);
         (self.user, self.allowed, self.chosen, self.accounts) = (target, None, None, None);
         self.refresh(accounts)
     }
