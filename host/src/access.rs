@@ -25,6 +25,7 @@ mod pauses;
 mod proofs;
 mod providers;
 mod sha256_crypt;
+mod source;
 #[cfg(test)]
 mod tests;
 mod token;
@@ -33,14 +34,13 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use quick_cache::sync::Cache;
 use quorate_wire::{Failure, errors};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 use crate::state_machine::{ACCOUNT_NAME_BYTES_MAX, Accounts, ROOT_USER};
-use crate::types::{AccountName, Caller, ExternalCommand, ExternalUser, Verifier, wall_clock_us};
+use crate::types::{AccountName, Caller, ExternalUser, Verifier, wall_clock_us};
 
 use exchange_key::ExchangeKey;
 use pauses::Pauses;
@@ -50,6 +50,8 @@ pub use attempt::Attempt;
 pub use external::is_external_name;
 pub use password::{Scramble, verifier};
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
+pub(crate) use source::ACCOUNTS_AGE_MAX;
+pub use source::AccountSource;
 pub use token::new_api_token;
 
 /// Maximum length of the name of a user, in bytes.
@@ -110,29 +112,6 @@ impl Login {
         );
         Err(Failure::of(errors::ACCESS_DENIED, message))
     }
-}
-
-/// The replicated accounts, as a frontend has them.
-pub trait AccountSource: Send + Sync + 'static {
-    /// Returns the accounts in the applied state.
-    fn accounts(&self) -> Arc<Accounts>;
-
-    /// Applies everything that was acknowledged before the call, if a leader answers within a few
-    /// seconds.
-    fn refresh(&self) -> BoxFuture<'_, ()>;
-
-    /// Returns the time since a leader with a majority could last have changed the accounts here.
-    /// `None` if there was no such leader since the start.
-    fn age(&self) -> Option<Duration> {
-        Some(Duration::ZERO)
-    }
-
-    /// Returns the time in microseconds since 1970, for the expiry of tokens: that of this
-    /// frontend's clock, but not before the time of the last applied entry.
-    fn now_us(&self) -> u64;
-
-    /// Runs a command as the host itself.
-    fn run(&self, command: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>>;
 }
 
 /// A password or token that this frontend has seen.

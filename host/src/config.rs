@@ -335,8 +335,15 @@ impl Config {
             ),
             settings: settings.clone(),
         };
+        get("login_without_majority_seconds").optional::<u64>("a number of seconds")?;
         config.check_ports_differ(settings)?;
         Ok(config)
+    }
+
+    /// Returns the value of `login_without_majority_seconds`, if it is set.
+    pub(crate) fn login_without_majority(&self) -> Option<Duration> {
+        let seconds = Value::of(&self.settings, "login_without_majority_seconds");
+        seconds.text().parse().ok().map(Duration::from_secs)
     }
 
     fn check_ports_differ(&self, settings: &Settings) -> Result<(), ConfigError> {

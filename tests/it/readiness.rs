@@ -78,6 +78,13 @@ fn a_frontend_that_restarts_alone_is_not_ready_and_admits_only_operators() {
     cluster.frontends[1].start();
     wait_all_ready(&cluster);
     etl.ok("SELECT 1");
+
+    root.ok("ADMIN SET FRONTEND CONFIG ('login_without_majority_seconds' = '0')");
+    cluster.frontends[0].stop();
+    cluster.frontends[1].kill();
+    cluster.frontends[0].start();
+    wait_probe(&cluster.frontends[0], 503, "there was none since the start");
+    assert_eq!(etl.ok("SELECT CURRENT_USER()").rows(), [["'etl'@'%'"]]);
 }
 
 #[test]

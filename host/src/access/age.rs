@@ -2,7 +2,7 @@
 //!
 //! A frontend that is cut off does not learn that a user was dropped or a password was changed. So
 //! it soon admits only users with the privilege `OPERATE`, who must be able to look at a cluster
-//! without a majority.
+//! without a majority. The key `login_without_majority_seconds` says how soon.
 
 use std::time::Duration;
 
@@ -12,17 +12,15 @@ use quorate_wire::{Failure, errors};
 use super::{Login, Logins};
 use crate::state_machine::Accounts;
 
-/// Maximum age of the accounts by which a user without the privilege `OPERATE` can log in.
-const ACCOUNTS_AGE_MAX: Duration = Duration::from_secs(20);
-
 impl Logins {
-    fn are_recent(&self) -> bool {
-        self.source.age().is_some_and(|age| age <= ACCOUNTS_AGE_MAX)
+    /// Returns the limit on the age of the accounts, if they are older.
+    fn exceeded(&self) -> Option<Duration> {
+        self.source.age_max().filter(|limit| self.source.age().is_none_or(|age| age > *limit))
     }
 
     /// Returns whether the accounts are recent enough for a login.
     pub(super) fn admits(&self, login: &Login) -> bool {
-        self.are_recent() || self.accounts().may(&login.caller, SystemPrivilege::Operate)
+        self.exceeded().is_none() || self.accounts().may(&login.caller, SystemPrivilege::Operate)
     }
 
     /// Refreshes accounts that are too old. The caller then checks the credentials again.
@@ -31,14 +29,13 @@ impl Logins {
     /// 1105 if no leader answers.
     pub(super) async fn require_recent(&self) -> Result<(), Failure> {
         self.refresh().await;
-        if self.are_recent() {
-            return Ok(());
-        }
+        let Some(limit) = self.exceeded() else { return Ok(()) };
         let message = format!(
             "this frontend has had no contact with a leader that has a majority in the last {} s, \
              so its accounts may be out of date, and only users with the privilege OPERATE can log \
-             in. Use another frontend, or try again later",
-            ACCOUNTS_AGE_MAX.as_secs()
+             in. Use another frontend, or try again later. The key \
+             login_without_majority_seconds sets this time",
+            limit.as_secs()
         );
         Err(Failure::of(errors::NO_LEADER, message))
     }

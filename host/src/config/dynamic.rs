@@ -184,6 +184,7 @@ mod tests {
             ("qe_max_connection", "0"),
             ("qe_max_connection", "many"),
             ("query_mem_limit", "-1"),
+            ("login_without_majority_seconds", "-1"),
             ("sys_log_level", "quorate=loud"),
             ("max_bdbje_clock_delta_ms", "5s"),
             ("allow_colocated", "yes"),
@@ -234,7 +235,8 @@ mod tests {
             assert_eq!(after.shown(key), value);
             let without = |config: &Config| {
                 let settings = Settings::new();
-                format!("{:?}", Config { settings, ..config.clone() })
+                let derived = config.login_without_majority();
+                format!("{:?} {derived:?}", Config { settings, ..config.clone() })
             };
             assert_ne!(without(&before), without(&after), "{} has no effect", key.name);
         }

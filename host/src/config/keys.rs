@@ -117,6 +117,12 @@ pub const KEYS: &[Key] = &[
         "file with the first password of root; unused afterwards",
     ),
     start(Int, "login_token_seconds", "3600", "lifetime of tokens that engines get for a password"),
+    running(
+        Int,
+        "login_without_majority_seconds",
+        "",
+        "time for logins without a majority; 0: no limit; empty: 20, or 0 if founded before 0.2.1",
+    ),
     start(Int, "edit_log_port", "9010", "port for traffic between frontends"),
     start(Int, "rpc_port", "9020", "port for gRPC clients"),
     start(Int, "query_port", "9030", "port for MySQL clients"),

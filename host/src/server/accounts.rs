@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
-use crate::access::AccountSource;
+use crate::access::{ACCOUNTS_AGE_MAX, AccountSource};
 use crate::cluster::Cluster;
-use crate::state_machine::Accounts;
-use crate::types::{AccountCommand, Caller, ExternalCommand, HostCommand};
+use crate::state_machine::{Accounts, MachineView};
+use crate::types::{AccountCommand, Caller, ExternalCommand, HostCommand, Level};
 
 /// Maximum time of a refresh. Without a leader, the state as it is decides.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -56,6 +56,13 @@ impl AccountSource for AppliedAccounts {
         contact.has_begun.then_some(contact.silence).into_iter().chain(refreshed).min()
     }
 
+    fn age_max(&self) -> Option<Duration> {
+        match self.cluster.config().get().login_without_majority() {
+            Some(limit) => (!limit.is_zero()).then_some(limit),
+            None => (!predates_limit(&self.cluster.machine().view())).then_some(ACCOUNTS_AGE_MAX),
+        }
+    }
+
     fn now_us(&self) -> u64 {
         self.cluster.environment().now_us().max(self.cluster.machine().view().time_us())
     }
@@ -65,6 +72,15 @@ impl AccountSource for AppliedAccounts {
         let deadline = Instant::now() + REFRESH_TIMEOUT;
         async move { self.cluster.run(&Caller::HOST, command, deadline).await.map(drop) }.boxed()
     }
+}
+
+/// Returns whether a release before 0.2.1, which admitted users without a majority, has founded the
+/// cluster. The state does not keep its first level, but those releases had the catalog's schemas 1
+/// and 2. A frontend that knows no module yet cannot tell, and keeps the limit.
+fn predates_limit(view: &MachineView) -> bool {
+    let first = view.first_module().and_then(|digest| view.description(digest));
+    view.active().is_some() && view.level() < Level::THIRD
+        || first.is_some_and(|first| first.name == "catalog" && first.schema <= 2)
 }
 
 /// Warns once if `root` has no password. Waits for a leader before, because a frontend that has
