@@ -171,7 +171,8 @@ impl Logins {
     /// Begins the login of a MySQL client. Waits if there were failed logins before.
     ///
     /// # Errors
-    /// 1045 if the name is too long for a user, or too many logins from this address wait already.
+    /// 1045 if the name is too long for a user. 1040 if too many logins from this address wait
+    /// already: the password may be right, so the client must not hear that it is wrong.
     pub async fn begin(&self, name: &str, address: IpAddr) -> Result<Attempt<'_>, Failure> {
         if name.len() > USER_BYTES_MAX {
             let shown = &name[..name.floor_char_boundary(USER_BYTES_MAX)];
@@ -179,10 +180,12 @@ impl Logins {
         }
         let Some(under_way) = self.pauses.begin(name, address).await else {
             let address = address.to_canonical();
-            return Err(self.refuse(format!(
-                "Access denied for user '{name}'@'{address}': there were too many failed logins \
-                 from this address. Try again in some seconds"
-            )));
+            let refused = self.refuse(format!(
+                "The password of '{name}'@'{address}' was not checked: too many logins from this \
+                 address wait after failed ones. Try again in some seconds. If the address is that \
+                 of an HTTP proxy, add it to trusted_proxies"
+            ));
+            return Err(Failure::of(errors::BUSY, refused.message));
         };
         Ok(Attempt::new(self, name, address, under_way))
     }
@@ -198,6 +201,13 @@ impl Logins {
         password: &str,
         address: IpAddr,
     ) -> Result<Login, Failure> {
+        // Nobody can guess a token, so a valid one need not wait for the failures of others.
+        if let Some(login) = self.find_token(&self.accounts(), password, address)
+            && login.account.name == name
+            && self.admits(&login)
+        {
+            return Ok(login);
+        }
         self.begin(name, address).await?.with_password(password.as_bytes()).await
     }
 

@@ -110,8 +110,8 @@ table! {
         "The clients of the frontend together need more memory than client_mem_limit.",
         "Repeat the statement later or on another frontend, or raise the limit.";
     1040 "08004" BUSY:
-        "The frontend has too many sessions, statements under way or subscriptions. Nothing was \
-         changed.",
+        "The frontend has too many sessions, statements under way or subscriptions, or too many \
+         logins from one address wait. Nothing was changed.",
         "Repeat it later or on another frontend. For more sessions, raise qe_max_connection; 16 \
          more are reserved for clients that connect to 127.0.0.1.";
     1041 "HY000" MEMORY_LIMIT:

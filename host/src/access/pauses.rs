@@ -3,11 +3,12 @@
 //! After some failed logins of a user or from an address, each further login has to wait before its
 //! password is checked. The pause doubles with each failure, and the failures are forgotten after
 //! ten minutes without a new one. A pause is at most a few seconds long, because everybody has to
-//! wait, also the client with the right password. Two more rules protect clients from the failures
-//! of others:
+//! wait, also the client with the right password. Three more rules protect clients from the
+//! failures of others:
 //!
 //! - A user who has logged in from an address before only waits for failures with both the same
 //!   user and the same address.
+//! - If the logins of some users fill the queue of an address, other users get spare places.
 //! - For this machine, the pause is at most a second, and any number of clients can wait.
 //!
 //! Only a few logins of a user run at a time until one of them has succeeded. Otherwise somebody
@@ -37,8 +38,12 @@ const ADDRESS_PAUSE_MAX: Duration = Duration::from_secs(4);
 const USER_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The time after which failures are forgotten.
 const MEMORY: Duration = Duration::from_secs(600);
-/// Maximum number of logins from one address that wait at the same time. Further ones fail.
+/// Maximum number of logins from one address that wait at the same time. Further ones need a
+/// spare place, or they are turned away unchecked.
 const WAITING_MAX: usize = 64;
+/// The number of spare places of an address, and how many of them one user can take.
+const SPARE_MAX: usize = 64;
+const OWN_SPARE_MAX: usize = 2;
 /// Maximum number of logins from one address that run at the same time. Further ones wait.
 const UNDER_WAY_MAX: u32 = 64;
 /// Maximum number of users and addresses that are remembered. Those with few logins are forgotten
@@ -50,7 +55,12 @@ pub(super) struct Pauses {
     tables: Mutex<Tables>,
     /// The logins that wait.
     waiting: Places,
+    /// The user of each spare place that is taken.
+    spare: Mutex<BTreeMap<IpAddr, Vec<String>>>,
 }
+
+/// A spare place. Dropping it frees the place.
+struct Spare<'a>(&'a Pauses, &'a str, IpAddr);
 
 struct Tables {
     records: Cache<Subject, Record>,
@@ -97,7 +107,7 @@ pub(super) struct UnderWay<'a>(&'a Pauses, [Subject; 3]);
 impl Pauses {
     pub fn new() -> Self {
         let tables = Tables { records: Cache::new(RECORDS_MAX), under_way: BTreeMap::new() };
-        Self { tables: Mutex::new(tables), waiting: Places::default() }
+        Self { tables: Mutex::new(tables), waiting: Places::default(), spare: Mutex::default() }
     }
 
     /// Waits until the password of a login may be checked. Returns `None` if too many logins from
@@ -110,7 +120,8 @@ impl Pauses {
             // Clients that do not finish their logins must not keep others out.
             Err(_elapsed) => USER_PAUSE_MAX,
         };
-        let _place = self.place(address)?;
+        let place = self.place(address);
+        let _spare = if place.is_none() { Some(self.spare(user, address)?) } else { None };
         sleep(pause).await;
         let subjects = self.tables.lock().begin(user, address);
         Some(UnderWay(self, subjects))
@@ -133,6 +144,18 @@ impl Pauses {
     fn place(&self, address: IpAddr) -> Option<Taken> {
         let own_max = if address.is_loopback() { usize::MAX } else { WAITING_MAX };
         self.waiting.take(address, usize::MAX, own_max)
+    }
+
+    /// Takes a spare place.
+    fn spare<'a>(&'a self, user: &'a str, address: IpAddr) -> Option<Spare<'a>> {
+        let mut spare = self.spare.lock();
+        let users = spare.entry(address).or_default();
+        let own = users.iter().filter(|other| *other == user).count();
+        if users.len() >= SPARE_MAX || own >= OWN_SPARE_MAX {
+            return None;
+        }
+        users.push(user.to_owned());
+        Some(Spare(self, user, address))
     }
 
     /// Records a failed login.
@@ -282,6 +305,19 @@ impl Record {
         };
         let pause = PAUSE_MIN.saturating_mul(1 << doubled.min(16)).min(max);
         pause.saturating_sub(self.pause_begin.elapsed())
+    }
+}
+
+impl Drop for Spare<'_> {
+    fn drop(&mut self) {
+        let Self(pauses, user, address) = *self;
+        let mut spare = pauses.spare.lock();
+        let users = spare.get_mut(&address).expect("the place is taken");
+        let at = users.iter().position(|other| other == user).expect("the place is taken");
+        users.swap_remove(at);
+        if users.is_empty() {
+            spare.remove(&address);
+        }
     }
 }
 
@@ -436,7 +472,10 @@ mod tests {
         let places = |address| (0..=WAITING_MAX).map(|_| pauses.place(at(address))).collect();
         let taken: Vec<Option<Taken>> = places("10.0.0.1");
         assert!(taken[WAITING_MAX - 1].is_some() && taken[WAITING_MAX].is_none());
-        assert!(pauses.begin("root", at("10.0.0.1")).await.is_none());
+        let users: Vec<_> = (0..2 * SPARE_MAX).map(|number| number.to_string()).collect();
+        let begun = join_all(users.iter().map(|user| pauses.begin(user, at("10.0.0.1")))).await;
+        assert_eq!(begun.into_iter().flatten().count(), SPARE_MAX);
+        assert!(pauses.spare.lock().is_empty());
         drop(taken);
         assert!(pauses.begin("root", at("10.0.0.1")).await.is_some());
         let taken: Vec<Option<Taken>> = places("127.0.0.1");

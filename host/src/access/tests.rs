@@ -320,6 +320,23 @@ async fn nobody_can_make_a_login_token_from_the_state_alone() {
     assert_eq!(again, Ok(Login { until_us: Some(HOUR_US), ..login }));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_job_with_an_old_password_does_not_make_the_right_ones_of_its_address_wrong() {
+    let (accounts, token) = with_api_token();
+    let accounts = accounts.with_user(102, ("ada", "%"), verifier(Some(NATIVE), "right"), &[]);
+    let (_, logins) = frontend(&accounts);
+    (0..20).for_each(|_| logins.pauses.failed("jack", here()));
+    let mut tasks: Vec<_> = (0..100).map(|_| logins.begin("jack", here()).boxed()).collect();
+    tasks.retain_mut(|task| task.now_or_never().is_none());
+    assert_eq!(tasks.len(), 66, "the job has all places that one user can get");
+    for password in ["old", "secret"] {
+        let unchecked = logins.with_password("jack", password, here()).await;
+        assert_eq!(unchecked.unwrap_err().code, 1040);
+    }
+    assert_eq!(logins.with_password("jack", &token, here()).await.unwrap().token, Some(101));
+    assert_eq!(logins.with_password("ada", "right", here()).await.unwrap().caller.name, "ada");
+}
+
 #[tokio::test]
 async fn strangers_cannot_keep_the_leader_busy() {
     let (source, logins) = frontend(&Accounts::default());
