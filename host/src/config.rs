@@ -23,6 +23,7 @@ mod members;
 mod names;
 pub mod networks;
 mod places;
+mod proxies;
 pub mod reader;
 mod starrocks;
 mod stop;
@@ -47,6 +48,7 @@ pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;
 pub use members::MemberSettings;
+pub(crate) use proxies::Proxies;
 pub use starrocks::Foreign;
 pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
@@ -110,7 +112,7 @@ pub struct Config {
     /// The initial members, and the rules for further frontends. Default: none.
     pub members: MemberSettings,
     /// Host names that HTTP requests may use for this frontend, in addition to the registered
-    /// names.
+    /// names. Those of the public addresses are among them.
     pub http_hosts: Vec<String>,
     /// True if `/metrics` answers every client. Default: only trusted clients.
     pub public_metrics: bool,
@@ -284,7 +286,7 @@ impl Config {
             trusted: Trusted::new(get("trusted_networks").networks()?, chosen.own),
             peer_networks: get("peer_networks").networks()?,
             members: MemberSettings::read(settings)?,
-            http_hosts: get("http_hosts").list(),
+            http_hosts: [get("http_hosts").list(), proxies::checked_hosts(settings)?].concat(),
             public_metrics: get("public_metrics").parsed("true or false")?,
             stop_delay: StopDelay::parse(&get("stop_delay_seconds"), bind_address)?,
             tls: TlsSettings::parse(get("tls_dir").text(), get("tls").text()).ok_or_else(|| {

@@ -27,6 +27,7 @@ use crate::session::credentials::Peer;
 use crate::types::Caller;
 
 pub use entrance::{Entrance, serve, serve_entrance};
+pub(crate) use entrance::{front, serve_behind};
 
 type Services = State<Arc<dyn FrontendServices>>;
 

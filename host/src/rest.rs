@@ -30,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use crate::config::Port;
 use crate::query::Held;
 use crate::session::credentials::{Peer, challenged, log_in};
+use crate::session::front::Front;
 use crate::session::web::{self, Listener};
 use crate::session::{FrontendServices, HttpReply};
 
@@ -46,9 +47,8 @@ pub async fn serve(
     stop: CancellationToken,
 ) {
     let listener = Listener::new(listener, &services, Port::Rest);
-    let routes = Router::new()
-        .fallback(handle)
-        .with_state(services)
+    let routes = Front::new(&services.config(), Port::Rest, Vec::new())
+        .before(Router::new().fallback(handle).with_state(services))
         .into_make_service_with_connect_info::<Peer>();
     let served = axum::serve(listener, routes).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {

@@ -38,6 +38,7 @@ mod diagnostics;
 mod execute;
 #[cfg(test)]
 pub(crate) mod fake;
+pub(crate) mod front;
 mod http;
 mod identity;
 mod kept;

@@ -5,11 +5,12 @@ use super::reader::{letters, nearest};
 use super::{ConfigError, Setting, Settings};
 
 /// Keys without which a frontend lets more in, gives more away, or loses data.
-const PROTECTING: [&str; 14] = [
+const PROTECTING: [&str; 15] = [
     "meta_dir",
     "bind_address",
     "priority_networks",
     "trusted_networks",
+    "trusted_proxies",
     "peer_networks",
     "tls",
     "tls_dir",

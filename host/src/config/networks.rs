@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use super::proxies::UNKNOWN;
+
 /// A network: an address and the number of its leading bits that count. `10.1.3.7/24` is the same
 /// as `10.1.3.0/24`. An address without a prefix length is a network of one address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -120,6 +122,11 @@ impl Trusted {
         Self { networks, own }
     }
 
+    /// Returns these addresses together with more networks.
+    pub(super) fn and(&self, more: &[Network]) -> Self {
+        Self::new([self.networks(), more].concat(), self.own.clone())
+    }
+
     /// Returns whether a client with this address may connect.
     pub fn admits(&self, peer: IpAddr) -> bool {
         self.is_here(peer) || self.networks.iter().any(|network| network.contains(peer))
@@ -130,6 +137,11 @@ impl Trusted {
         let refused = !self.admits(peer);
         refused.then(|| {
             let peer = peer.to_canonical();
+            if peer == UNKNOWN {
+                return "the proxy names no IP address for its client; let it append that to \
+                        X-Forwarded-For"
+                    .to_owned();
+            }
             format!("{peer} is neither this machine nor in this frontend's trusted_networks")
         })
     }

@@ -15,9 +15,11 @@ use tonic::service::Routes;
 use tower::Service;
 
 use super::status;
+use crate::config::Proxies;
 use crate::incoming::Caller;
 use crate::session::FrontendServices;
 use crate::session::credentials::{self, Client};
+use crate::session::front::forwarded;
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
 /// that could log in. It finds the [`Client`] among the extensions of each request. The open ones
@@ -29,12 +31,13 @@ use crate::session::credentials::{self, Client};
 pub struct Entrance<S> {
     main: S,
     open: Routes,
+    proxies: Proxies,
     services: Arc<dyn FrontendServices>,
 }
 
 impl<S: NamedService> Entrance<S> {
     pub fn new(main: S, open: Routes, services: Arc<dyn FrontendServices>) -> Self {
-        Self { main, open, services }
+        Self { main, open, proxies: services.config().proxies(), services }
     }
 
     /// Returns whether a call of this path, such as `/package.Service/Method`, is for the main
@@ -69,6 +72,12 @@ where
         let mut main = std::mem::replace(&mut self.main, next);
         let services = Arc::clone(&self.services);
         let (mut head, body) = request.into_parts();
+        if let Some(caller) = head.extensions.get_mut::<Caller>()
+            && let Some(client) = forwarded(&self.proxies, caller.address.ip(), &head.headers)
+        {
+            caller.address.set_ip(client);
+            caller.certificate = None;
+        }
         async move {
             match admit(&*services, &head).await {
                 Ok(client) => {

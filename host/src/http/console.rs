@@ -54,6 +54,11 @@ pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn Fro
         .layer(middleware::from_fn_with_state(Arc::clone(services), guard::check))
 }
 
+/// Returns the path at which each file is served.
+pub(super) fn paths_of_files() -> Vec<String> {
+    FILES.iter().map(|(name, ..)| format!("/console/{name}")).collect()
+}
+
 async fn page(headers: HeaderMap) -> Response {
     file("index.html", &headers)
 }
@@ -76,11 +81,13 @@ fn file(name: &str, headers: &HeaderMap) -> Response {
 }
 
 async fn about(State(services): Services, Extension(siblings): Extension<Siblings>) -> Json<Value> {
+    let catalog = services.config().public_url(Port::Rest);
     Json(json!({
         "cluster": services.status().cluster.to_string(),
         "open": services.logins().accounts().is_open(),
         "rest_port": services.config().rest_port,
         "rest_tls": services.tls().mode(Port::Rest) != TlsMode::Off,
+        "catalog_url": catalog.as_ref().map(|url| url.as_str().trim_end_matches('/')),
         "frontends": siblings.0,
     }))
 }

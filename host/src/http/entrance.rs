@@ -13,11 +13,12 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
-use super::{failed, metrics, refusal, routes, shown};
-use crate::config::Port;
+use super::{console, failed, metrics, refusal, routes, shown};
 use crate::config::networks::Trusted;
+use crate::config::{Config, Port};
 use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
+use crate::session::front::Front;
 use crate::session::web::Listener;
 
 /// The state that all listeners of `http_port` share.
@@ -65,15 +66,31 @@ pub async fn serve(
     let listener = Listener::new(listener, &services, Port::Http);
     let entrance =
         Entrance::new(services.config().trusted.clone(), watch::channel(String::new()).1);
+    let front = front(&services.config());
     entrance.open(services);
-    serve_entrance(listener, entrance, stop).await;
+    serve_behind(front, listener, entrance, stop).await;
 }
 
-/// Works as [`serve`], also before the frontend has services.
+/// Works as [`serve`], also before the frontend has services. It knows no proxies.
 pub async fn serve_entrance(listener: Listener, entrance: Arc<Entrance>, stop: CancellationToken) {
-    let routes = Router::new()
-        .fallback(answer)
-        .with_state(entrance)
+    serve_behind(Front::default(), listener, entrance, stop).await;
+}
+
+/// Returns the proxies and the public path of `http_port`.
+pub(crate) fn front(config: &Config) -> Front {
+    // The public path may be `/console`, too.
+    Front::new(config, Port::Http, console::paths_of_files())
+}
+
+/// Works as [`serve_entrance`], behind proxies.
+pub(crate) async fn serve_behind(
+    front: Front,
+    listener: Listener,
+    entrance: Arc<Entrance>,
+    stop: CancellationToken,
+) {
+    let routes = front
+        .before(Router::new().fallback(answer).with_state(entrance))
         .into_make_service_with_connect_info::<Peer>();
     let served = axum::serve(listener, routes).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {

@@ -103,7 +103,7 @@ pub fn incoming(
     port: Port,
 ) -> impl Stream<Item = io::Result<Connection>> + Send + use<> {
     // This setting never changes at run time.
-    let trusted = services.config().trusted.clone();
+    let trusted = services.config().connecting(port);
     incoming_within(listener, trusted, services.connection_limits(), (services.tls(), port))
 }
 

@@ -59,7 +59,8 @@ impl Providers {
         offered.map(named).collect()
     }
 
-    /// Begins the login of a page at `origin`, such as `https://fe1.example:8030`.
+    /// Begins the login of a page at `origin`, such as `https://fe1.example:8030`. Behind a
+    /// proxy, the path of the console follows, without the final `/`.
     ///
     /// # Errors
     /// 1045 if there is no such integration, 1105 if its provider has never answered.

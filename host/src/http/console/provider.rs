@@ -11,16 +11,18 @@ use std::sync::Arc;
 
 use axum::extract::{ConnectInfo, Path, Request, State};
 use axum::http::StatusCode;
-use axum::http::header::ORIGIN;
+use axum::http::header::{ORIGIN, REFERER};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use quorate_wire::{Failure, errors};
+use reqwest::Url;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::calls::{failed, not_logged_in, receive};
 use crate::access::{Begun, Grant};
+use crate::config::Port;
 use crate::http::Services;
 use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
@@ -72,6 +74,15 @@ async fn step(
     }
 }
 
+/// Returns the address of the page at `origin`, without the final `/`. The provider must send the
+/// browser back to the same origin, because only there does the page find its verifier.
+fn page(origin: &str, public: Option<Url>, referrer: Option<&str>) -> String {
+    let folder = referrer.and_then(|referrer| Url::parse(referrer).ok()?.join(".").ok());
+    let mut known = public.iter().chain(&folder);
+    let found = known.find(|url| url.origin().ascii_serialization() == origin);
+    format!("{origin}{}", found.map_or("", |url| url.path().trim_end_matches('/')))
+}
+
 async fn take(
     services: &dyn FrontendServices,
     peer: &Peer,
@@ -83,6 +94,9 @@ async fn take(
     // The guard has checked that the page is one of this cluster.
     let origin = head.headers.get(ORIGIN).and_then(|origin| origin.to_str().ok());
     let origin = origin.ok_or_else(|| lacks("the header Origin"))?;
+    let referrer = head.headers.get(REFERER).and_then(|referrer| referrer.to_str().ok());
+    let page = page(origin, services.config().public_url(Port::Http), referrer);
+    let origin = page.as_str();
     let asked = serde_json::from_slice::<Asked>(&receive(body, BODY_BYTES_MAX).await?);
     let asked = asked.map_err(|_| lacks("a JSON object with the provider"))?;
     let (sessions, name) = (services.sessions(), &asked.provider);
@@ -111,4 +125,23 @@ async fn take(
         "user": login.caller.name,
         "refresh_token": refresh,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_provider_sends_the_browser_back_to_the_page_also_under_a_path() {
+        for (origin, referrer, expected) in [
+            ("https://lake.test", None, "https://lake.test/quorate"),
+            ("https://lake.test", Some("https://lake.test/"), "https://lake.test/quorate"),
+            ("https://b.test", Some("https://b.test/a/b/?code=c/d"), "https://b.test/a/b"),
+            ("https://b.test", Some("https://other.test/a/"), "https://b.test"),
+            ("http://fe1:8030", None, "http://fe1:8030"),
+        ] {
+            let public = Url::parse("https://lake.test/quorate/").ok();
+            assert_eq!(page(origin, public, referrer), expected);
+        }
+    }
 }

@@ -39,8 +39,8 @@ impl Probes {
         limits: &Arc<ConnectionLimits>,
         tls: &Arc<Tls>,
     ) -> io::Result<Self> {
-        let trusted = &options.config.trusted;
-        let entrance = Entrance::new(trusted.clone(), options.progress.subscribe());
+        let config = &options.config;
+        let entrance = Entrance::new(config.trusted.clone(), options.progress.subscribe());
         let (stop, mut running) = (CancellationToken::new(), Vec::new());
         let runtime = clients.handle();
         let _entered = runtime.enter();
@@ -48,9 +48,11 @@ impl Probes {
             // Otherwise the runtime that has bound the port would watch it.
             let listener = TcpListener::from_std(listener.into_std()?)?;
             let tls = (Arc::clone(tls), Port::Http);
-            let listener = Listener::within(listener, trusted.clone(), Arc::clone(limits), tls);
-            let entrance = Arc::clone(&entrance);
-            let start = clients.task(move |stop| http::serve_entrance(listener, entrance, stop));
+            let listener =
+                Listener::within(listener, config.connecting(Port::Http), Arc::clone(limits), tls);
+            let (front, entrance) = (http::front(config), Arc::clone(&entrance));
+            let start =
+                clients.task(move |stop| http::serve_behind(front, listener, entrance, stop));
             running.push(start(stop.clone()));
         }
         Ok(Self { entrance, stop, running })

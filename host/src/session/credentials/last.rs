@@ -49,10 +49,13 @@ pub async fn client(
     let last = last.downcast_ref::<LastLogin>().expect("only this function keeps a value");
     let accounts = sessions.logins().accounts();
     let header = headers.get(AUTHORIZATION);
-    if let Some(client) = last.find(header, &accounts) {
+    let peer = Peer::new(caller.address, caller.certificate.as_ref());
+    // The requests of a proxy have different peers on one connection.
+    if let Some(client) = last.find(header, &accounts)
+        && (client.peer.address, &client.peer.certificate) == (peer.address, &peer.certificate)
+    {
         return Ok(client);
     }
-    let peer = Peer::new(caller.address, caller.certificate.as_ref());
     let login = log_in(sessions, &peer, headers).await?;
     let client = Arc::new(Client { peer, login });
     let header = header.cloned();
@@ -109,5 +112,8 @@ mod tests {
         fake.close(&[DB_ADMIN]);
         let second = client(&sessions, &caller, &right).await.unwrap();
         assert!(second.login.caller.roles.contains(&DB_ADMIN));
+        let other = Caller { address: SocketAddr::from(([10, 1, 0, 7], 7)), ..caller };
+        let third = client(&sessions, &other, &right).await.unwrap();
+        assert_eq!(third.peer.address, other.address.ip(), "another client of the same proxy");
     }
 }
