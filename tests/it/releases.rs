@@ -282,8 +282,27 @@ fn an_upgrade_brings_level_and_catalog_and_the_answers_stay() {
     release.catalog = format!("catalog@{}", release.active("Version"));
     assert_ne!(release.catalog, OWN_CATALOG);
     release.assert_answers(&["read", "data", "write"]);
-    release.frontend.kill();
+    readers_log_in_without_a_majority(&mut release.frontend);
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+}
+
+/// Adds an observer, kills the only voter, and starts the observer again.
+fn readers_log_in_without_a_majority(voter: &mut Frontend) {
+    let dir = crate::folder();
+    let helper = format!("127.0.0.1:{}", FIRST.edit_log_port);
+    let mut observer = Frontend::new(dir.path(), Some(helper), None);
+    let added = voter.mariadb().ok(&format!("ALTER SYSTEM ADD OBSERVER '{}'", observer.address()));
+    observer.set_environment("QUORATE_JOIN_TOKEN", added.column("JoinToken")[0]);
+    observer.log_in("root", &password("root"));
+    observer.start_and_wait();
+    let reader = observer.mariadb().login("analyst", &password("analyst"));
+    let tables = "SHOW TABLES FROM sales";
+    let known = reader.ok(&format!("SET read_consistency = 'linearizable'; {tables}")).text;
+    observer.stop();
+    voter.kill();
+    observer.start();
+    let read = || reader.run(&format!("SET read_consistency = 'any'; {tables}")).ok();
+    assert_eq!(eventually("the reader logs in", read).text, known);
 }
 
 #[test]
