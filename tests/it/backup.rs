@@ -160,3 +160,22 @@ fn a_backup_under_load_becomes_a_cluster_that_serves_and_grows() {
     restored.frontends[2].mariadb().ok("CREATE DATABASE after");
     restored.assert_agreement(1);
 }
+
+#[test]
+fn a_backup_is_saved_in_a_working_directory_that_its_absolute_path_does_not_reach() {
+    let cluster = Cluster::start(1);
+    let dir = crate::folder();
+    // Links lead to a folder whose path is too long. Another mount would need privileges.
+    let mut deep = dir.path().to_owned();
+    for depth in 0..17 {
+        let inner = deep.join("d".repeat(250));
+        deep = dir.path().join(depth.to_string());
+        fs::create_dir(&inner).expect("there is room for a folder");
+        std::os::unix::fs::symlink(inner, &deep).expect("there is room for a link");
+    }
+    let mut save = std::process::Command::new(quorate_tests::binary());
+    save.args(["snapshot", "save", "backup", "--server", &cluster.frontends[0].rpc()]);
+    Ended::of(save.current_dir(&deep)).expect(0, &["saved backup"]);
+    snapshot(&["verify", text(&deep.join("backup"))]).expect(0, &[]);
+    assert_eq!(fs::read_dir(deep).expect("the folder exists").count(), 1);
+}

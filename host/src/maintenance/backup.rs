@@ -23,6 +23,7 @@ mod read;
 mod save;
 mod succession;
 mod transfer;
+mod unfinished;
 
 pub use layout::{ArchiveManifest, BLOCK_BYTES_MAX};
 pub use names::{Name, Series, Stored};

@@ -4,8 +4,7 @@
 //! command deletes nothing, and keeps a copy of each file that it replaces.
 
 use std::fs;
-use std::io::{ErrorKind, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -130,10 +129,10 @@ fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     let parent = path.parent().expect("every file of the SDK is in a folder");
     let written = || -> std::io::Result<()> {
         fs::create_dir_all(parent)?;
-        let permissions = fs::Permissions::from_mode(0o666);
-        let mut file = tempfile::Builder::new().permissions(permissions).tempfile_in(parent)?;
-        file.write_all(content)?;
-        file.persist(path).map(drop).map_err(|error| error.error)
+        // Both names spell the folder alike, because its absolute path may lead to another mount.
+        let partial = parent.join(format!(".tmp{}", std::process::id()));
+        let written = fs::write(&partial, content).and_then(|()| fs::rename(&partial, path));
+        written.inspect_err(|_| drop(fs::remove_file(&partial)))
     };
     written().with_context(|| format!("cannot write {}", path.display()))
 }

@@ -14,8 +14,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::documents::{DocumentStore, Location, PART_BYTES, Scheme, Stores};
 use crate::maintenance::backup::layout::ArchiveManifest;
-use crate::maintenance::backup::names::{Stored, UNFINISHED, newest};
+use crate::maintenance::backup::names::{Stored, newest};
 use crate::maintenance::backup::read::{ArchiveError, read_from};
+use crate::maintenance::backup::unfinished::Unfinished;
 
 /// Size of one read from a file or a pipe, in bytes.
 const READ_BYTES: usize = 1 << 20;
@@ -415,13 +416,9 @@ fn sync_parent(path: &Path) -> io::Result<()> {
 fn save_on_disk(path: &Path, mut next: impl FnMut() -> NextPart) -> Result<Checked, TransferError> {
     let name = path.display().to_string();
     let failed = |error: io::Error| cannot("write", &name, error);
-    let mut prefix = path.file_name().unwrap_or_default().to_owned();
-    prefix.push(".");
-    // Only its owner can read the file: others could test passwords with it. An error deletes it.
-    let file =
-        tempfile::Builder::new().prefix(&prefix).suffix(UNFINISHED).tempfile_in(parent(path));
-    let file = file.map_err(|error| TransferError::Unsuitable(failed(error).to_string()))?;
-    let (mut file, unfinished) = file.into_parts();
+    let created = Unfinished::create(path);
+    let (mut file, unfinished) =
+        created.map_err(|error| TransferError::Unsuitable(failed(error).to_string()))?;
     let mut unsynced = 0;
     while let Some(part) = next()? {
         file.write_all(&part).map_err(failed)?;
@@ -434,8 +431,8 @@ fn save_on_disk(path: &Path, mut next: impl FnMut() -> NextPart) -> Result<Check
     }
     file.sync_all().map_err(failed)?;
     drop(file);
-    let checked = check_stream(&name, open(&unfinished)?, &mut io::sink())?;
-    unfinished.persist_noclobber(path).map_err(|refusal| failed(refusal.error))?;
+    let checked = check_stream(&name, open(unfinished.path())?, &mut io::sink())?;
+    unfinished.finish(path).map_err(failed)?;
     sync_parent(path).map_err(failed)?;
     Ok(checked)
 }
