@@ -1,18 +1,21 @@
 //! `quorate sql`: runs statements over gRPC, without a MySQL client.
 
 mod format;
+mod input;
 mod script;
 
-use std::io::{BufRead, IsTerminal, Read, Write, stderr, stdin};
+use std::fs::File;
+use std::io::{BufReader, IsTerminal, Seek, SeekFrom, Write, stderr, stdin};
+use std::os::fd::AsFd;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
 use quorate::proto::client::{ExecuteRequest, execute_request};
-use quorate_sql::limits::TEXT_BYTES_MAX;
 
 use self::format::Format;
-use self::script::{Place, Script, Statement};
+use self::input::{Input, Line};
+use self::script::{Place, Statement};
 use super::client::{Client, Endpoints, message};
 use super::{Exit, table};
 
@@ -20,8 +23,6 @@ use super::{Exit, table};
 const REPORT_TIME: Duration = Duration::from_secs(10);
 /// The time limit that a frontend takes for `--timeout 0`, and the default, in seconds.
 const TIMEOUT_DEFAULT: u32 = 300;
-/// The lines that end a session on a terminal.
-const FAREWELLS: [&str; 3] = ["exit", "quit", "\\q"];
 
 #[derive(Args)]
 pub struct Arguments {
@@ -70,26 +71,28 @@ impl Session {
     /// Runs the statements on standard input as they arrive. The first error ends a script, but not
     /// a session on a terminal.
     async fn run_input(&mut self) -> anyhow::Result<()> {
-        let (is_typed, mut script) = (stdin().is_terminal(), Script::default());
+        check_file()?;
+        let is_typed = stdin().is_terminal();
+        let mut input =
+            Input::new(BufReader::new(stdin()), is_typed).context("cannot read the script")?;
         if is_typed {
             table::print_error(
                 "End statements with ; or \\G, and the session with exit or Ctrl-D.",
             );
         }
-        for number in 1_u64.. {
+        loop {
             if is_typed {
-                let prompt = if script.is_empty() { "quorate> " } else { "      -> " };
-                let _ = stderr().write_all(prompt.as_bytes());
+                let _ = stderr().write_all(input.prompt().as_bytes());
             }
-            let line = read_line().with_context(|| format!("cannot read line {number}"))?;
-            let word = line.trim().trim_end_matches(';').to_ascii_lowercase();
-            if FAREWELLS.contains(&word.as_str()) && script.is_empty() {
-                break;
-            }
-            let statements: Vec<_> = match line.strip_prefix('\u{feff}').unwrap_or(&line) {
-                _ if line.is_empty() => script.finish().into_iter().collect(),
-                line => script.push(line).with_context(|| format!("line {number}"))?,
+            let Some(Line { number, statements, hides_text }) = input.next_line()? else {
+                return Ok(());
             };
+            if hides_text {
+                table::print_error(&format!(
+                    "warning: line {number}: the text after a CR is a part of the remark and does \
+                     not run; use one kind of line end"
+                ));
+            }
             for statement in statements {
                 match self.run(&statement).await {
                     Ok(()) => {}
@@ -97,11 +100,7 @@ impl Session {
                     Err(error) => return Err(error.context(format!("line {number}"))),
                 }
             }
-            if line.is_empty() {
-                break;
-            }
         }
-        Ok(())
     }
 
     async fn run(&mut self, statement: &Statement) -> anyhow::Result<()> {
@@ -139,10 +138,14 @@ impl Session {
     }
 }
 
-/// Returns the next line of standard input with its end, or an empty text at the end of the input.
-/// Of a line that is too long for a statement, it returns enough for [`Script::push`] to refuse it.
-fn read_line() -> std::io::Result<String> {
-    let mut line = String::new();
-    stdin().lock().take(2 * TEXT_BYTES_MAX as u64).read_line(&mut line)?;
-    Ok(line)
+/// Reads all of standard input ahead if it is a file, so that an unreadable script does not begin.
+fn check_file() -> anyhow::Result<()> {
+    let mut file = File::from(stdin().as_fd().try_clone_to_owned()?);
+    if file.metadata()?.is_file() {
+        let start = file.stream_position()?;
+        let mut input = Input::new(BufReader::new(&file), false)?;
+        while input.next_line().context("no statement was run")?.is_some() {}
+        file.seek(SeekFrom::Start(start))?;
+    }
+    Ok(())
 }

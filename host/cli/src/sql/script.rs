@@ -57,6 +57,26 @@ impl Script {
         Ok(found)
     }
 
+    /// Returns whether the next line ends in a remark that only an LF would end.
+    pub fn ends_in_remark(&self, line: &str) -> bool {
+        (line.contains('#') || line.contains("--")) && {
+            let text = format!("{}{line};", self.rest);
+            tokens(&text).is_ok_and(|all| all.last().is_none_or(|last| last.start + 1 < text.len()))
+        }
+    }
+
+    /// Returns whether the next line may have a character anywhere else than in a remark.
+    pub fn has_outside_remarks(&self, line: &str, wanted: char) -> bool {
+        // A comment, a string or a name may go on in the line after it.
+        let found = ["", "*/", "'", "\"", "`"].iter().find_map(|end| {
+            let text = format!("{}{line}\n{end}", self.rest);
+            let all = tokens(&text).ok()?;
+            let mut new = all.iter().filter(|it| it.start + it.text.len() > self.rest.len());
+            Some(new.any(|it| it.text.contains(wanted)))
+        });
+        found.unwrap_or(true)
+    }
+
     /// Returns whether no statement has begun.
     pub fn is_empty(&self) -> bool {
         tokens(&self.rest).is_ok_and(|all| all.is_empty())
