@@ -42,7 +42,13 @@ impl Keys {
     /// Reads the file, and returns warnings about it and about the environment. Blocks.
     pub fn check(&self) -> Result<Vec<String>, String> {
         let (settings, mut warnings) = self.load()?;
-        warnings.extend(Variables(settings).check("").err());
+        let variables = Variables(settings);
+        warnings.extend(variables.check("").err());
+        for (half, other) in file::HALVES {
+            if variables.get(&[half]).is_some() && variables.get(&[other]).is_none() {
+                warnings.push(format!("{half} is set without {other}; set both, in storage_keys_file or the environment"));
+            }
+        }
         Ok(warnings)
     }
 
@@ -126,5 +132,16 @@ mod tests {
         assert_eq!(keys.read().await.unwrap(), wanted("b"));
         std::fs::write(&file, "AWS_REGION='c'").unwrap();
         assert_eq!(keys.read().await.unwrap(), wanted("c"));
+    }
+
+    #[test]
+    fn half_a_key_gets_a_warning() {
+        let check = |id: &str| {
+            let all = [("AWS_ACCESS_KEY_ID", id), ("AWS_SECRET_ACCESS_KEY", "b")];
+            let all = all.map(|(name, value)| (name.to_owned(), value.to_owned()));
+            Keys::new(all.into_iter(), None).check().unwrap().concat()
+        };
+        assert_eq!(check("a"), "");
+        assert!(check("").contains("without AWS_ACCESS_KEY_ID"));
     }
 }

@@ -24,6 +24,18 @@ const OF_AWS: [(&str, &str); 7] = [
     ("endpoint_url", ENDPOINT),
 ];
 
+/// Settings that are half a key, each with the other half.
+const HALVES: [(&str, &str); 8] = [
+    (SECRET, KEY_ID),
+    (TOKEN, KEY_ID),
+    (KEY_ID, SECRET),
+    ("client.secret-access-key", "client.access-key-id"),
+    ("client.access-key-id", "client.secret-access-key"),
+    ("adls.auth.shared-key.account.key", "adls.auth.shared-key.account.name"),
+    ("adls.auth.shared-key.account.name", "adls.auth.shared-key.account.key"),
+    ("adls.client-secret", "adls.client-id"),
+];
+
 /// Parses sections, which begin with `[read URL]` or `[write URL]`, and their lines `name = value`.
 pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
     let (mut sections, mut warnings) = (Vec::<Section>::new(), Vec::new());
@@ -50,10 +62,22 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
         }
         section.settings.insert(name, value);
     }
-    match sections.iter().find(|section| section.settings.is_empty()) {
-        Some(empty) => Err(format!("the section of {} is empty", empty.folder)),
-        None => Ok((sections, warnings)),
+    for Section { folder, settings, .. } in &sections {
+        if settings.is_empty() {
+            return Err(format!("the section of {folder} is empty"));
+        }
+        for (half, other) in HALVES {
+            if settings.contains_key(half) && !settings.contains_key(other) {
+                let message = format!("the section of {folder} has {half} without {other}; add it");
+                // In the other cases, engines may have the missing half in their own settings.
+                if other == KEY_ID {
+                    return Err(message);
+                }
+                warnings.push(message);
+            }
+        }
     }
+    Ok((sections, warnings))
 }
 
 /// Returns the name under which a setting is used.
@@ -124,5 +148,17 @@ mod tests {
                 "{name}"
             );
         }
+    }
+
+    #[test]
+    fn half_a_key_is_refused_or_gets_a_warning() {
+        let with = |name: &str| parse(&format!("[read s3://b]\n{name} = x")).map(|(_, said)| said);
+        let lacks = |half: &str, other: &str| {
+            format!("the section of s3://b has {half} without {other}; add it")
+        };
+        assert_eq!(with("aws_secret_access_key"), Err(lacks(SECRET, KEY_ID)));
+        assert_eq!(with(TOKEN), Err(lacks(TOKEN, KEY_ID)));
+        assert_eq!(with(KEY_ID), Ok(vec![lacks(KEY_ID, SECRET)]));
+        assert_eq!(with(ROLE), Ok(Vec::new()));
     }
 }

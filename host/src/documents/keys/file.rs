@@ -16,6 +16,9 @@ const TOKEN: &str = "AWS_SESSION_TOKEN";
 const ROLE: &str = "AWS_ROLE_ARN";
 const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 
+/// Variables that are half a key, each with the other half.
+pub const HALVES: [(&str, &str); 3] = [(KEY_ID, SECRET), (SECRET, KEY_ID), (TOKEN, KEY_ID)];
+
 /// Names that other clients of AWS have for the same things.
 const ALIASES: [(&str, &str); 4] = [
     ("AWS_ACCESS_KEY", KEY_ID),
