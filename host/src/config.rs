@@ -251,12 +251,15 @@ impl Config {
             setting.value = key.normal(&setting.value);
             places::check_path(key, setting)?;
         }
+        settings.retain(|name, setting| !forms::is_unset(name, &setting.value));
         Self::on(&settings, &ThisMachine)
     }
 
     fn on(settings: &Settings, machine: &dyn Machine) -> Result<Self, ConfigError> {
         let get = |key| Value::of(settings, key);
+        let members = MemberSettings::read(settings)?;
         let wish = AddressSettings {
+            members: members.initial.iter().filter_map(|one| one.host.parse().ok()).collect(),
             bind_address: get("bind_address").optional("an IP address")?,
             frontend_address: Some(get("frontend_address").text())
                 // StarRocks writes 0.0.0.0 if no address is set.
@@ -285,7 +288,7 @@ impl Config {
             frontend_address: chosen.host,
             trusted: Trusted::new(get("trusted_networks").networks()?, chosen.own),
             peer_networks: get("peer_networks").networks()?,
-            members: MemberSettings::read(settings)?,
+            members,
             http_hosts: [get("http_hosts").list(), proxies::checked_hosts(settings)?].concat(),
             public_metrics: get("public_metrics").parsed("true or false")?,
             stop_delay: StopDelay::parse(&get("stop_delay_seconds"), bind_address)?,

@@ -1,13 +1,13 @@
 //! Chooses the address that a frontend listens on, and the host under which others reach it.
 //!
 //! The choice is never random. If the settings allow several addresses, the start fails and lists
-//! the candidates. Without any setting, a frontend uses the loopback address, because there are no
-//! user accounts yet.
+//! the candidates. Without any setting, a frontend uses the loopback address, because `root` has
+//! no password at first. `server::configure` prefers the registered address to a choice made here.
 //!
 //! | set | listens on | known as |
 //! |---|---|---|
 //! | nothing | 127.0.0.1 | 127.0.0.1 |
-//! | `priority_networks` | this machine's address in the first network that has one; the lowest if there are several | that address |
+//! | `priority_networks` | this machine's address in the first network that has one; of several, the one that another key names, or else the lowest | that address |
 //! | `frontend_address` | that address, or this machine's address that the name resolves to | as written |
 //! | `host_type = FQDN` | this machine's address that its host name resolves to | its full name, as `hostname -f` prints it |
 //! | `bind_address` | that address | that address; if it is 0.0.0.0, this machine's only address |
@@ -80,6 +80,8 @@ pub(super) struct AddressSettings<'a> {
     pub priority_networks: Vec<Network>,
     /// True if `host_type` is FQDN: the frontend is known by its machine's host name.
     pub by_name: bool,
+    /// The hosts in `initial_members` that are IP addresses.
+    pub members: Vec<IpAddr>,
 }
 
 /// The address that a frontend listens on, and the host under which others reach it.
@@ -126,7 +128,7 @@ pub(super) fn choose(
     let own = own(machine)?;
     let preferred = match settings.priority_networks.as_slice() {
         [] => None,
-        networks => Some(preferred(networks, &own)?),
+        networks => Some(preferred(networks, &own, || named(settings, machine))?),
     };
     let name = match (settings.frontend_address, settings.by_name) {
         (Some(address), true) if address.parse::<IpAddr>().is_ok() => {
@@ -171,9 +173,32 @@ fn own(machine: &dyn Machine) -> Result<Vec<(String, IpAddr)>, Refusal> {
     Ok(own)
 }
 
-fn preferred(networks: &[Network], own: &[(String, IpAddr)]) -> Result<IpAddr, Refusal> {
+/// Returns the addresses that other keys give this frontend, the most binding first.
+fn named(settings: &AddressSettings<'_>, machine: &dyn Machine) -> Vec<IpAddr> {
+    let name = settings.frontend_address.map(str::to_owned);
+    let name = name.or_else(|| machine.host_name().ok().filter(|_| settings.by_name));
+    let found = name.and_then(|name| match name.parse::<IpAddr>() {
+        Ok(address) => Some(vec![address]),
+        Err(_) => resolve(&name, "frontend_address", machine).ok(),
+    });
+    let mut found = found.unwrap_or_default();
+    found.sort_unstable();
+    settings.bind_address.into_iter().chain(found).chain(settings.members.clone()).collect()
+}
+
+/// Returns this machine's address in the first network that has one. If there are several, one may
+/// float between machines, so those that `named` returns come first.
+fn preferred(
+    networks: &[Network],
+    own: &[(String, IpAddr)],
+    named: impl Fn() -> Vec<IpAddr>,
+) -> Result<IpAddr, Refusal> {
     let matching = networks.iter().find_map(|network| {
-        let among = own.iter().map(|(_, address)| *address).find(|a| network.contains(*a));
+        let all: Vec<_> =
+            own.iter().map(|(_, address)| *address).filter(|a| network.contains(*a)).collect();
+        let named = if all.len() > 1 { named() } else { Vec::new() };
+        let among =
+            named.into_iter().find(|address| all.contains(address)).or(all.first().copied());
         // Every address in 127.0.0.0/8 belongs to this machine, although the loopback interface
         // lists only 127.0.0.1. So each frontend on a machine can have its own loopback address.
         among.or_else(|| network.single().filter(IpAddr::is_loopback))

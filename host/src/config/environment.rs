@@ -1,6 +1,6 @@
 //! Settings from environment variables.
 
-use super::{ConfigError, Scope, Setting, Settings, names};
+use super::{ConfigError, Scope, Setting, Settings, forms, names};
 
 /// Returns the key that a variable of StarRocks' start scripts stands for.
 pub(super) fn key_of_script(name: &str) -> Option<&'static str> {
@@ -24,7 +24,8 @@ pub fn from_scripts(variables: impl Iterator<Item = (String, String)>) -> Settin
 /// other variables, and keys that can only be set for the whole cluster.
 pub fn from_environment(variables: impl Iterator<Item = (String, String)>) -> Settings {
     let known = |(name, setting): (String, Setting)| Some((local_key(&name)?.to_owned(), setting));
-    variables.filter_map(ours).filter_map(known).collect()
+    let all = variables.filter_map(ours).filter_map(known);
+    all.filter(|(name, setting)| !forms::is_unset(name, &setting.value)).collect()
 }
 
 /// Returns warnings about the variables that [`from_environment`] ignores and that resemble a key.

@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
-use super::keys::{Key, Kind, LOG_LEVEL};
+use super::keys::{Key, Kind, LOG_LEVEL, lookup};
 
 /// Keys whose values are words of a fixed list.
 const WORDS: [&str; 4] = ["election_profile", "module_engine", "tls", "join_as"];
+/// Keys whose defaults could lose data or call a service, if the writer has meant another value.
+const NEVER_GUESSED: [&str; 3] = ["meta_dir", "backup_keep", "storage_keys_from_metadata"];
 /// The levels of the log, from the quietest.
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
@@ -25,6 +27,13 @@ impl Key {
         };
         normal.unwrap_or_else(|| value.to_owned())
     }
+}
+
+/// Returns whether a value is empty, as a template leaves it, and has no meaning of its own.
+pub(super) fn is_unset(name: &str, value: &str) -> bool {
+    let has_default =
+        name == "election_profile" || lookup(name).is_some_and(|key| !key.default.is_empty());
+    value.trim().is_empty() && has_default && !NEVER_GUESSED.contains(&name)
 }
 
 /// Parses a size such as `2G`, `1.5 GB` or `512MiB`. All units are powers of 1024, as in StarRocks.

@@ -100,3 +100,20 @@ fn variables_of_kubernetes_are_passed_over_and_a_slip_in_a_protecting_one_is_not
     let own = check_environment(&[variable("DATA_DIR", "/m")], &settings(&[("meta_dir", "/m")]));
     assert_eq!(own, Ok(Vec::new()));
 }
+
+#[test]
+fn an_empty_value_means_the_default_unless_that_could_do_harm() {
+    let fields = |pairs: &[(&str, &str)]| {
+        let config = Config::from_settings(&settings(pairs)).ok()?;
+        Some(format!("{:?}", Config { settings: Settings::new(), ..config }))
+    };
+    for key in KEYS {
+        let is_refused =
+            ["meta_dir", "backup_keep", "storage_keys_from_metadata"].contains(&key.name);
+        assert_eq!(fields(&[(key.name, "")]), fields(&[]).filter(|_| !is_refused), "{}", key.name);
+    }
+    assert_eq!(fields(&[("sys_log_level", " , ")]), fields(&[]));
+    let variables =
+        ["QUORATE_HTTP_PORT", "QUORATE_REST_PORT"].map(|name| (name.to_owned(), String::new()));
+    assert_eq!(from_environment(variables.into_iter()).keys().collect::<Vec<_>>(), ["rest_port"]);
+}

@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
 use std::os::fd::AsFd;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::preflight::registered_address;
 use super::{StartError, StartOptions, engine};
 use crate::cluster::Environment;
 use crate::cluster::membership::bootstrap::{self, Entrant, JoinError, Joined};
@@ -88,6 +89,8 @@ impl<'a> Arrival<'a> {
             None => bootstrap::founder(rand::random()),
         };
         directory.set_identity(&identity)?;
+        // The frontend may end before its state has its registration.
+        environment.notes.set(Note::Host, Some(frontend.host.clone()))?;
         Ok((identity, contacts))
     }
 
@@ -198,8 +201,10 @@ fn set_aside(directory: &DataDirectory) -> Result<(), StartError> {
 /// As [`Config::from_settings`].
 pub fn configure(settings: &Settings) -> Result<Config, ConfigError> {
     let guessed = Config::from_settings(settings);
-    let notes = Notes::Folder(PathBuf::from(config::text(settings, "meta_dir")));
-    let Ok(Some(host)) = notes.get(Note::Host) else { return guessed };
+    let meta_dir = Path::new(config::text(settings, "meta_dir"));
+    let noted = Notes::Folder(meta_dir.to_owned()).get(Note::Host).ok().flatten();
+    let host = noted.or_else(|| Some(registered_address(meta_dir)?.to_string()));
+    let Some(host) = host else { return guessed };
     let is_stated = !matches!(config::text(settings, "frontend_address"), "" | "0.0.0.0");
     let is_same = |guessed: &Config| guessed.frontend_address.eq_ignore_ascii_case(&host);
     if is_stated || guessed.as_ref().is_ok_and(is_same) {

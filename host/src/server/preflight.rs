@@ -2,6 +2,7 @@
 //! not reach the clients. Creates nothing. All functions block.
 
 use std::io::ErrorKind;
+use std::net::IpAddr;
 use std::path::Path;
 
 use super::root_password;
@@ -9,6 +10,9 @@ use crate::config::reader::{self, Entry};
 use crate::config::{Config, ConfigError, has_data, text};
 use crate::documents::{EngineKeys, Stores};
 use crate::security::Tls;
+use crate::state_machine::StateSummary;
+use crate::storage::{StateDirectories, StateStore};
+use crate::types::{Address, NodeId};
 
 /// Checks the files of a configuration. Returns warnings about them. `joins` is true if the start
 /// has helpers.
@@ -100,6 +104,19 @@ pub fn keep_short_name(config: &mut Config) -> Option<String> {
     Some(format!(
         "this frontend keeps its short name {short}; to change it, set frontend_address = {full}"
     ))
+}
+
+/// Returns the IP address that a frontend has in its state, or else the one with which it has
+/// joined. A restore and earlier releases leave no note of it. The start reports any damage later.
+pub(super) fn registered_address(meta_dir: &Path) -> Option<IpAddr> {
+    let node = stored(&meta_dir.join("identity"), "node")?;
+    let in_state = || {
+        let state = StateDirectories::peek(&meta_dir.join("state"))?;
+        let summary = StateSummary::read(state.view()).ok()?;
+        summary.frontends.get(&NodeId(node.parse().ok()?)).map(Address::of)
+    };
+    let address = in_state().or_else(|| stored(&meta_dir.join("members"), &node)?.parse().ok());
+    address?.host.parse().ok()
 }
 
 /// Returns a value of a text file in the data directory, without taking its lock.

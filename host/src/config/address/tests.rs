@@ -158,3 +158,18 @@ fn this_machine_has_a_loopback_address_and_a_name() {
     assert!(!ThisMachine.host_name().unwrap().is_empty());
     assert!(ThisMachine.resolve("localhost").unwrap().iter().all(IpAddr::is_loopback));
 }
+
+#[test]
+fn an_address_that_another_key_names_goes_before_a_lower_one_in_its_network() {
+    const OWN: &str = "10.1.3.111";
+    let (machine, network) = (Fake { resolves: &[OWN], ..FAKE }, || networks("10.1.3.0/24"));
+    for (settings, host) in [
+        (AddressSettings { frontend_address: Some(OWN), ..network() }, OWN),
+        (AddressSettings { frontend_address: Some("fe1"), ..network() }, "fe1"),
+        (AddressSettings { by_name: true, ..network() }, "fe1.example"),
+        (AddressSettings { bind_address: Some(at(OWN)), ..network() }, OWN),
+        (AddressSettings { members: vec![at("10.1.3.9"), at(OWN)], ..network() }, OWN),
+    ] {
+        assert_eq!(bind_and_host(&settings, &machine), pair(OWN, host));
+    }
+}

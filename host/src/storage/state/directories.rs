@@ -31,6 +31,8 @@ const NUMBER: &str = "number";
 const PREFIX: &str = "gen-";
 /// Number of the first state.
 const FIRST: u64 = 1;
+/// Options for a state of which only a few rows are read.
+const PEEK: RocksStateOptions = RocksStateOptions::with_block_cache(1 << 20);
 
 /// A state store whose database can be replaced while it is read.
 pub struct StateDirectories {
@@ -100,6 +102,12 @@ impl StateDirectories {
             generations.point_at(number)?;
         }
         Ok(generations)
+    }
+
+    /// Opens the state in force for reading, if that is possible. Changes no file.
+    pub(crate) fn peek(path: &Path) -> Option<RocksState> {
+        let number = read_lines(path, CURRENT).ok()??.number(NUMBER)?;
+        RocksState::open_read_only(&path.join(name(number)), PEEK).ok()
     }
 
     /// Returns a channel with the first failure of any of the databases. The frontend must then
