@@ -1,7 +1,7 @@
 //! Frontends are added, dropped, moved and turned into observers or followers, on real processes.
 
 use quorate_tests::files::remove;
-use quorate_tests::{Cluster, Frontend, NOWHERE, eventually, free_ports};
+use quorate_tests::{Cluster, Frontend, NOWHERE, eventually, free_ports, run_program};
 use rustix::process::Signal;
 
 /// Exit code of `quorate start` if the frontend was dropped.
@@ -95,6 +95,54 @@ fn a_dead_follower_is_replaced_and_ends_if_it_is_ever_started_again() {
     gone.start();
     cluster.wait_whole();
     cluster.assert_agreement(other);
+}
+
+#[test]
+fn a_dropped_voter_that_is_still_needed_is_named_and_can_return() {
+    let mut cluster = Cluster::start(3);
+    let order = cluster.leader_and_followers();
+    let [stays, needed, dead] = cluster.frontends.get_disjoint_mut(order).expect("they differ");
+    let (client, rpc, address) = (stays.mariadb(), stays.rpc(), needed.address());
+    let fails_with = |statement: &str, text: &str| {
+        let run = || client.run(&format!("SET query_timeout = 1; {statement}"));
+        eventually(text, || run().err().filter(|error| error.contains(text)));
+    };
+    dead.kill();
+    // This refusal shows that the leader has missed the dead one.
+    let turn = format!("ALTER SYSTEM MODIFY FRONTEND '{address}' TO OBSERVER");
+    eventually("the leader counts two living voters", || {
+        client.run(&format!("ALTER SYSTEM TRANSFER LEADER TO '{}'", stays.address())).ok()?;
+        client.run(&turn).err().filter(|error| error.contains("alive followers 2"))
+    });
+    let advice = format!("{address} is no follower any more, but its vote is still needed");
+    for _ in 0..2 {
+        fails_with(&format!("{} FORCE", drop_follower(needed)), &advice);
+    }
+    eventually("status forbids the stop", || {
+        let ended = run_program(["status", "--endpoints", &rpc, "--can-stop", &address]);
+        (ended.code == Some(6) && ended.out.contains(&advice)).then_some(())
+    });
+
+    needed.kill();
+    let awaited = format!("former follower {address}: if it is down, start it");
+    fails_with("CREATE DATABASE IF NOT EXISTS x", &awaited);
+    assert!(client.ok("SHOW FRONTENDS").text.contains(&awaited));
+    eventually("the log names the voter", || stays.log().contains(&awaited).then_some(()));
+
+    needed.helper = Some(stays.address());
+    needed.start_and_wait();
+    eventually("it has applied its drop", || {
+        needed.mariadb().run("CREATE DATABASE IF NOT EXISTS x; SHOW DATABASES").ok()
+    });
+    needed.signal(Signal::TERM);
+    eventually("its stop waits", || needed.log().contains("no longer need the vote").then_some(()));
+    let drop_dead = format!("SET query_timeout = 10; {} FORCE", drop_follower(dead));
+    let dropped = client.run(&drop_dead);
+    assert_eq!(needed.wait_end(), Some(0));
+    // On a slow machine, the stop may have given up. It must have said so.
+    if !needed.log().contains("stopping, although") {
+        assert!(client.run("CREATE DATABASE alone").is_ok(), "{:?}", dropped.err());
+    }
 }
 
 #[test]
@@ -219,6 +267,7 @@ fn a_follower_stops_voting_and_votes_again_with_its_data() {
         let shown = client.ok("SHOW FRONTENDS");
         let frontend = &cluster.frontends[turned];
         assert_eq!(shown.of_frontend(frontend, "Role"), Some("OBSERVER"));
+        assert_eq!(shown.of_frontend(frontend, "IsHelper"), Some("false"), "it still votes");
         shown.of_frontend(frontend, "NodeId").map(str::to_owned)
     };
     client.error(&drop_follower(&cluster.frontends[turned]), "FOLLOWER does not exist");
@@ -226,8 +275,10 @@ fn a_follower_stops_voting_and_votes_again_with_its_data() {
     client.ok("CREATE DATABASE meanwhile");
     assert_eq!(cluster.frontends[turned].mariadb().databases("meanwhile").len(), 1);
 
-    client.ok(&back);
     let turned = &cluster.frontends[turned];
+    let answer = client.ok(&format!("{back}; SHOW WARNINGS"));
+    let votes = client.ok("SHOW FRONTENDS").of_frontend(turned, "Join") == Some("true");
+    assert!(votes || answer.text.contains("does not vote yet"), "{}", answer.text);
     wait_leads(&cluster.frontends[other], turned);
     let shown = cluster.assert_agreement(other);
     assert_eq!(shown.of_frontend(turned, "NodeId"), node_id.as_deref());
@@ -402,4 +453,21 @@ fn a_follower_that_became_an_observer_while_it_was_down_is_fed_when_it_comes_bac
     read(&cluster, "followed");
     let shown = cluster.assert_agreement(other);
     assert_eq!(shown.of_frontend(&cluster.frontends[turned], "Upstream"), Some(""));
+}
+
+#[test]
+fn a_frontend_keeps_its_registered_address_beside_a_lower_one_also_without_a_note() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    frontend.configure("bind_address", "127.0.0.1");
+    for network in ["127.0.0.7/32", "127.0.0.0/8"] {
+        frontend.configure("priority_networks", network);
+        frontend.start_and_wait();
+        let shown = frontend.mariadb().ok("ADMIN SHOW FRONTEND CONFIG LIKE 'frontend_address'");
+        assert_eq!(shown.column("Value"), ["127.0.0.7"], "{network}");
+        let note = frontend.meta_dir().join("host");
+        eventually("the address is noted", || note.exists().then_some(()));
+        frontend.stop();
+        std::fs::remove_file(note).expect("the note exists");
+    }
 }

@@ -108,6 +108,11 @@ fn a_frontend_is_found_at_a_new_address_even_if_it_moved_before_its_first_entry(
 }
 
 #[test]
+fn the_rest_goes_on_if_a_frontend_is_killed_as_soon_as_its_drop_is_answered() {
+    reach(Scenario::ScaleDown);
+}
+
+#[test]
 fn initial_members_form_one_cluster_whatever_disks_they_lose() {
     reach(Scenario::InitialMembers);
 }

@@ -54,6 +54,7 @@ mod plan;
 mod queries;
 mod release;
 mod scenario;
+mod shrinking;
 mod snapshots;
 mod stalls;
 mod standing;

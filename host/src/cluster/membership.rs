@@ -16,5 +16,6 @@ pub mod standing;
 pub mod start_check;
 pub mod subscription;
 mod transfer;
+pub(crate) mod votes;
 
 pub use transfer::Operations;

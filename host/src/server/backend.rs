@@ -147,6 +147,7 @@ impl Backend for Services {
             Statement::Kill { target, id } => self.kill(context, id, target).boxed(),
             Statement::SetSettings(settings) => self.set_settings(context, settings).boxed(),
         };
+        let answer = answer.map_err(|failure| self.with_awaited_votes(failure));
         answer.map_ok(|answer| self.with_contact_warning(answer)).boxed()
     }
 

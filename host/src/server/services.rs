@@ -9,12 +9,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use parking_lot::Mutex;
 use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
 use super::backend::interrupted;
 use super::backups::{Holds, Record};
+use super::local::Local;
 use super::readiness::Readiness;
 use crate::cluster::Health;
 use crate::cluster::health::report::LatestReport;
@@ -44,7 +44,7 @@ pub(super) struct LocalServices {
     pub backups: Holds,
     pub subscriptions: Subscriptions,
     pub readiness: Readiness,
-    pub added_metrics: Arc<Mutex<String>>,
+    pub local: Local,
 }
 
 impl FrontendServices for LocalServices {
@@ -65,12 +65,11 @@ impl FrontendServices for LocalServices {
     }
 
     fn recovery_us(&self) -> Option<u64> {
-        let view = self.health.cluster().machine().view();
-        view.recovery_us(view.cluster()?.1)
+        self.local.recovery_us()
     }
 
     fn added_metrics(&self) -> String {
-        self.added_metrics.lock().clone()
+        self.local.metrics.lock().clone()
     }
 
     fn not_ready(&self) -> Option<String> {

@@ -32,7 +32,6 @@ use super::services::{LocalServices, Subscriptions};
 use super::space::{Disk, DiskSpace};
 use super::tasks::{RunningTasks, Tasks};
 use super::{RequiredAction, SetLogLevel, StartError, engine};
-use crate::cluster::membership::initial::further::give_back_vote;
 use crate::cluster::membership::peer_access::PeerAccess;
 use crate::cluster::membership::redial::Redial;
 use crate::cluster::membership::standing::{Expelled, Expulsion};
@@ -183,7 +182,7 @@ impl Frontend {
             backups,
             subscriptions: Subscriptions::new(cluster.machine().clone(), draining.clone()),
             readiness: readiness.clone(),
-            added_metrics: Arc::clone(&local.metrics),
+            local: local.clone(),
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
@@ -275,7 +274,7 @@ impl Frontend {
         self.leave();
         let leaving = hand_over(&self.health, "this frontend stops");
         hurry.run_until_cancelled(leaving).await;
-        give_back_vote(&self.health).await;
+        self.part_with_vote().await;
         self.draining.cancel();
         self.wait_for_statements(hurry).await;
         // The shutdown also transfers leadership, if that has not happened yet.

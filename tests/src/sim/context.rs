@@ -13,6 +13,7 @@ use super::mutation::Mutation;
 
 /// The shared context of a world.
 pub(super) struct Context {
+    pub seed: u64,
     /// Source of random numbers.
     pub dice: Dice,
     /// Source of the seeds that modules get in `evaluate`. It is separate, so that the number of
@@ -38,6 +39,7 @@ impl Context {
     /// Creates the context of a new world.
     pub fn new(seed: u64, mutation: Option<Mutation>) -> Arc<Self> {
         Arc::new(Self {
+            seed,
             dice: Dice::new(seed),
             entropy: Dice::new(!seed),
             mutation,

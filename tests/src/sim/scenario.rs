@@ -1,6 +1,8 @@
 //! Situations that few seeds reach by chance. A scenario changes the plan of a seed, so that most
 //! seeds reach its events. It stays valid when seeds replay other histories than before.
 
+use quorate::state_machine::FOLLOWERS_MAX;
+
 use super::plan::Plan;
 
 /// Rates of a scenario's own requests and of all faults, in millionths per millisecond. Few requests
@@ -34,6 +36,8 @@ pub enum Scenario {
     Beside,
     /// Workers and engines delete files, while tags are made and moments are read and restored.
     Maintenance,
+    /// Seven followers become one, and each is killed as soon as its drop is answered.
+    ScaleDown,
 }
 
 impl Scenario {
@@ -52,6 +56,7 @@ impl Scenario {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
             Self::Beside => &super::beside::EVENTS,
+            Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Crowd => &super::crowd::EVENTS,
             Self::InitialMembers => &[
                 "initial members: foundings given up",
@@ -105,6 +110,20 @@ impl Scenario {
             Self::HangingDisk | Self::Crowd | Self::Beside | Self::Maintenance => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
+            Self::ScaleDown => Plan {
+                hosts: FOLLOWERS_MAX,
+                spares: 0,
+                observers: 0,
+                change_rate: 0,
+                swap_rate: 0,
+                loss_rate: 0,
+                release_rate: 0,
+                wasm: false,
+                writers: 0,
+                clients: 2,
+                think_ms: 0..=100,
+                ..plan
+            },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

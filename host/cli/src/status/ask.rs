@@ -10,6 +10,7 @@ use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Row, Rows, execute_request,
 };
+use quorate_wire::errors;
 use serde::Serialize;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Code;
@@ -130,7 +131,10 @@ fn number(rows: &Rows, row: &Row, column: &str) -> Option<u64> {
 
 fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
     let Some(Body::Rows(rows)) = response.body else { return None };
-    let warnings = response.warnings.into_iter().map(|warning| warning.message);
+    let of_vote = u32::from(errors::CHANGED_MEANWHILE.number);
+    let (votes, others): (Vec<_>, Vec<_>) =
+        response.warnings.into_iter().partition(|warning| warning.code == of_vote);
+    let warnings = others.into_iter().map(|warning| warning.message);
     let (doubts, mut notes): (Vec<_>, Vec<_>) = warnings.partition(|it| it.contains(UNCONFIRMED));
     let upgrades = rows.rows.iter().filter_map(|row| text(&rows, row, "Upgrade"));
     notes.extend(upgrades.collect::<BTreeSet<_>>());
@@ -141,6 +145,7 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
         term: rows.rows.iter().filter_map(|row| number(&rows, row, "Term")).max().unwrap_or(0),
         level: number(&rows, first, "Level"),
         doubt: doubts.into_iter().next(),
+        dropped_voters: votes.into_iter().map(|warning| warning.message).collect(),
         notes,
         frontends: rows.rows.iter().map(|row| frontend(&rows, row)).collect::<Option<_>>()?,
     })

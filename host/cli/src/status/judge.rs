@@ -22,6 +22,8 @@ pub struct View {
     pub level: Option<u64>,
     /// The reason why no leader with a majority has confirmed this view.
     pub doubt: Option<String>,
+    /// A message for each frontend that was dropped and still votes. It has no row.
+    pub dropped_voters: Vec<String>,
     pub notes: Vec<String>,
     pub frontends: Vec<Frontend>,
 }
@@ -158,8 +160,12 @@ impl View {
         self.frontends.iter().filter(|one| counts(one)).count()
     }
 
+    fn voters(&self) -> usize {
+        self.count(|one| one.votes) + self.dropped_voters.len()
+    }
+
     fn majority(&self) -> usize {
-        self.count(|one| one.votes) / 2 + 1
+        self.voters() / 2 + 1
     }
 
     fn leader(&self) -> Option<&Frontend> {
@@ -194,6 +200,9 @@ impl View {
     fn stop(&self, names: &[String], obstacle: Option<&String>) -> Result<Stop, String> {
         let is_known = |name: &&String| self.count(|one| one.is_called(name.trim())) > 0;
         if let Some(name) = names.iter().find(|name| !is_known(name)) {
+            if let Some(reason) = self.dropped_voters.first().cloned() {
+                return Ok(Stop { frontends: names.to_vec(), allowed: false, reason });
+            }
             let all: Vec<_> = self.frontends.iter().map(Frontend::address).collect();
             return Err(format!("no frontend is called '{name}'; there are {}", all.join(", ")));
         }
@@ -220,7 +229,7 @@ impl View {
 /// If there is no view, or a name fits no frontend.
 pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
     let view = views.iter().max_by_key(|view| view.rank()).ok_or("no frontend has answered")?;
-    let mut problems = Vec::new();
+    let mut problems = view.dropped_voters.clone();
     problems.extend(view.doubt.iter().map(|doubt| format!("{}: {doubt}", view.endpoint)));
     for other in views.iter().filter(|other| other.cluster != view.cluster) {
         problems.push(format!("{} is of another cluster, {}", other.endpoint, other.cluster));
@@ -250,7 +259,7 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
         asked: view.endpoint.clone(),
         leader: leader.map(Frontend::address),
         term: view.term,
-        voters: view.count(|one| one.votes),
+        voters: view.voters(),
         healthy_voters: view.count(Frontend::is_healthy_voter),
         majority: view.majority(),
         level: view.level,

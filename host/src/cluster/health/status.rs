@@ -127,6 +127,11 @@ impl Health {
         };
         let quarantine = cluster.machine().quarantine();
         let stalled = raft.stopped.clone().or(quarantine).or_else(|| raft.stalled.clone());
+        let contact =
+            cluster.node().contact().problem().map(|problem| match cluster.awaited_votes() {
+                Some(advice) => format!("{problem}. {advice}"),
+                None => problem,
+            });
         StatusResponse {
             term: raft.term,
             leader: raft.leader.map_or(0, |node| node.0),
@@ -161,7 +166,7 @@ impl Health {
             sender_start: 0,
             sender_acknowledged: Vec::new().into(),
             node: cluster.identity().node.0,
-            contact_problem: cluster.node().contact().problem().unwrap_or_default(),
+            contact_problem: contact.unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
             is_leaving: self.inner.is_leaving.load(Ordering::Acquire),
         }

@@ -27,7 +27,7 @@ const ATTEMPTS_MAX: usize = 2 * FRONTENDS_PER_CHANGE_MAX + 1;
 impl Operations {
     /// Proposes a change and waits until this frontend has applied it. Sets the field `seen` of the
     /// change to the membership for which the quorum was checked. The caller must have waited until
-    /// this frontend has applied all acknowledged entries.
+    /// this frontend has applied all acknowledged entries. The votes change later: see `votes`.
     ///
     /// # Errors
     /// A refusal, no leader before the deadline, or an unknown outcome.

@@ -4,7 +4,8 @@
 use tonic::Status;
 
 use crate::cluster::Cluster;
-use crate::proto::cluster::Membership;
+use crate::cluster::membership::standing::standing;
+use crate::proto::cluster::{Membership, MembershipStatus};
 use crate::types::{Lsn, NodeId};
 
 /// Compares the identity in a data directory with this cluster. `host` and `port` are the current
@@ -39,6 +40,8 @@ pub(in crate::cluster) fn compare(
     let node = NodeId(claimed.node);
     match view.frontend(node) {
         Some(_) => Ok(()),
+        // The others may have no majority without it. It ends by itself once it has lost its vote.
+        None if standing(&view, node) == MembershipStatus::Leaving => Ok(()),
         // An id is the LSN of its registration and is never reused. So an unknown id that is not
         // above the applied LSN was dropped.
         None if view.lsn() >= Lsn(node.0) => {

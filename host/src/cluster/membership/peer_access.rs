@@ -35,6 +35,7 @@ use tonic::{Request, Status};
 
 use crate::cluster::Cluster;
 use crate::cluster::membership::dispute::note_call;
+use crate::cluster::membership::votes::Leaver;
 use crate::config::Config;
 use crate::incoming::Caller;
 use crate::raft::{PeerService, ROUTE_KEY, RouteCheck};
@@ -177,7 +178,7 @@ impl PeerAccess {
             Some(node) => view.frontend(node).is_some_and(|one| is_for(node, &one.host)),
             None => view.frontends().iter().any(|(other, one)| is_for(*other, &one.host)),
         };
-        is_registered || redirected_hosts(cluster).any(|(other, host)| is_for(other, &host))
+        is_registered || unregistered_hosts(cluster).any(|(other, host)| is_for(other, &host))
     }
 
     /// Returns whether an address belongs to another frontend, registered or just moved, or to a
@@ -188,7 +189,7 @@ impl PeerAccess {
         let (own, view) = (cluster.identity().node, cluster.machine().view());
         let others = view.frontends().into_iter().filter(|(node, _)| *node != own);
         let registered = others.map(|(_, frontend)| frontend.host);
-        let mut hosts = registered.chain(redirected_hosts(cluster).map(|(_, host)| host));
+        let mut hosts = registered.chain(unregistered_hosts(cluster).map(|(_, host)| host));
         let known = self.shared.known.lock();
         is_peer_network(ip, &config) || hosts.any(|host| known.is_at(&host, ip, &config))
     }
@@ -203,7 +204,7 @@ impl PeerAccess {
     async fn look_up(&self) {
         let cluster = &self.shared.cluster;
         let hosts = cluster.machine().view().frontends().into_iter().map(|(_, one)| one.host);
-        let hosts = hosts.chain(redirected_hosts(cluster).map(|(_, host)| host));
+        let hosts = hosts.chain(unregistered_hosts(cluster).map(|(_, host)| host));
         let names: BTreeSet<_> = hosts.filter(|host| host.parse::<IpAddr>().is_err()).collect();
         let environment = cluster.environment();
         let found = stream::iter(names.clone()).map(|name| async move {
@@ -336,11 +337,14 @@ fn advice(ip: IpAddr, port: u16) -> String {
     )
 }
 
-/// Returns the frontends that moved and whose new address is not in the registry yet, with their
-/// new hosts.
-fn redirected_hosts(cluster: &Cluster) -> impl Iterator<Item = (NodeId, String)> {
+/// Returns the hosts to which frontends have just moved, and those of dropped voters.
+fn unregistered_hosts(cluster: &Cluster) -> impl Iterator<Item = (NodeId, String)> {
     let moved = cluster.node().redirected().into_iter();
-    moved.filter_map(|(node, address)| Some((node, address.parse::<Address>().ok()?.host)))
+    let moved =
+        moved.filter_map(|(node, address)| Some((node, address.parse::<Address>().ok()?.host)));
+    let mut leavers = Leaver::all(&cluster.machine().view());
+    leavers.retain(|one| one.node != cluster.identity().node);
+    moved.chain(leavers.into_iter().map(|one| (one.node, one.address.host)))
 }
 
 fn is_peer_network(ip: IpAddr, config: &Config) -> bool {

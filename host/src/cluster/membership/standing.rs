@@ -185,6 +185,7 @@ impl RemovalWatch {
         let mut applied = machine.subscribe();
         let mut pause = LEADER_SILENT;
         let mut ask_at = Instant::now();
+        let mut told = None;
         loop {
             applied.borrow_and_update();
             let standing = standing(&machine.view(), own);
@@ -204,6 +205,11 @@ impl RemovalWatch {
                 if let Some(expulsion) = self.ask_others().await {
                     return expulsion;
                 }
+                let awaited = self.cluster.awaited_votes();
+                if let Some(advice) = awaited.as_ref().filter(|_| awaited != told) {
+                    tracing::warn!("no leader has a majority. {advice}");
+                }
+                told = awaited;
                 ask_at = Instant::now() + pause;
                 pause = (pause * 2).min(ASK_INTERVAL_MAX);
             }

@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 use super::Services;
 use super::aliases;
 use crate::cluster::membership::initial::further::keep_role;
+use crate::cluster::membership::votes::Leaver;
 use crate::session::{Answer, Consistency, StatementContext};
 use crate::state_machine::{ALLOW_COLOCATED, MachineView};
 use crate::types::{
@@ -83,9 +84,16 @@ impl Services {
         force: bool,
     ) -> Result<Answer, Failure> {
         let (kind, addresses) = (registered(kind), parse_all(addresses)?);
-        drop(self.newest(context.clone()).await?);
+        let (leavers, earlier, lsn) = {
+            let view = self.newest(context.clone()).await?;
+            (Leaver::registered(&view, &addresses), Leaver::dropped(&view, &addresses), view.lsn())
+        };
+        // A script that repeats the statement takes "does not exist" for the end of the change.
+        self.cluster.until_votes_taken(&earlier, lsn, context.deadline).await?;
         let change = MembershipChange::Drop { kind, addresses, seen: Lsn(0), force };
-        self.alter(&context, change, kind).await
+        let answer = self.alter(&context, change, kind).await?;
+        self.cluster.until_votes_taken(&leavers, Lsn(answer.lsn), context.deadline).await?;
+        Ok(answer)
     }
 
     pub(super) async fn change_role(
@@ -96,11 +104,17 @@ impl Services {
         force: bool,
     ) -> Result<Answer, Failure> {
         let (kind, address) = (registered(kind), parse(address)?);
-        drop(self.newest(context.clone()).await?);
+        let named = std::slice::from_ref(&address);
+        let leavers = Leaver::registered(&self.newest(context.clone()).await?, named);
         let change =
             MembershipChange::ChangeRole { address: address.clone(), kind, seen: Lsn(0), force };
-        let answer = self.alter(&context, change, FrontendKind::Follower).await?;
+        let mut answer = self.alter(&context, change, FrontendKind::Follower).await?;
         keep_role(&self.cluster, &address, kind).await?;
+        if kind == FrontendKind::Observer {
+            self.cluster.until_votes_taken(&leavers, Lsn(answer.lsn), context.deadline).await?;
+        } else if let Some(warning) = self.health.until_voting(&address, context.deadline).await {
+            answer.reply = answer.reply.with_warning(errors::OTHER.number, warning);
+        }
         Ok(answer)
     }
 

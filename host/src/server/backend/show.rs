@@ -6,6 +6,7 @@ use quorate_wire::{Body, Failure, Warning, errors};
 use tokio::time::Instant;
 
 use super::Services;
+use crate::cluster::membership::votes::Leaver;
 use crate::raft::ReadError;
 use crate::server::accounts::open_access;
 use crate::session::{Answer, Consistency, StatementContext};
@@ -30,6 +31,11 @@ impl Services {
         if let Err(failure) = confirmed {
             answer.reply.warnings.push(outdated(failure, answer.lsn));
         }
+        // Dropped voters have no rows. `quorate status` counts the warnings with this code.
+        let (view, code) = (self.cluster.machine().view(), errors::CHANGED_MEANWHILE.number);
+        for dropped in Leaver::all(&view).iter().filter(|one| view.frontend(one.node).is_none()) {
+            answer.reply.warnings.push(Warning { code, message: dropped.advice() });
+        }
         // On a machine of its own, a cluster without a password is no reason to warn all the time.
         if !self.cluster.config().get().trusted.networks().is_empty()
             && let Some(message) = open_access(&self.cluster)
@@ -37,6 +43,16 @@ impl Services {
             answer.reply.warnings.push(Warning { code: errors::OTHER.number, message });
         }
         Ok(answer)
+    }
+
+    /// Names the former followers whose votes a statement may have waited for.
+    pub(super) fn with_awaited_votes(&self, mut failure: Failure) -> Failure {
+        if (errors::NO_LEADER.is(&failure) || errors::OUTCOME_UNKNOWN.is(&failure))
+            && let Some(advice) = self.cluster.awaited_votes()
+        {
+            failure.message = format!("{}. {advice}", failure.message);
+        }
+        failure
     }
 
     /// Adds a warning to rows if this frontend has no contact with a leader that has a majority.

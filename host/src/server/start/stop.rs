@@ -1,4 +1,4 @@
-//! The waits of a frontend that stops: for load balancers, and for running statements.
+//! The waits of a frontend that stops: for load balancers, its vote and running statements.
 
 use std::time::Duration;
 
@@ -6,6 +6,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::Frontend;
+use crate::cluster::membership::initial::further::give_back_vote;
 use crate::server::handover::hand_over;
 
 /// Time from the beginning of a graceful stop in which running statements can end. It includes
@@ -33,6 +34,15 @@ impl Frontend {
     pub(super) fn leave(&self) -> Instant {
         self.readiness.leave();
         *self.left.get_or_init(Instant::now)
+    }
+
+    /// Waits until this frontend has lost its vote, if it is not meant to return with it.
+    pub(super) async fn part_with_vote(&self) {
+        let began = Instant::now();
+        give_back_vote(&self.health).await;
+        if self.expelled.borrow().is_none() {
+            self.cluster.finish_leaving(began).await;
+        }
     }
 
     pub(super) async fn wait_for_statements(&self, hurry: &CancellationToken) {
