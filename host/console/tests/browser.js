@@ -48,7 +48,7 @@ export class Tab {
    * @param {string} url
    */
   static async open(browser, url) {
-    const profile = await browser.newContext({ viewport: SCREENS.wide });
+    const profile = await browser.newContext({ viewport: SCREENS.wide, ignoreHTTPSErrors: true });
     return new Tab(await profile.newPage(), url);
   }
 
@@ -91,7 +91,21 @@ export class Tab {
   }
 
   /**
-   * Fills the fields of the dialog, confirms it, and waits for the words of its success.
+   * Replaces the text of a field key by key. The keys go wherever the focus is, as a person's do.
+   * @param {string} label
+   * @param {string} text
+   * @param {Page | Locator} [within]
+   */
+  async type(label, text, within = this.page) {
+    const field = within.getByLabel(label, { exact: true });
+    await field.click();
+    await field.press("ControlOrMeta+A");
+    await (text ? this.page.keyboard.type(text) : this.page.keyboard.press("Delete"));
+    assert.equal(await field.inputValue(), text);
+  }
+
+  /**
+   * Types into the fields of the dialog, confirms it, and waits for the words of its success.
    * @param {Record<string, string>} values
    * @param {string} verb
    * @param {string} success
@@ -100,7 +114,7 @@ export class Tab {
     for (const [label, value] of Object.entries(values)) {
       const field = this.dialog.getByLabel(label, { exact: true });
       const isChoice = await field.evaluate((element) => element.tagName === "SELECT");
-      await (isChoice ? field.selectOption(value) : field.fill(value));
+      await (isChoice ? field.selectOption(value) : this.type(label, value, this.dialog));
     }
     const button = this.dialog.getByRole("button", { name: verb, exact: true });
     await button.click();
@@ -113,15 +127,34 @@ export class Tab {
    * @param {string} password
    */
   async logIn(user, password) {
-    await this.page.getByLabel("User", { exact: true }).fill(user);
-    await this.page.getByLabel("Password or token").fill(password);
+    await this.type("User", user);
+    await this.type("Password or token", password);
     await this.page.keyboard.press("Enter");
+  }
+
+  /** @param {string} user */
+  async logInAtProvider(user) {
+    await this.page.getByRole("button", { name: /^Continue with/ }).click();
+    await this.page.waitForURL("**/interaction/*");
+    await this.type("User", user);
+    await this.type("Password", "any");
+    await this.page.keyboard.press("Enter");
+  }
+
+  /**
+   * Returns the lines that connect an engine.
+   * @param {string} engine
+   */
+  async lines(engine) {
+    await this.press(engine);
+    await this.page.getByRole("button", { name: engine, pressed: true }).waitFor();
+    return this.page.locator("pre").innerText();
   }
 
   /** @param {string} script */
   async run(script) {
     await this.go("sql");
-    await this.page.getByLabel("Statements").fill(script);
+    await this.type("Statements", script);
     await this.page.keyboard.press("Control+Enter");
   }
 

@@ -168,7 +168,7 @@ step("the keyboard finds one of 100,000 tables, of which only a screenful is dra
   await keyboard.press("/");
   await keyboard.type("web events_0777");
   await tab.sees("100 tables");
-  await tab.page.getByLabel("Search tables").fill("invoices");
+  await tab.type("Search tables", "invoices");
   await tab.sees(/^1 table$/);
   await keyboard.press("ArrowDown");
   await keyboard.press("Enter");
@@ -194,7 +194,7 @@ step("a change shows up by itself with its difference, and a restore takes it ba
   await tab.go("changes", "tags");
   await tab.press("Restore…", tab.row("last_night"));
   await tab.sees("web.searches", tab.dialog);
-  await tab.dialog.getByLabel("Only this database").fill("books");
+  await tab.type("Only this database", "books");
   await tab.dialog.getByText("web.searches").waitFor({ state: "detached" });
   await tab.sees("brings back amount", tab.dialog);
   await tab.shoot("restore");
@@ -306,7 +306,9 @@ step("hostile names stay text, and are quoted in each statement", async () => {
   await tab.answer({}, "Revoke", "Done");
   assert.equal((await cluster.sql("SHOW GRANTS FOR ROLE analysts")).length, 1);
   await tab.go("changes");
-  await tab.page.getByLabel("Filter by object").fill(HOSTILE);
+  // The list may also load for a part of the text, and would then be replaced during the click.
+  const whole = tab.page.waitForRequest((sent) => /LIKE .*; --%/.test(sent.postData() ?? ""));
+  await Promise.all([whole, tab.type("Filter by object", HOSTILE)]);
   await tab.row("lake.shop").first().waitFor({ state: "detached" });
   await tab.row(`set ${HOSTILE}`).getByRole("link").click();
   await tab.sees("=1+1", tab.page.locator("ins"));
@@ -372,10 +374,13 @@ step(
 
     const grace = await Tab.open(browser, cluster.urls[1]);
     await grace.go("lake", "lake", "books", "invoices");
-    await grace.logIn("grace", "wrong");
-    await grace.sees("Access denied for user 'grace'");
+    await grace.logIn("Grace", "grüß dich");
+    await grace.sees("Access denied for user 'Grace'");
     grace.assertQuiet(/status of 401/);
-    await grace.logIn("grace", "grüß dich");
+    // Both texts stay in their fields, so she corrects only her name.
+    assert.equal(await grace.page.getByLabel("User", { exact: true }).inputValue(), "Grace");
+    await grace.type("User", "grace");
+    await grace.page.keyboard.press("Enter");
     await grace.sees("amount", grace.card("Columns"));
     await grace.settle();
     const tree = await grace.page.getByRole("treeitem").allTextContents();
@@ -422,12 +427,8 @@ step(
 step("the lines for PyIceberg and DuckDB read the table", async () => {
   const [[, , token]] = await cluster.sql("CREATE TOKEN FOR grace");
   await tab.go("lake", "lake", "books", "invoices", "connect");
-  const lines = async (/** @type {string} */ engine) => {
-    await tab.press(engine);
-    await tab.page.getByRole("button", { name: engine, pressed: true }).waitFor();
-    const shown = await tab.page.locator("pre").innerText();
-    return shown.replace(/(?<=["'])TOKEN/, `${token}`);
-  };
+  const lines = async (/** @type {string} */ engine) =>
+    (await tab.lines(engine)).replace(/(?<=["'])TOKEN/, `${token}`);
   assert.equal(await python("-c", `${await lines("PyIceberg")}\nprint(table.scan().count())`), "3");
   const count = "import duckdb, sys; print(len(duckdb.sql(sys.argv[1]).fetchall()))";
   assert.equal(await python("-c", count, await lines("DuckDB")), "3");
@@ -447,13 +448,9 @@ step("a person logs in through the identity provider, with the roles of her grou
 
   const ada = await Tab.open(browser, cluster.urls[0]);
   await ada.go("lake", "lake", "shop", "orders");
-  const offer = ada.page.getByRole("button", { name: /^Continue with/ });
-  await offer.waitFor();
+  await ada.sees(/^Continue with/);
   await ada.shoot("login");
-  await offer.click();
-  await ada.page.locator("[name=login]").fill("ada");
-  await ada.page.locator("[name=password]").fill("any");
-  await ada.page.keyboard.press("Enter");
+  await ada.logInAtProvider("ada");
   await ada.sees("Number of the order", ada.card("Columns"));
   await ada.sees("company:ada");
   assert.equal(ada.page.url(), `${cluster.urls[0]}#/lake/lake/shop/orders`);

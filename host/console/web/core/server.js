@@ -8,6 +8,8 @@ const PROBE_MS = 2000;
 const [DENIED, POSITION_GONE] = [5203, 1789];
 /** The error for a relation that does not exist. */
 const UNKNOWN_TABLE = 5502;
+/** The statuses by which a proxy says that it got no answer from the frontend. */
+const UNANSWERED = [502, 504];
 
 /**
  * @typedef {object} About
@@ -15,6 +17,7 @@ const UNKNOWN_TABLE = 5502;
  * @property {boolean} open true while root has no password
  * @property {number | null} rest_port
  * @property {boolean} rest_tls
+ * @property {string | null} catalog_url the address for engines, if a setting names it
  * @property {string[]} frontends the addresses at which the page may go on
  *
  * @typedef {object} Session
@@ -89,7 +92,9 @@ async function replace(lost) {
     if ((await answer.json()).cluster !== about.value?.cluster) throw new Error("another cluster");
     return address;
   };
-  const others = (about.value?.frontends ?? []).filter((address) => address !== lost);
+  // Behind a proxy, the addresses of frontends may mean other machines to the browser.
+  const all = about.value?.frontends.includes(location.host) ? about.value.frontends : [];
+  const others = all.filter((address) => address !== lost);
   search ??= Promise.any(others.map(probe))
     .then((address) => frontend.set({ address, answers: true }))
     .catch(() => frontend.set({ address: lost, answers: false }))
@@ -132,6 +137,7 @@ export async function callForText(path, options = {}) {
       ...sent,
     });
     [status, text] = [answer.status, await answer.text()];
+    if (UNANSWERED.includes(status)) throw new Error(`HTTP ${status}`);
   } catch (error) {
     if (signal?.aborted && signal.reason.name !== "TimeoutError") throw error;
     await replace(address);
@@ -145,6 +151,7 @@ export async function callForText(path, options = {}) {
   }
   if (!frontend.value.answers) frontend.set({ address, answers: true });
   if (status === 200) return text;
+  if (text.startsWith("<")) text = `A proxy has refused the request with the status ${status}.`;
   const message = text.startsWith("{") ? JSON.parse(text).error : text.trim() || `HTTP ${status}`;
   if (status === 401 && options.authorization === undefined && used === session.value) {
     ending.set(used?.token ? "Your session has ended. Log in again to go on." : "");

@@ -16,7 +16,7 @@ function Activity({ query }) {
     /** @type {string} */ label,
     /** @type {string} */ value,
   ) =>
-    html`<input type="search" placeholder=${label} aria-label=${label} value=${value}
+    html`<input type="search" key=${key} placeholder=${label} aria-label=${label} value=${value}
       onInput=${onText((typed) => setQuery(key, typed))} />`;
   const actions = [
     filter("object", "Filter by object", object),

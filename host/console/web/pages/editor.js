@@ -153,7 +153,7 @@ export function Editor({ query, user }) {
     ${head({ title: "SQL", note: "Statements for the catalog and the cluster. Engines read the rows of tables." })}
     <div class="workbench">
       <div>
-        <div class="card editor">
+        <div class="card editor" key="editor">
           <div class="text">
             <pre aria-hidden="true">${coloured(text)}${"\n"}</pre>
             <textarea ref=${area} value=${text} onInput=${onText((typed) => draft.set(typed))}

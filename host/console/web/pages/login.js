@@ -34,6 +34,7 @@ export function Login() {
   );
   const isLocal = ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname);
   const isPlain = location.protocol === "http:" && !isLocal;
+  // Without their keys, a notice above the fields would move the password into the first one.
   return html`<main class="login">
     <form class="sheet" onSubmit=${submit}>
       <img src="console/icon.svg" alt="" />
@@ -41,11 +42,11 @@ export function Login() {
       ${state.error ? notice("bad", state.error) : ended && notice("info", ended)}
       ${others}
       ${others.length > 0 && html`<p class="or">or</p>`}
-      <div class="field">
+      <div class="field" key="user">
         <label for="user">User</label>
         <input id="user" name="user" autocomplete="username" autocapitalize="none" ref=${focus} />
       </div>
-      <div class="field">
+      <div class="field" key="password">
         <label for="password">Password or token</label>
         <input id="password" name="password" type="password" autocomplete="current-password" />
       </div>

@@ -80,20 +80,31 @@ const ENGINES = {
   ],
 };
 
+/**
+ * @param {string} problem
+ * @param {string} setting
+ */
+function advice(problem, setting) {
+  const text = [`${problem} Set `, mono(setting), " in fe.conf."];
+  return card({ title: "Connect an engine" }, notice("warn", text));
+}
+
 /** @param {{names: string[]}} props */
 export function Engines({ names: [catalog, ...table] }) {
   const [engine, setEngine] = useState("PyIceberg");
   const [cluster, { address }] = [useShared(about), useShared(frontend)];
-  if (!cluster?.rest_port) {
-    const advice = [
-      "This frontend has no port for engines. Set ",
-      mono("rest_port = 8181"),
-      " in fe.conf.",
-    ];
-    return card({ title: "Connect an engine" }, notice("warn", advice));
+  if (!cluster?.catalog_url && !cluster?.rest_port) {
+    return advice("This frontend has no port for engines.", "rest_port = 8181");
+  }
+  if (!cluster.catalog_url && !cluster.rest_tls && location.protocol === "https:") {
+    const problem = "The port for engines has no TLS, and their public address is unknown.";
+    return advice(problem, "public_catalog_url");
   }
   const { hostname } = new URL(`http://${address}`);
-  const uri = `${cluster.rest_tls ? "https" : "http"}://${hostname}:${cluster.rest_port}`;
+  const own = `${cluster.rest_tls ? "https" : "http"}://${hostname}:${cluster.rest_port}`;
+  const uri = cluster.catalog_url ?? own;
+  const isGuess = !cluster.catalog_url && !cluster.frontends.includes(location.host);
+  const doubt = isGuess ? " If engines need another address, set public_catalog_url." : "";
   const blocks = ENGINES[engine]({ uri, catalog, table, needsLogin: !cluster.open })
     .map((lines) => lines.filter((line) => line !== false).join("\n"))
     .filter(Boolean);
@@ -103,7 +114,10 @@ export function Engines({ names: [catalog, ...table] }) {
   );
   const token = cluster.open ? "" : " A TOKEN comes from the page Access, or from your provider.";
   return card(
-    { title: "Connect an engine", note: `For a bucket, the engine also needs its keys.${token}` },
+    {
+      title: "Connect an engine",
+      note: `For a bucket, the engine also needs its keys.${token}${doubt}`,
+    },
     html`<div class="inner"><div class="choices">${choices}</div>${blocks.map(code)}</div>`,
   );
 }
