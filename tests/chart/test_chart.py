@@ -27,7 +27,13 @@ OWN_SECRETS = {
     "storageKeys": {"existingSecret": "storage"},
     "engineKeys": {"existingSecret": "engines"},
 }
-EVERYTHING = {
+INGRESS = {
+    "trustedProxies": ["10.8.0.0/24", "fd00::/64"],
+    "publicCatalogUrl": "https://lake.test:8443/catalog/",
+    "publicConsoleUrl": "https://lake.test:8443",
+    "ingress": {"enabled": True, "className": "a", "annotations": {"b": "c"}, "tlsSecret": "d"},
+}
+EVERYTHING = INGRESS | {
     "image": {"digest": "sha256:" + "0" * 64, "pullSecrets": ["registry"]},
     "replicas": 7,
     "initialMembers": 5,
@@ -170,6 +176,36 @@ class Chart(unittest.TestCase):
         labels = self.template()["metadata"]["labels"]
         self.assertEqual(own, {"from": [{"podSelector": {"matchLabels": labels}}]})
         self.assertEqual({one["port"] for one in others["ports"]}, {8030, 8181, 9020, 9030})
+
+    def routes(self):
+        """Returns the port of the Service for each host and path of the Ingress."""
+        found = {}
+        for rule in self.get("ingress")["spec"]["rules"]:
+            (path,) = rule["http"]["paths"]
+            service = path["backend"]["service"]
+            ports = self.get("service", service["name"])["spec"]["ports"]
+            numbers = {port["name"]: port["port"] for port in ports}
+            found[rule["host"] + path["path"]] = numbers[service["port"]["name"]]
+        return found
+
+    def test_the_ingress_leads_each_public_address_to_its_port(self):
+        self.install(**INGRESS)
+        self.assertEqual(self.routes(), {"lake.test/catalog": 8181, "lake.test/": 8030})
+        spec, conf = self.get("ingress")["spec"], self.conf()
+        self.assertEqual(spec["tls"], [{"hosts": ["lake.test"], "secretName": "d"}])
+        self.assertEqual(spec["ingressClassName"], "a")
+        self.assertEqual(conf["trusted_proxies"], "10.8.0.0/24;fd00::/64")
+        self.assertEqual(conf["public_catalog_url"], INGRESS["publicCatalogUrl"])
+        self.assertEqual(conf["public_console_url"], INGRESS["publicConsoleUrl"])
+        self.install(**INGRESS | {"publicCatalogUrl": "http://a.test", "publicConsoleUrl": ""})
+        self.assertEqual(self.routes(), {"a.test/": 8181})
+        self.assertNotIn("tls", self.get("ingress")["spec"])
+        self.refuses("set trustedProxies", **INGRESS | {"trustedProxies": []})
+        self.refuses("different hosts", **INGRESS | {"publicCatalogUrl": "https://lake.test:8443/"})
+        self.refuses("publicConsoleUrl", publicConsoleUrl="lake.test")
+        # With --reuse-values, a release of an older chart has none of these values.
+        self.install(**dict.fromkeys(INGRESS))
+        self.assertRaisesRegex(Refused, "NotFound", self.get, "ingress")
 
     def test_generated_secrets_outlive_upgrades_and_the_release(self):
         self.install()

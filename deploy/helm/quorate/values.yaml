@@ -35,8 +35,21 @@ clusterSecret:
 
 # Clients must come from these networks, and log in. The default has all private networks.
 trustedNetworks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
-# Names by which HTTP clients call the cluster besides those of its Service, such as of an Ingress.
+# Names by which HTTP clients call the cluster besides those of its Service and the two URLs below.
 httpHosts: []
+
+# Networks of the proxies whose X-Forwarded-For counts, such as the pods of the Ingress controller.
+trustedProxies: []
+# The addresses that clients use through a proxy, such as https://lake.example.com/catalog.
+publicCatalogUrl: ""
+publicConsoleUrl: ""
+# Leads each of these two addresses that is set to its port. Needs trustedProxies.
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  # A Secret with the certificate for addresses with https. Empty: that of the controller.
+  tlsSecret: ""
 
 # The frontends' own keys and endpoints of object stores. A change needs no restart.
 storageKeys:

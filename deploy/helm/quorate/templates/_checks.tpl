@@ -53,6 +53,14 @@
 {{- if and .Values.tls.clientCASecret (not .Values.tls.existingSecret) -}}
   {{- fail "tls.clientCASecret needs TLS: set tls.existingSecret too" -}}
 {{- end -}}
+{{- if (.Values.ingress).enabled -}}
+  {{- if eq (.Values.publicCatalogUrl | default "" | trimSuffix "/") (.Values.publicConsoleUrl | default "" | trimSuffix "/") -}}
+    {{- fail "the Ingress needs publicCatalogUrl, publicConsoleUrl, or both with different hosts or paths" -}}
+  {{- end -}}
+  {{- if not .Values.trustedProxies -}}
+    {{- fail "all clients of the Ingress would count as its controller, also for trustedNetworks: set trustedProxies to the network of the controller's pods" -}}
+  {{- end -}}
+{{- end -}}
 {{- with .Values.metrics -}}
   {{- if and .serviceMonitor.enabled (not .public) (not .serviceMonitor.tokenSecret) -}}
     {{- fail "Prometheus could not read /metrics: set metrics.serviceMonitor.tokenSecret, or metrics.public=true" -}}

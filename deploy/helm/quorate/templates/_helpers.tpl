@@ -68,6 +68,15 @@ labels:
   "public_metrics" .Values.metrics.public
   "storage_keys_from_metadata" .Values.storageKeys.fromMetadata
 -}}
+{{- range $key, $value := dict
+  "trusted_proxies" (join ";" .Values.trustedProxies)
+  "public_catalog_url" .Values.publicCatalogUrl
+  "public_console_url" .Values.publicConsoleUrl
+-}}
+  {{- if $value -}}
+    {{- $_ := set $keys $key $value -}}
+  {{- end -}}
+{{- end -}}
 {{- if and .Values.tls.existingSecret .Values.tls.require -}}
   {{- $_ := set $keys "tls" "require;http_port=prefer" -}}
 {{- end -}}
