@@ -125,13 +125,14 @@ test-streaming: test-build  ## jobs of Flink pause across maintenance and a fail
 	@cargo nextest run --locked --workspace -E '$(streaming_tests)'
 
 .PHONY: test-console
-test-console: test-build  ## the console in Chromium, on three frontends; pictures go to target/console
+test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
+		nginx=$$(xtask/setup.sh nginx) && QUORATE_NGINX=$$nginx \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
-		"$$node" --test --test-reporter=spec host/console/tests/*.test.js
+		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js
 
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)

@@ -19,6 +19,7 @@
 #   node       Node.js 20 or later, for the browser driver. Needs micromamba on Debian 12. Prints its
 #              path
 #   chromium   the browser for the tests of the console, and a font for its pictures
+#   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
@@ -315,6 +316,27 @@ setup_node() {
     printf '%s\n' "$folder/bin/node"
 }
 
+# Takes nginx out of Debian's package, whose installation would start a server on port 80. Its
+# libraries are those of the base system and of openssl.
+setup_nginx() {
+    local folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/nginx
+    install_packages openssl >&2
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -x "$folder/nginx" ]; then
+        say "installing nginx"
+        [ -n "$apt_updated" ] || as_root apt-get update -qq >&2 || die "apt-get update failed"
+        rm -f "$folder"/*.deb
+        (cd "$folder" && apt-get download -qq nginx >&2) || die "apt-get could not download nginx"
+        dpkg-deb --fsys-tarfile "$folder"/*.deb | tar -x -C "$folder" ./usr/sbin/nginx
+        mv "$folder/usr/sbin/nginx" "$folder/nginx"
+        rm -r "${folder:?}"/*.deb "${folder:?}/usr"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder/nginx"
+}
+
 # Takes promtool out of Debian's package, into a folder that all clones share. An installation of
 # the package would start a Prometheus server. Since Debian 13 the tool has a package of its own.
 setup_promtool() {
@@ -549,6 +571,7 @@ for part in "${parts[@]}"; do
     console) setup_console ;;
     node) setup_node ;;
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
+    nginx) setup_nginx ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
     spark) setup_spark ;;

@@ -1,7 +1,7 @@
-// A development cluster of three frontends, and an identity provider, for the tests.
+// A development cluster, and an identity provider, for the tests.
 //
 // QUORATE_PROGRAM names the program, QUORATE_CLIENTS the folder with PyIceberg, QUORATE_PROVIDER the
-// script of the provider, and QUORATE_MODULES the folder with built modules.
+// script of the provider, QUORATE_NGINX nginx, and QUORATE_MODULES the folder with built modules.
 
 import { execFile, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -78,16 +78,30 @@ export class Cluster {
   #children = /** @type {import("node:child_process").ChildProcess[]} */ ([]);
 
   /**
+   * Starts a program that ends with the cluster.
+   * @param {string} program
+   * @param {string[]} words
+   * @param {string[]} [conf] lines of fe.conf, which the program gets as variables
+   */
+  run(program, words, conf = []) {
+    const others = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"));
+    const pairs = conf.map((line) => line.split(" = "));
+    const own = pairs.map(([key, value]) => [`QUORATE_${key.toUpperCase()}`, value]);
+    const env = Object.fromEntries([...others, ...own]);
+    const child = spawn(program, words, { env, stdio: ["ignore", "pipe", "inherit"] });
+    this.#children.push(child);
+    return child;
+  }
+
+  /**
    * Starts a program, and returns what it prints up to a line with `last`.
    * @param {string} program
    * @param {string[]} words
    * @param {string} last
+   * @param {string[]} [conf]
    */
-  async #spawn(program, words, last) {
-    const others = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"));
-    const env = { ...Object.fromEntries(others), QUORATE_ELECTION_PROFILE: "lan" };
-    const child = spawn(program, words, { env, stdio: ["ignore", "pipe", "inherit"] });
-    this.#children.push(child);
+  async #spawn(program, words, last, conf) {
+    const child = this.run(program, words, conf);
     let printed = "";
     for await (const line of createInterface(child.stdout)) {
       printed += `${line}\n`;
@@ -96,19 +110,24 @@ export class Cluster {
     throw new Error(`${program} did not start: ${printed}`);
   }
 
-  async start() {
+  /**
+   * @param {number} size
+   * @param {() => string[]} more returns lines of fe.conf, once the ports are chosen
+   */
+  async start(size = 3, more = () => []) {
     this.port = await freePorts();
-    const words = ["dev", "--frontends", "3", "--dir", this.folder, "--base-port", `${this.port}`];
-    const printed = await this.#spawn(setting("PROGRAM"), words, "Ctrl-C");
+    const words = ["dev", `--frontends=${size}`, "--dir", this.folder, `--base-port=${this.port}`];
+    const conf = ["election_profile = lan", ...more()];
+    const printed = await this.#spawn(setting("PROGRAM"), words, "Ctrl-C", conf);
     const [, url] = printed.match(/Open the console: (\S+)/) ?? [];
     const { frontends } = await (await fetch(`${url}api/v1/console`)).json();
     this.urls = frontends.map((/** @type {string} */ address) => `http://${address}/`);
   }
 
   /** Starts the identity provider, and returns its issuer. */
-  async startProvider() {
+  async startProvider(pages = this.urls) {
     const port = this.port + PORTS - 1;
-    await this.#spawn(process.execPath, [setting("PROVIDER"), `${port}`, ...this.urls], "ready");
+    await this.#spawn(process.execPath, [setting("PROVIDER"), `${port}`, ...pages], "ready");
     return `http://127.0.0.1:${port}`;
   }
 

@@ -1,0 +1,177 @@
+// Catalog and console behind nginx with TLS. Both configurations are those of docs/proxies.md.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:http2";
+import { request } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { launch, Tab } from "./browser.js";
+import { Cluster, eventually, python, setting } from "./cluster.js";
+
+const cluster = new Cluster();
+const file = (/** @type {string} */ name) => join(cluster.folder, name);
+const port = () => cluster.port + 5;
+const site = () => `https://localhost:${port()}`;
+/** @type {import("playwright-core").Browser} */
+let browser;
+
+/**
+ * Returns a block of the manual, with the addresses and files of this run.
+ * @param {string} language
+ */
+function block(language) {
+  const page = readFileSync(new URL("../../../docs/proxies.md", import.meta.url), "utf8");
+  const found = page
+    .split(`\`\`\`${language}\n`)[1]
+    .split("\n```")[0]
+    .replaceAll("https://lake.example.com", site())
+    .replace("10.1.3.5", "127.0.0.1")
+    .replace("10.1.3.11:8030", `127.0.0.1:${cluster.port + 3}`)
+    .replace("10.1.3.11:8181", `127.0.0.1:${cluster.port + 4}`)
+    .replace("listen 443", `listen 127.0.0.1:${port()}`)
+    .replaceAll("/etc/nginx", cluster.folder);
+  assert.doesNotMatch(found, /^ *(server|listen) (?!127\.0\.0\.1:|\{)/m, "all stays on loopback");
+  return found;
+}
+
+/**
+ * Calls nginx. From 127.0.0.1, the test counts as one more proxy, which may name any `client`.
+ * @param {string} path
+ * @param {{client?: string, from?: string, login?: string, body?: string}} options
+ */
+async function call(path, { client, from = "127.0.0.1", login, body }) {
+  const sent = request(`https://127.0.0.1:${port()}${path}`, {
+    method: body ? "POST" : "GET",
+    headers: client ? { "X-Forwarded-For": client } : {},
+    auth: login,
+    localAddress: from,
+    ca: readFileSync(file("lake.crt")),
+    agent: false,
+  });
+  const [answer] = await once(sent.end(body), "response");
+  return `${answer.statusCode} ${await text(answer)}`;
+}
+
+async function startNginx() {
+  const words = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost
+    -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout lake.key -out lake.crt`;
+  execFileSync("openssl", words.split(/\s+/), { cwd: cluster.folder, stdio: "pipe" });
+  process.env.REQUESTS_CA_BUNDLE = file("lake.crt");
+  const kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
+  const folders = kinds.map((kind) => `${kind}_temp_path ${file(kind)};`).join(" ");
+  writeFileSync(
+    file("nginx.conf"),
+    `daemon off; master_process off; pid ${file("nginx.pid")}; events {}
+     http { access_log off; ${folders}\n${block("nginx")}\n}`,
+  );
+  cluster.run(setting("NGINX"), ["-e", "stderr", "-c", file("nginx.conf")]);
+  assert.equal(await eventually(() => call("/quorate/livez", {})), "200 ok\n");
+}
+
+before(async () => {
+  await cluster.start(1, () => [
+    ...block("properties").split("\n"),
+    `sys_log_dir = ${file("log")}`,
+  ]);
+  const issuer = await cluster.startProvider([`${site()}/quorate/`]);
+  await cluster.sql(
+    "CREATE DATABASE lake.shop",
+    "CREATE TABLE lake.shop.`a+b` (id BIGINT)",
+    "CREATE USER etl IDENTIFIED BY 'new' DEFAULT ROLE db_admin",
+    "CREATE USER 'grace'@'10.1.7.%' IDENTIFIED BY 'right' DEFAULT ROLE db_admin",
+    `CREATE SECURITY INTEGRATION company PROPERTIES ("type" = "oauth2", "required_issuer" = "${issuer}",
+     "required_audience" = "quorate", "client_id" = "console")`,
+    "SET PASSWORD FOR root = PASSWORD('secret')",
+  );
+  cluster.password = "secret";
+  await startNginx();
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster.stop();
+});
+
+test("a person logs in by password, and the lines of the console connect both engines", async () => {
+  const tab = await Tab.open(browser, `${site()}/quorate`);
+  await tab.go("lake", "lake", "shop", "a+b", "connect");
+  await tab.logIn("etl", "new");
+  await tab.sees(`uri="${site()}/catalog"`);
+  const lines = (await tab.lines("PyIceberg")).replace('token="TOKEN"', 'credential="etl:new"');
+  await python("-c", `${lines}\nimport pyarrow\ntable.append(pyarrow.table({"id": [1, 2, 3]}))`);
+  const [[, , token]] = await cluster.sql("CREATE TOKEN FOR etl");
+  const script = `INSTALL httpfs; LOAD httpfs; SET ca_cert_file = '${file("lake.crt")}';
+    ${(await tab.lines("DuckDB")).replace("'TOKEN'", `'${token}'`)}`;
+  const read = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall())";
+  assert.equal(await python("-c", read, script), "[(1,), (2,), (3,)]");
+  tab.assertQuiet();
+  await tab.page.context().close();
+});
+
+test("the identity provider sends a person back to the console's path", async () => {
+  const tab = await Tab.open(browser, `${site()}/quorate/`);
+  await tab.go("sql");
+  await tab.logInAtProvider("ada");
+  await tab.sees("company:ada");
+  assert.equal(tab.page.url(), `${site()}/quorate/#/sql`);
+  await tab.page.context().close();
+});
+
+test("a page with TLS offers no line without it, and knows a proxy's error from a refusal", async () => {
+  const tab = await Tab.open(browser, `${site()}/quorate/`);
+  const about = await (await fetch(`${cluster.urls[0]}api/v1/console`)).json();
+  const json = { ...about, catalog_url: null };
+  await tab.page.route("**/api/v1/console", (route) => route.fulfill({ json }));
+  await tab.go("lake", "lake", "shop", "a+b", "connect");
+  await tab.logIn("etl", "new");
+  await tab.sees("public_catalog_url");
+  assert.doesNotMatch(await tab.card("Connect an engine").innerText(), /http:/);
+  await tab.page.route("**/statement", (route) => route.fulfill({ status: 504, body: "<html>" }));
+  await tab.run("CREATE DATABASE lake.late");
+  await tab.sees("The request may have taken effect");
+  // The page has tried no inner address, which its policy would have refused with another error.
+  tab.assertQuiet(/status of 504/);
+  await tab.page.context().close();
+});
+
+test("networks, hosts of users and the audit log go by the address of the client", async () => {
+  const login = "grace:right";
+  for (const path of ["/catalog/v1/lake/namespaces", "/quorate/api/v1/console/metrics"]) {
+    assert.match(await call(path, { login, client: "10.1.7.1" }), /^200/);
+    assert.match(await call(path, { login, client: "10.1.8.1" }), /^401 .*'grace'@'10.1.8.1'/);
+    assert.match(await call(path, { login, client: "10.2.0.1" }), /^403 .*10.2.0.1 is neither/);
+    assert.match(await call(path, { login, client: "unknown" }), /^403 .*X-Forwarded-For/);
+    const claimed = await call(path, { login, client: "10.1.7.1", from: "127.0.0.9" });
+    assert.match(claimed, /^401 .*'grace'@'127.0.0.9'/);
+  }
+  await eventually(() =>
+    assert.match(readFileSync(file("log/fe.audit.log"), "utf8"), /Client=10.1.8.1\b.*User=grace/),
+  );
+  const grpc = connect(`http://127.0.0.1:${cluster.port + 1}`);
+  const sent = grpc.request({
+    ":method": "POST",
+    ":path": "/quorate.v1.Client/Execute",
+    "content-type": "application/grpc",
+    "x-forwarded-for": "10.2.0.1",
+  });
+  const [answer] = await once(sent.end(), "response");
+  grpc.destroy();
+  assert.match(decodeURIComponent(answer["grpc-message"]), /10.2.0.1 is neither/);
+});
+
+test("a job with an old password keeps nobody out, not even on its own machine", async () => {
+  const token = (/** @type {string} */ login, /** @type {string} */ client) =>
+    call("/catalog/v1/oauth/tokens", { login, client, body: "grant_type=client_credentials" });
+  const tasks = Array.from({ length: 100 }, () => token("etl:old", "10.1.7.2"));
+  await Promise.race(tasks);
+  const others = [token("grace:right", "10.1.7.2"), token("etl:new", "10.1.7.3")];
+  for (const answer of await Promise.all(others)) assert.match(answer, /^200/);
+  for (const answer of await Promise.all(tasks)) {
+    assert.match(answer, /^401 .*using password|^503 .*was not checked/);
+  }
+});
