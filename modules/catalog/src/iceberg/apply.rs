@@ -52,6 +52,15 @@ pub fn logged(
     observed(context, store, command, &Observed::default())
 }
 
+/// Returns the failure of a logged command. Unless a right is missing, it is a conflict: the state
+/// has changed since the evaluation.
+pub fn conflict(refusal: Refusal) -> Failure {
+    match refusal.reason {
+        Reason::Forbidden | Reason::Denied => refusal.into(),
+        _ => Failure::of(errors::CONFLICT, refusal.message),
+    }
+}
+
 /// Works as [`logged`], with the facts that the evaluation has found.
 fn observed(
     context: &Context,
@@ -63,12 +72,8 @@ fn observed(
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
-    let run = |store: &mut dyn WriteStore| {
-        run_with(context, store, command, seen).map_err(|refusal| match refusal.reason {
-            Reason::Forbidden | Reason::Denied => refusal.into(),
-            _ => Failure::of(errors::CONFLICT, refusal.message),
-        })
-    };
+    let run =
+        |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None => run(store),

@@ -8,7 +8,8 @@ use quorate_guest::WriteStore;
 use super::metadata::json::Output;
 use super::metadata::{SnapshotSummary, Summary};
 use super::model::Object;
-use crate::shared::changes::{Change, record};
+use crate::shared::changes::Change;
+pub use crate::shared::changes::{CHANGES_MAX, record};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 

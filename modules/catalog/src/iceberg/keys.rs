@@ -40,6 +40,7 @@ use super::outcome::Outcome;
 use super::owners::Owner;
 use super::owners::migration::Progress;
 use crate::shared::grants::{Names, Securable, Visible};
+pub use crate::shared::keys::CHANGES;
 use crate::shared::keys::{Tail, tag};
 use crate::shared::names::{Name, fold};
 

@@ -13,6 +13,7 @@ use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 use super::folders::Spelling;
 use super::metadata::outline::Outline;
 use super::metadata::{Column, Extent, Size, SnapshotSummary, columns};
+pub use crate::shared::changes::Change;
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;
@@ -179,6 +180,12 @@ pub struct Recent {
     pub size: Option<Size>,
     /// The outline of a large document. It counts only for a pointer with its digest.
     pub outline: Option<Outline>,
+}
+
+impl From<(Vec<u64>, u64, u64)> for Recent {
+    fn from((requests, partitioned_us, snapshots): (Vec<u64>, u64, u64)) -> Self {
+        Self { requests, partitioned_us, snapshots, ..Self::default() }
+    }
 }
 
 /// Version 2 adds the size, and 3 an outline.

@@ -5,7 +5,7 @@
 //! dropped with `purge` leaves one row, which says that its folder can be deleted. All this
 //! waits as long as a moment needs the table.
 
-use quorate_guest::{Codec, Failure, Job, Key, ReadStore, WriteStore, codec};
+use quorate_guest::{Codec, DecodeError, Failure, Job, Key, ReadStore, WriteStore, codec};
 
 use super::appends::model::COUNTS;
 use super::digest::digest;
@@ -233,7 +233,15 @@ pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64
 /// # Errors
 /// Fails if the payload is not one of these jobs.
 pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
-    let removal = Removal::unpack(payload).map_err(|_| unknown_job())?;
+    run(store, now, payload).map_err(|_| unknown_job())
+}
+
+/// Works as [`run_job`].
+///
+/// # Errors
+/// Says why the payload cannot be decoded.
+pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), DecodeError> {
+    let removal = Removal::unpack(payload)?;
     if let Removal::Rule { rule } = &removal {
         bindings::release(store, rule);
     }

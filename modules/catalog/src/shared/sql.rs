@@ -19,6 +19,7 @@ pub mod answer;
 pub mod columns;
 pub mod list;
 pub mod page;
+pub mod recycled;
 pub mod relations;
 pub mod show;
 pub mod table_rows;

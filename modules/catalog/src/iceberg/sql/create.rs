@@ -1,13 +1,15 @@
 //! Turns `CREATE TABLE` into the request that clients of Iceberg send for a new table.
 
 use quorate_guest::Failure;
-use quorate_sql::{CreateTable, IcebergTable, KeyKind, TableKey};
+use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
 
 use super::paths::{self, Path};
-use super::properties::{self, LOCATION};
+use super::properties;
+pub use super::properties::LOCATION;
 use super::types::{self, Fields};
 use super::{broken, layout, unsupported};
-use crate::iceberg::metadata::properties::{COMMENT, check_columns, format_version};
+pub use crate::iceberg::metadata::properties::COMMENT;
+use crate::iceberg::metadata::properties::{check_columns, format_version};
 use crate::iceberg::metadata::{
     FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
 };
@@ -90,4 +92,10 @@ fn identifier(key: &TableKey, paths: &[Path<'_>]) -> Result<Vec<i32>, Failure> {
         ids.push(id);
     }
     Ok(ids)
+}
+
+/// Returns name and value of a property in Iceberg.
+#[deprecated(note = "`new_table` renames the properties")]
+pub fn renamed(property: &Property) -> (String, String) {
+    (properties::renamed(&property.key).to_owned(), property.value.clone())
 }

@@ -1,6 +1,7 @@
 //! Rows of `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
 
-use quorate_guest::{RelationPage, Value};
+use quorate_guest::{Evaluation, Failure, RelationPage, Value};
+use quorate_sql::ShowFilter;
 
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
 use crate::iceberg::model::{Dropped, Kind};
@@ -46,4 +47,10 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         ])
     };
     RelationPage { rows: page.entries.into_iter().filter_map(row).collect(), next: page.next }
+}
+
+/// Evaluates `SHOW CATALOG RECYCLE BIN`, which logs no command of any type `C`.
+#[deprecated(note = "use `WholeCatalog::evaluate`")]
+pub fn evaluate<C>(filter: Option<ShowFilter>) -> Result<Evaluation<C>, Failure> {
+    crate::shared::sql::recycled::listing(filter).map(Evaluation::Listing)
 }

@@ -244,3 +244,9 @@ fn snapshot_row(Commit { snapshot, user, at }: Commit, unlisted: Option<u64>) ->
         number(unlisted),
     ]
 }
+
+/// Calls [`relation`].
+#[deprecated(note = "use `relation`")]
+pub fn describe(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
+    relation(access, name)
+}
