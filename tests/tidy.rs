@@ -203,7 +203,8 @@ fn the_two_catalogs_import_what_they_share_and_never_each_other() {
 
 #[test]
 fn the_program_leaves_storage_and_consensus_to_the_library() {
-    let banned = ["storage", "state_machine", "raft"].map(|layer| format!("quorate::{layer}"));
+    let paths = |layer| ["quorate", "crate"].map(|root| format!("{root}::{layer}"));
+    let banned = ["storage", "state_machine", "raft"].map(paths).concat();
     check_lines(|name, line| {
         let found = banned.iter().find(|path| line.contains(*path))?;
         name.starts_with("host/cli/").then(|| format!("the program imports {found}"))
@@ -353,7 +354,7 @@ fn every_file_belongs_to_a_module() {
         let module = module.file_stem().unwrap_or_default().to_string_lossy();
         // Cargo compiles these files without a `mod` line.
         ["lib", "main", "build"].contains(&&*module)
-            || ["tests", "benches"].iter().any(|name| folder.ends_with(name))
+            || ["tests", "benches", "bin"].iter().any(|name| folder.ends_with(name))
             || modules.iter().any(|declared| *declared == module)
     };
     let lost = all.iter().map(|(name, _)| name).filter(|name| !is_reached(Path::new(name)));

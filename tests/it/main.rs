@@ -28,6 +28,7 @@ mod disk_full;
 mod divergence;
 mod documents;
 mod dump;
+mod earlier_rust;
 mod endurance;
 mod engines;
 mod failover;

@@ -10,7 +10,6 @@ mod allocator;
 mod bench;
 mod cert;
 mod client;
-mod cluster;
 mod convert;
 mod daemon;
 mod dev;
@@ -26,6 +25,7 @@ mod module;
 mod precompile;
 mod prompt;
 mod recover;
+mod repair;
 mod replay;
 mod settings;
 mod signals;
@@ -53,6 +53,15 @@ pub use client::conversation::Conversation;
 pub use client::tls;
 /// The clean-up of a warehouse, for simulations.
 pub use lake::{Inventory, State, Table, clean_up};
+// Programs that depend on the package `quorate` find the server here too.
+#[doc(hidden)]
+pub use quorate::*;
+
+/// The paths of release 0.1.0.
+#[deprecated(note = "these items are at the root of the crate")]
+pub mod cli {
+    pub use crate::{Appends, Conversation, Inventory, State, Table, clean_up, main, tls};
+}
 
 /// Run and operate a cluster of Quorate frontends
 #[derive(Parser)]
@@ -75,7 +84,7 @@ enum Command {
     /// Make certificates and keys for TLS
     Cert(cert::Arguments),
     /// Repair a stopped frontend
-    Cluster(cluster::Arguments),
+    Cluster(repair::Arguments),
     /// Convert a data directory or a backup of release df14fc4 into a new data directory
     Convert(convert::Arguments),
     /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
@@ -173,7 +182,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Dev(arguments) => dev::run(arguments).boxed_local(),
         Command::Bench(arguments) => bench::run(arguments).boxed_local(),
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
-        Command::Cluster(arguments) => cluster::run(arguments).boxed_local(),
+        Command::Cluster(arguments) => repair::run(arguments).boxed_local(),
         Command::Convert(arguments) => convert::run(arguments).boxed_local(),
         Command::Doctor(arguments) => doctor::run(arguments).boxed_local(),
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),

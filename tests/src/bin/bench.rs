@@ -1,0 +1,7 @@
+//! Runs `make bench`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}

@@ -1,0 +1,7 @@
+//! Runs `make endurance`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}

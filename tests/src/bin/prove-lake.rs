@@ -1,0 +1,7 @@
+//! Runs `make prove-lake`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}

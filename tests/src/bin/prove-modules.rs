@@ -1,0 +1,7 @@
+//! Runs `make prove-modules`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}

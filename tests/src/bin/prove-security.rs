@@ -1,0 +1,7 @@
+//! Runs `make prove-security`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}

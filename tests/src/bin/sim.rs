@@ -1,0 +1,7 @@
+//! Runs `make sim`.
+
+mod forward;
+
+fn main() -> std::io::Result<()> {
+    forward::main()
+}
