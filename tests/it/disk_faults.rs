@@ -1,10 +1,8 @@
 //! Disks that fail, are slow or hang, on real processes. A preloaded library injects the faults.
 
-use std::time::Duration;
-
 use quorate_tests::disk_faults::{expose, switch_off, switch_on};
 use quorate_tests::writes::{assert_present, create_databases_during};
-use quorate_tests::{Cluster, Frontend, eventually, eventually_within};
+use quorate_tests::{Cluster, Frontend, eventually};
 
 /// Exit codes after a disk failure and on a full disk.
 const DISK: i32 = 74;
@@ -12,8 +10,9 @@ const FULL: i32 = 75;
 /// Error numbers of the kernel for a disk failure and a full disk.
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
-/// Time within which another frontend must lead after the leader was killed.
-const REPLACED: Duration = Duration::from_secs(2);
+/// Number of elections within which another frontend must lead after the leader was killed. A
+/// candidate that does not wait for slow votes begins about eight in a second.
+const ELECTIONS_MAX: f64 = 8.0;
 
 /// Checks that a fault on the files of a single frontend ends the frontend with this exit code and
 /// an error that contains the texts `said`, and that the frontend restarts with all acknowledged
@@ -159,12 +158,14 @@ fn replaces_leaders_in_time(slow: &[usize]) {
     cluster.wait_whole();
     for round in 0..2 {
         let [leader, others @ ..] = cluster.leader_and_followers();
+        let before = cluster.frontends[leader].metric("quorate_term").expect("it has a term");
         cluster.frontends[leader].kill();
-        eventually_within(REPLACED, "another frontend leads", || {
+        let after = eventually("another frontend leads", || {
             let leads =
                 |at: &usize| cluster.frontends[*at].metric("quorate_is_leader") == Some(1.0);
-            others.iter().any(leads).then_some(())
+            cluster.frontends[others.into_iter().find(leads)?].metric("quorate_term")
         });
+        assert!(after - before <= ELECTIONS_MAX, "from term {before} to {after}");
         cluster.frontends[others[0]].mariadb().ok(&format!("CREATE DATABASE w{round}"));
         cluster.frontends[leader].start();
         cluster.wait_whole();

@@ -8,8 +8,9 @@ use super::cluster::{Cluster, Member, until};
 use crate::raft::{Profile, Timing};
 
 const SYNC_TIME: Duration = Duration::from_millis(200);
-/// Time within which another member must lead after the leader was killed.
-const REPLACED: Duration = Duration::from_secs(2);
+/// Number of elections within which another member must lead after the leader was killed. A
+/// candidate that does not wait for slow votes begins about eight in a second.
+const ELECTIONS_MAX: u64 = 8;
 
 /// Starts a cluster of three, which the first member leads. The members at the positions `slow`
 /// have slow disks and the timing for them.
@@ -29,10 +30,11 @@ async fn start(slow: &[usize]) -> Cluster {
 /// Kills the first member, and checks that another one leads in time and accepts a command.
 async fn replace_leader(mut cluster: Cluster) {
     let mut leader = cluster.members.remove(0);
-    let started = Instant::now();
+    let before = leader.node.status().term;
     leader.kill().await;
     until("another member leads", || cluster.members.iter().any(Member::is_leader)).await;
-    assert!(started.elapsed() < REPLACED, "{:?}", started.elapsed());
+    let after = cluster.members[0].node.status().term;
+    assert!(after - before <= ELECTIONS_MAX, "from term {before} to {after}");
     cluster.members[0].write("to the new leader").await;
     cluster.shutdown().await;
 }
