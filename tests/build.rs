@@ -4,9 +4,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context;
 use xtask::{MODULES, SOURCES};
+
+/// The time after which a compiled module is removed.
+const COMPILED_AGE_MAX: Duration = Duration::from_hours(24);
 
 fn main() -> anyhow::Result<()> {
     let root = xtask::workspace();
@@ -20,12 +24,18 @@ fn main() -> anyhow::Result<()> {
         let name = format!("{}{}", module.name.replace('-', "_"), variant.unwrap_or_default());
         println!("cargo:rustc-env=MODULE_{}={}", name.to_uppercase(), path.display());
     }
-    // Frontends share compiled modules in this folder beside the program. It is emptied, because
-    // the files are useless after a change of the modules. A running test may still write there.
+    // Frontends share compiled modules in this folder beside the program. Each change of a module
+    // leaves useless files, but those for the catalogs of earlier releases save minutes.
     let programs = Path::new(&out).ancestors().nth(3).context("OUT_DIR is too short")?;
     let compiled = programs.join("compiled-modules");
-    let _ = fs::remove_dir_all(&compiled);
-    fs::create_dir_all(compiled)?;
+    fs::create_dir_all(&compiled)?;
+    for file in fs::read_dir(compiled)?.flatten() {
+        let written = file.metadata().and_then(|file| file.modified());
+        if written.is_ok_and(|at| at.elapsed().is_ok_and(|age| age > COMPILED_AGE_MAX)) {
+            // Another build may have removed the file.
+            let _ = fs::remove_file(file.path());
+        }
+    }
     println!("cargo:rerun-if-changed=proto");
     let etcd = protox::compile(["etcd.proto"], ["proto"])?;
     tonic_prost_build::configure().build_server(false).compile_fds(etcd)?;

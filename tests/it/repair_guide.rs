@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate::faults::COMPILED_MODULES;
+use quorate::faults::COMPILED_FOLDER;
 use quorate_tests::daemon::Reaper;
 use quorate_tests::disk::Disk;
 use quorate_tests::guide::blocks;
@@ -41,6 +41,17 @@ impl Machine {
         let program = root.join("quorate");
         let linked = fs::hard_link(binary(), &program);
         linked.or_else(|_| fs::copy(binary(), &program).map(drop)).expect("the program is built");
+        let compiled = root.join(COMPILED_FOLDER);
+        fs::create_dir(&compiled).expect("a test may create folders");
+        let catalog = xtask::sha256(quorate_tests::modules::CATALOG_1.as_ref())
+            .expect("the catalog is built");
+        for file in fs::read_dir(compiled_modules()).into_iter().flatten().flatten() {
+            let name = file.file_name().to_string_lossy().into_owned();
+            if name.starts_with(&catalog) && name.ends_with(".module") {
+                fs::copy(file.path(), compiled.join(&name)).expect("a test may write files");
+                set_mode(&compiled.join(name), 0o644);
+            }
+        }
         let ports = Frontend::new(&root.join("unused"), None, None);
         let mut conf = format!(
             "meta_dir = {0}/var/lib/quorate/meta\nsys_log_dir = {0}/var/log/quorate\n\
@@ -79,7 +90,7 @@ impl Machine {
              stop) user quorate stop --conf fe.conf ;; *) false ;; esac; }}\n{lines}"
         );
         let mut bash = Command::new("bash");
-        bash.args(["-euc", &script]).current_dir(&root).env(COMPILED_MODULES, compiled_modules());
+        bash.args(["-euc", &script]).current_dir(&root);
         Ended::of(bash.env("PATH", format!("{root}:/usr/sbin:/usr/bin:/sbin:/bin")))
     }
 
