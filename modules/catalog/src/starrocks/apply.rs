@@ -9,6 +9,8 @@
 //! Ids come from a counter in the state, times from the log entry. Each change of an object emits
 //! one event for the change feed and adds one row to `quorate.changes`.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::{Codec, Context, Failure, Reply, Warning, WriteStore, Writer};
 use quorate_sql::ObjectPrivilege;
 
@@ -17,7 +19,7 @@ use super::command::{Command, Target};
 use super::define::properties::Owner;
 use super::define::{Origin, Places};
 use super::keys::{self, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS, ROWS, SPANS};
-use super::model::{Database, Entry, Kind, Object, Partition, Table};
+use super::model::{Database, Entry, Extent, Kind, Object, Partition, Table};
 use crate::shared::check::decoded_key;
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
@@ -41,6 +43,10 @@ mod view;
 /// The maximum size of the stored definition of a table, view or partition, in bytes. A statement
 /// that would make one larger is refused. The host accepts values of at most 1 MiB in the store.
 const RECORD_BYTES_MAX: usize = 1_000_000;
+
+/// The maximum bytes of partitions and swapped tables that one statement stores. A short text can
+/// ask for thousands of copies. A usual partition takes about 100 bytes.
+const PRODUCED_BYTES_MAX: usize = 8 << 20;
 
 /// The initial capacity for the record of a partition.
 const PARTITION_BYTES: usize = 128;
@@ -98,7 +104,16 @@ fn change(
     let first_id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
     let stamp = Stamp::of(context);
     let origin = Origin { next_id: first_id, stamp };
-    let mut change = Change { context, store, origin, details, warnings: Vec::new() };
+    let mut change = Change {
+        context,
+        store,
+        origin,
+        details,
+        warnings: Vec::new(),
+        produced_bytes: 0,
+        examined: 0,
+        swapped: BTreeMap::new(),
+    };
     let mut reply = run(&mut change)?;
     reply.warnings.append(&mut change.warnings);
     if change.origin.next_id != first_id {
@@ -116,6 +131,12 @@ struct Change<'a> {
     details: String,
     /// The warnings that are added to the reply.
     warnings: Vec<Warning>,
+    /// The bytes that count towards [`PRODUCED_BYTES_MAX`].
+    produced_bytes: usize,
+    /// The number of partitions among which the actions have chosen.
+    examined: usize,
+    /// The last names of the other tables of `SWAP WITH`.
+    swapped: BTreeMap<Securable, String>,
 }
 
 impl Change<'_> {
@@ -265,6 +286,19 @@ impl Change<'_> {
         OBJECT_NAMES.delete(self.store, &name_key(database, name));
     }
 
+    /// Counts bytes before they are stored. Fails beyond [`PRODUCED_BYTES_MAX`].
+    fn produce(&mut self, bytes: usize) -> Result<(), Failure> {
+        self.produced_bytes = self.produced_bytes.saturating_add(bytes);
+        if self.produced_bytes <= PRODUCED_BYTES_MAX {
+            return Ok(());
+        }
+        Err(refusal::invalid(format!(
+            "The statement would store more than {} MiB of definitions: change fewer partitions or \
+             tables at once, or give them shorter properties",
+            PRODUCED_BYTES_MAX >> 20
+        )))
+    }
+
     fn put_partition(
         &mut self,
         (database, table): (u64, u64),
@@ -278,6 +312,9 @@ impl Change<'_> {
             let message = format!("the definition of partition '{}' is too long", partition.name);
             return Err(refusal::invalid(message));
         }
+        // Each value of a list has a row with the name.
+        let values = if let Extent::In(rows) = &partition.extent { rows.len() } else { 0 };
+        self.produce(values.saturating_mul(partition.name.len()).saturating_add(bytes.len()))?;
         let key = (database, table, u8::from(temporary), fold(&partition.name));
         self.store.put(&PARTITIONS.stored_key(&key), &bytes);
         Ok(())

@@ -6,6 +6,7 @@
 //! No valid query of StarRocks may be refused. So functions, the types of operands and the rules of
 //! aggregation are not checked, and a type that is in doubt is unknown.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use quorate_guest::Failure;
@@ -30,6 +31,9 @@ const DEPTH_MAX: usize = 128;
 /// The maximum number of columns that all tables, subqueries and select lists of a query have
 /// together. Each `*` can double the columns, so the length of the text does not bound the work.
 const COLUMNS_READ_MAX: usize = 200_000;
+/// The maximum effort of an analysis: the bytes of names and types that it copies, and the names
+/// that it compares. Each short reference can mean a long name, or one of thousands of tables.
+const EFFORT_MAX: usize = 32 << 20;
 
 type Result<T> = std::result::Result<T, Failure>;
 
@@ -50,6 +54,7 @@ impl Shape {
 }
 
 /// The table or view for a name in a query.
+#[derive(Clone)]
 pub struct Found {
     /// The columns.
     pub shape: Shape,
@@ -104,6 +109,7 @@ struct Analyser<'a> {
     edits: Vec<(usize, usize, String)>,
     used: BTreeSet<(Securable, String)>,
     columns_read: usize,
+    effort: Cell<usize>,
     selects: usize,
     is_simple: bool,
 }
@@ -140,6 +146,7 @@ fn run<'a>(text: &'a str, find: Finder<'a>, is_outline: bool) -> Result<Analysed
         edits: Vec::new(),
         used: BTreeSet::new(),
         columns_read: 0,
+        effort: Cell::new(0),
         selects: 0,
         is_simple: true,
     };
@@ -171,6 +178,18 @@ impl Analyser<'_> {
         let result = read(self);
         self.depth -= 1;
         result
+    }
+
+    /// Counts effort. Fails beyond [`EFFORT_MAX`].
+    fn spend(&self, effort: usize) -> Result<()> {
+        self.effort.set(self.effort.get().saturating_add(effort));
+        match self.effort.get() > EFFORT_MAX {
+            true => Err(refusal::invalid(
+                "The query has too many tables, or repeats long names or large types too often: \
+                 give long expressions an alias, or move a part into another view",
+            )),
+            false => Ok(()),
+        }
     }
 
     /// Counts columns. Fails beyond [`COLUMNS_READ_MAX`].

@@ -16,6 +16,7 @@ mod materialized;
 mod partitions;
 mod partitions_by_time;
 mod partitions_changed;
+mod products;
 mod properties;
 mod queries;
 mod races;

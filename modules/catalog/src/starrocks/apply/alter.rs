@@ -5,7 +5,7 @@
 //! move, so all actions are done when the statement returns, and `SHOW ALTER TABLE` is always
 //! empty.
 
-use quorate_guest::{Failure, Reply, errors};
+use quorate_guest::{Codec, Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
 use super::{Change, Event, Fate, columns, fields};
@@ -37,6 +37,9 @@ impl Change<'_> {
         table.changed = self.origin.stamp;
         let object = Object::Table(Box::new(table));
         self.put_object(database.id, &object)?;
+        for (on, name) in std::mem::take(&mut self.swapped) {
+            self.emit(Event::Altered, on, &format!("{}.{name}", database.name));
+        }
         self.emit_object(Event::Altered, &database, &object);
         Ok(Reply::done())
     }
@@ -130,7 +133,7 @@ impl Change<'_> {
     }
 
     /// Exchanges the names of two tables. Stores the record of the other table; `alter_table`
-    /// stores that of `table`.
+    /// stores that of `table`, and tells of each table once.
     fn swap_tables(
         &mut self,
         database: &Database,
@@ -153,8 +156,9 @@ impl Change<'_> {
         self.name_table(database, &mut swapped, &mine)?;
         swapped.changed = self.origin.stamp;
         let object = Object::Table(Box::new(swapped));
+        self.produce(object.pack().len())?;
         self.put_object(database.id, &object)?;
-        self.emit_object(Event::Altered, database, &object);
+        self.swapped.insert(on, mine);
         Ok(())
     }
 

@@ -22,6 +22,9 @@ use crate::starrocks::schedule::bound;
 /// The maximum number of partitions that one action changes. With more, other statements would wait
 /// too long.
 const CHANGED_MAX: usize = 5_000;
+/// The maximum number of partitions among which all actions of a statement choose: twice those of
+/// the largest table.
+const EXAMINED_MAX: usize = 200_000;
 
 /// The ids of a database and of a table in it.
 type Place = (u64, u64);
@@ -55,6 +58,7 @@ impl Change<'_> {
                 }
             }
             PartitionChange::Merge { key, between } => {
+                self.examine(table.partitions as usize)?;
                 self.merge(place, table, key, between.as_ref())?;
             }
             _ if table.partitioning.is_none() => return Err(refusal::not_partitioned(&table.name)),
@@ -68,9 +72,11 @@ impl Change<'_> {
                 let names = match choice {
                     PartitionChoice::Named(names) => names.clone(),
                     PartitionChoice::Batch { start, end, every } => {
-                        Extents::new(table)?.batch_names(start, end, *every)?
+                        let names = Extents::new(table)?.batch_names(start, end, *every)?;
+                        self.examine(names.len()).map(|()| names)?
                     }
                     PartitionChoice::Where(filter) => {
+                        self.examine(table.partitions as usize)?;
                         define::chosen(self.store, own, table, filter, self.origin.stamp.time_us)?
                     }
                 };
@@ -94,9 +100,21 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Counts partitions that the statement does not name. Fails beyond [`EXAMINED_MAX`].
+    fn examine(&mut self, partitions: usize) -> Result<(), Failure> {
+        self.examined += partitions;
+        if self.examined <= EXAMINED_MAX {
+            return Ok(());
+        }
+        Err(refusal::invalid(format!(
+            "The actions of one statement examine at most {EXAMINED_MAX} partitions together: join \
+             their conditions with OR, or use several statements"
+        )))
+    }
+
     /// Returns the partitions with these names, or all if there are no names.
     fn named(
-        &self,
+        &mut self,
         (database, id): Place,
         table: &Table,
         temporary: bool,
@@ -106,6 +124,7 @@ impl Change<'_> {
         if names.is_empty() {
             let all = PARTITIONS.scan_prefix(self.store, &(database, id, kind));
             let all: Vec<_> = all.take(CHANGED_MAX + 1).map(|(_, partition)| partition).collect();
+            self.examine(all.len())?;
             return check_number(table, all.len()).map(|()| all);
         }
         check_number(table, names.len())?;
@@ -253,7 +272,7 @@ fn check_number(table: &Table, number: usize) -> Result<(), Failure> {
         return Ok(());
     }
     Err(refusal::invalid(format!(
-        "One statement changes at most {CHANGED_MAX} partitions of '{}': choose fewer, in several \
+        "One action changes at most {CHANGED_MAX} partitions of '{}': choose fewer, in several \
          statements",
         table.name
     )))

@@ -113,6 +113,7 @@ impl Change<'_> {
     ) -> Result<Reply, Failure> {
         let (database, table) = self.table(ObjectPrivilege::Delete, target)?;
         let place = (database.id, table.id);
+        let mut seen = std::collections::BTreeSet::new();
         let truncated = match names {
             [] if table.partitions > COPIED_MAX => {
                 let message = format!(
@@ -127,6 +128,7 @@ impl Change<'_> {
             [] => keys::partitions(self.store, place, false),
             names => names
                 .iter()
+                .filter(|name| seen.insert(fold(name)))
                 .map(|name| {
                     let key = (place.0, place.1, 0, fold(name));
                     let found = PARTITIONS.get(self.store, &key);

@@ -145,7 +145,7 @@ impl Analyser<'_> {
     /// Reads a field, subscript, arrow, cast or collation, if one is next.
     fn suffix(&mut self, of: &Type) -> Result<Option<Value>> {
         let data_type = if let Some(name) = self.member() {
-            members(of.clone(), &[name])?
+            members(of, &[name])?
         } else if self.accept("[") {
             let is_slice = self.is(0, ":") || self.expression().map(|_| self.is(0, ":"))?;
             if self.accept(":") && !self.is(0, "]") {
@@ -168,6 +168,7 @@ impl Analyser<'_> {
         } else {
             return Ok(None);
         };
+        self.spend(data_type.weight())?;
         Ok(Some(data_type.into()))
     }
 

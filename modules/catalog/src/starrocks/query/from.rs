@@ -67,6 +67,7 @@ impl Analyser<'_> {
     /// Checks a column of `USING` on both sides of a join, and may hide that of the right side.
     fn merge(&mut self, name: &String, [first, right, end]: [usize; 3], hides: bool) -> Result<()> {
         let level = self.scopes.len() - 1;
+        self.spend(self.scopes[level].namesakes(name).saturating_mul(name.len()))?;
         for (tables, hides) in [(first..right, false), (right..end, hides)] {
             for field in self.scope().within(tables, name)? {
                 self.use_field(level, field);
@@ -152,6 +153,7 @@ impl Analyser<'_> {
             self.at = start;
             return Err(self.expected("a name with at most three parts"));
         }
+        self.spend(self.common.len())?;
         let end = self.at;
         let is_earlier = self.period()?;
         self.parts();
@@ -256,6 +258,7 @@ impl Analyser<'_> {
             this.count(aggregates.len())?;
             for (alias, data_type) in &aggregates {
                 let name = alias.as_ref().map_or(value.clone(), |alias| format!("{value}_{alias}"));
+                this.spend(name.len() + data_type.weight())?;
                 columns.push((name, data_type.clone()));
             }
             Ok(())

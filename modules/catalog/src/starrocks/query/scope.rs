@@ -97,6 +97,11 @@ impl Scope {
         }
     }
 
+    /// Returns the number of fields that a look-up of this name passes.
+    pub fn namesakes(&self, name: &str) -> usize {
+        self.positions.get(&key(name)).map_or(0, Vec::len)
+    }
+
     /// Returns the positions of the fields that a name can mean.
     pub fn matches(&self, qualifiers: &[String], name: &str) -> Vec<usize> {
         let mut found = self.positions.get(&key(name)).cloned().unwrap_or_default();
@@ -135,7 +140,10 @@ impl Analyser<'_> {
     /// Adds a table to the innermost scope.
     pub(super) fn add_table(&mut self, name: String, found: Found) -> Result<()> {
         self.count(found.shape.columns.len() + 1)?;
-        self.is_simple &= self.scope().tables.is_empty();
+        let tables = self.scope().tables.len();
+        let bytes = found.shape.columns.iter().map(|(name, of)| name.len() + of.weight());
+        self.spend(tables + bytes.sum::<usize>())?;
+        self.is_simple &= tables == 0;
         self.scope().add(name, found)
     }
 
@@ -151,18 +159,18 @@ impl Analyser<'_> {
     }
 
     /// Notes that the query uses a field of a scope, and returns its type.
-    pub(super) fn use_field(&mut self, scope: usize, field: usize) -> Type {
+    pub(super) fn use_field(&mut self, scope: usize, field: usize) -> &Type {
         let scope = &self.scopes[scope];
         let field = &scope.fields[field];
         self.used.extend(scope.tables[field.table].on.map(|on| (on, field.name.clone())));
-        field.data_type.clone()
+        &field.data_type
     }
 
     /// Returns the type of `[[[catalog.]database.]table.]column[.field ..]`.
     pub(super) fn column(&mut self, path: &[String]) -> Result<Type> {
         match self.resolve(path) {
             Err(_) if self.is_outline => Ok(Type::Unknown),
-            result => result,
+            result => result.and_then(|of| self.spend(of.weight()).map(|()| of)),
         }
     }
 
@@ -170,6 +178,7 @@ impl Analyser<'_> {
         for (level, scope) in self.scopes.iter().enumerate().rev() {
             let alias = scope.aliases.get(&key(&path[0]));
             for at in (0..path.len().min(QUALIFIERS_MAX + 1)).rev() {
+                self.spend(scope.namesakes(&path[at]))?;
                 match scope.matches(&path[..at], &path[at])[..] {
                     [] => {}
                     [field] => return members(self.use_field(level, field), &path[at + 1..]),
@@ -181,8 +190,9 @@ impl Analyser<'_> {
                 }
             }
             if let Some(data_type) = alias {
-                return members(data_type.clone(), &path[1..]);
+                return members(data_type, &path[1..]);
             }
+            self.spend(scope.tables.len())?;
             if scope.tables.iter().any(|table| table.open && !table.is_gone) {
                 return Ok(Type::Unknown);
             }
@@ -200,12 +210,15 @@ impl Analyser<'_> {
 
 /// Returns the type of a field in nested structs. Other types are not refused, because the views
 /// with which `mysqldump` stands in for real ones have a number in place of each column.
-pub fn members(mut data_type: Type, names: &[String]) -> Result<Type> {
+pub fn members(of: &Type, names: &[String]) -> Result<Type> {
+    let Some(mut data_type) = of.known() else {
+        return Ok(if names.is_empty() { of.clone() } else { Type::Unknown });
+    };
     for name in names {
-        let Type::Known(DataType::Struct(fields)) = data_type else { return Ok(Type::Unknown) };
-        let field = fields.into_iter().find(|field| field.name.eq_ignore_ascii_case(name));
+        let DataType::Struct(fields) = data_type else { return Ok(Type::Unknown) };
+        let field = fields.iter().find(|field| field.name.eq_ignore_ascii_case(name));
         let unknown = || refusal::invalid(format!("Struct subfield '{name}' cannot be resolved"));
-        data_type = Type::Known(field.ok_or_else(unknown)?.data_type);
+        data_type = &field.ok_or_else(unknown)?.data_type;
     }
-    Ok(data_type)
+    Ok(data_type.clone().into())
 }

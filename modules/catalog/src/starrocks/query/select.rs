@@ -171,6 +171,7 @@ impl Analyser<'_> {
             let value = self.expression()?;
             let written = &self.text[self.since(start)];
             let name = self.alias(true)?.or(value.name).unwrap_or_else(|| written.to_owned());
+            self.spend(name.len())?;
             shape.columns.push((name, value.data_type));
         }
         self.scope().add_aliases(&shape.columns[known..]);
@@ -186,6 +187,8 @@ impl Analyser<'_> {
     ) -> Result<(Shape, Option<String>)> {
         let level = self.scopes.len() - 1;
         let scope = &self.scopes[level];
+        self.spend(scope.tables.len() + scope.fields.len())?;
+        excluded.iter().try_for_each(|name| self.spend(scope.namesakes(name)))?;
         let tables: Vec<_> = scope.tables.iter().map(|table| table.answers(qualifiers)).collect();
         if !tables.contains(&true) {
             return Err(refusal::invalid(match qualifiers.last() {
@@ -205,7 +208,11 @@ impl Analyser<'_> {
         let (mut fields, mut items, mut is_unique) = (Vec::new(), Vec::new(), true);
         for (at, field) in scope.fields.iter().enumerate() {
             let is_hidden = field.is_hidden && qualifiers.is_empty();
-            if !is_meant(field.table) || is_hidden || excluded.contains(&key(&field.name)) {
+            if !is_meant(field.table) || is_hidden {
+                continue;
+            }
+            self.spend(field.name.len() + field.data_type.weight())?;
+            if excluded.contains(&key(&field.name)) {
                 continue;
             }
             fields.push((field.name.clone(), at));
@@ -218,6 +225,7 @@ impl Analyser<'_> {
                 && scope.within(0..tables.len(), &field.name)?.len()
                     > scope.matches(&[], &field.name).len();
             let table = &scope.tables[field.table].name;
+            self.spend(table.len() + scope.namesakes(&field.name))?;
             let is_plain = tables.len() == 1 || table.is_empty() || is_merged;
             let table = if is_plain { &[] } else { std::slice::from_ref(table) };
             is_unique &= scope.matches(table, &field.name) == [at];
@@ -227,7 +235,8 @@ impl Analyser<'_> {
         if fields.is_empty() && !open {
             return Err(refusal::invalid("EXCLUDE removes all columns"));
         }
-        let columns = fields.into_iter().map(|(name, at)| (name, self.use_field(level, at)));
+        let columns =
+            fields.into_iter().map(|(name, at)| (name, self.use_field(level, at).clone()));
         Ok((Shape { columns: columns.collect(), open }, is_unique.then(|| items.join(", "))))
     }
 

@@ -82,6 +82,18 @@ impl From<Option<DataType>> for Type {
     }
 }
 
+fn weight(data_type: &DataType) -> usize {
+    /// The bytes of a nested type, the same on every platform.
+    const PART_BYTES: usize = 16;
+    let part = |inner: &DataType| PART_BYTES + weight(inner);
+    match data_type {
+        Array(element) => part(element),
+        Map(key, value) => part(key) + part(value),
+        Struct(fields) => fields.iter().map(|it| it.name.len() + part(&it.data_type)).sum(),
+        _ => 0,
+    }
+}
+
 impl Type {
     /// Returns the type, if a column can have it.
     pub fn known(&self) -> Option<&DataType> {
@@ -89,6 +101,11 @@ impl Type {
             Self::Known(data_type) => Some(data_type),
             _ => None,
         }
+    }
+
+    /// Returns about the bytes that a copy allocates.
+    pub(super) fn weight(&self) -> usize {
+        self.known().map_or(0, weight)
     }
 
     /// Returns the type of a number as written.

@@ -3,6 +3,7 @@
 //! The query is analysed here, once, and the command carries the result. So the log does not depend
 //! on the analyser, and a source may be in another catalog.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{Evaluation, Failure, errors};
@@ -114,7 +115,16 @@ impl<'a> Definer<'a> {
         layout: Option<&MaterializedLayout>,
     ) -> Result<Analysis, Failure> {
         let place = database(self.catalog.scope.store, place)?;
-        let analysed = query::analyse(text, &mut |name| self.find(&place, name))?;
+        // A record can be much larger than its columns, so each is read once.
+        let mut known = BTreeMap::<_, Found>::new();
+        let analysed = query::analyse(text, &mut |name| match known.entry((
+            name.catalog.clone(),
+            name.database.clone(),
+            name.name.clone(),
+        )) {
+            Entry::Occupied(found) => Ok(found.get().clone()),
+            Entry::Vacant(free) => Ok(free.insert(self.find(&place, name)?).clone()),
+        })?;
         let mut shape = analysed.shape;
         if !names.is_empty() {
             let message = "View's SELECT and view's field list have different column counts";
