@@ -73,7 +73,9 @@ impl<'a> Check<'a> {
                 self.audit.indexed(&OUTCOME_TIMES, &decoded_key(key)?, &decoded(value)?)
             }
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
-            tag::JOURNALS..=tag::ERASED => self.row_of_moments(tag, stored, value),
+            tag::JOURNALS..=tag::ERASED | tag::RESTORE_TAGS => {
+                self.row_of_moments(tag, stored, value)
+            }
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }

@@ -50,6 +50,7 @@ pub fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, 
             Some(tag @ (tag::NEXT_ID | tag::CHANGES | tag::GRANTS | tag::GRANTS_OF)) => {
                 audit.row(tag, &key, &value)
             }
+            Some(tag @ (tag::SPARED_QUEUES | tag::SPARED)) => audit.row(tag, &key, &value),
             Some(tag @ (tag::DATABASES..=tag::REMOVALS | tag::SCHEDULES | tag::SYNCHRONOUS)) => {
                 internal.row(tag, &key, &value)
             }

@@ -1,5 +1,7 @@
 //! `quorate.changes`: the last changes of all catalogs, the newest first.
 
+pub mod spared;
+
 use std::collections::BTreeMap;
 
 use quorate_guest::store::prefix_end;
@@ -22,7 +24,7 @@ pub const NAME: &str = "changes";
 const LSN_AT: u32 = 0;
 /// The maximum number of rows in a page.
 const PAGE_ROWS: u32 = 500;
-/// The number of changes that are kept. Each takes some hundred bytes.
+/// The number of last changes that are all kept. Each takes some hundred bytes.
 pub const CHANGES_MAX: u64 = 100_000;
 
 /// A change in any catalog.
@@ -43,13 +45,13 @@ pub struct Change {
 }
 versioned!(struct Change { 1 = { at, user, object, on, action, details } });
 
-/// Adds a row to the last changes and removes the oldest one if there are too many.
+/// Adds a row to the last changes and removes old ones if there are too many.
 pub fn record(store: &mut dyn WriteStore, change: &Change) {
     let number = NEXT_ID.get(store, &CHANGE_COUNTER).unwrap_or(0);
     NEXT_ID.put(store, &CHANGE_COUNTER, &(number + 1));
     CHANGES.put(store, &number, change);
-    if let Some(old) = number.checked_sub(CHANGES_MAX) {
-        CHANGES.delete(store, &old);
+    if let Some(oldest) = number.checked_sub(CHANGES_MAX) {
+        spared::sort_out(store, oldest, spared::ROOM);
     }
 }
 

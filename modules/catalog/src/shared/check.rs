@@ -7,8 +7,8 @@ use std::cell::{Cell, RefCell};
 
 use quorate_guest::{Codec, Finding, Indexing, Key, ReadStore, Severity, Table};
 
-use super::changes::Change;
-use super::keys::{CHANGE_COUNTER, FIRST_ID, ID_COUNTER, NEXT_ID, tag};
+use super::changes::{Change, spared};
+use super::keys::{CHANGE_COUNTER, FIRST_ID, ID_COUNTER, NEXT_ID, SPARED_COUNTER, tag};
 
 mod grants;
 
@@ -62,12 +62,13 @@ impl<'a> Audit<'a> {
             tag::NEXT_ID => self.counter(decoded_key(key)?, decoded(value)?),
             tag::CHANGES => self.change(decoded_key(key)?, &decoded(value)?),
             tag::GRANTS | tag::GRANTS_OF => self.grants(stored, key, value),
+            tag::SPARED_QUEUES | tag::SPARED => spared::check(self, tag, key, value),
             _ => unknown_tag(tag),
         }
     }
 
     fn counter(&self, number: u8, next_id: u64) -> Verdict {
-        if number == CHANGE_COUNTER {
+        if matches!(number, CHANGE_COUNTER | SPARED_COUNTER) {
             return Ok(());
         }
         ensure(number == ID_COUNTER, || format!("unknown counter {number}"))?;

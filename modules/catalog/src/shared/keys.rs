@@ -2,10 +2,12 @@
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 1 | `0` or `1` | the next id, or the number of the next change |
+//! | 1 | `0`, `1` or `2` | the next id; the number of the next change; how many are spared |
 //! | 21 | number of the change | [`Change`] |
 //! | 24 | [`Securable`], id of a user or role | [`Grant`] |
 //! | 25 | id of a user or role, the same again | index of tag 24 |
+//! | 110 | name of a user | its queue of [spared](super::changes::spared) changes |
+//! | 111 | name of a user, place in the queue | the numbers of some changes |
 //!
 //! Each catalog describes its own rows in its `keys.rs`.
 
@@ -22,6 +24,10 @@ pub mod tag {
     pub const CHANGES: u8 = 21;
     pub const GRANTS: u8 = 24;
     pub const GRANTS_OF: u8 = 25;
+
+    // The tables in `changes/spared.rs`.
+    pub const SPARED_QUEUES: u8 = 110;
+    pub const SPARED: u8 = 111;
 
     // The tables in `starrocks/keys.rs`.
     pub const DATABASES: u8 = 2;
@@ -87,6 +93,9 @@ pub mod tag {
     pub const RESTORES: u8 = 42;
     pub const RESTORE_DRAFTS: u8 = 43;
 
+    // The table in `iceberg/restore/ending.rs`.
+    pub const RESTORE_TAGS: u8 = 44;
+
     // The tables in `iceberg/maintenance/model.rs`.
     pub const MAINTENANCE: u8 = 46;
     pub const SWITCHES: u8 = 47;
@@ -114,10 +123,12 @@ pub const FIRST_ID: u64 = 10_001;
 pub const ID_COUNTER: u8 = 0;
 /// The key of the number of the next change in [`NEXT_ID`].
 pub const CHANGE_COUNTER: u8 = 1;
+/// The key of the number of spared changes in [`NEXT_ID`].
+pub const SPARED_COUNTER: u8 = 2;
 /// The counters.
 pub const NEXT_ID: Table<u8, u64> = Table::new(tag::NEXT_ID);
 
-/// The last changes by their numbers, which have no gaps.
+/// The last changes by their numbers.
 pub const CHANGES: Table<u64, Change> = Table::new(tag::CHANGES);
 
 /// Privileges by object and by the id of the user or role that has them.

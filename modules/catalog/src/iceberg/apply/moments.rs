@@ -16,12 +16,13 @@ use crate::iceberg::moments::{
 use crate::iceberg::owners::{self, Part};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::iceberg::removal;
+use crate::iceberg::restore::ending::RESTORE_TAGS;
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 
-/// The number of tags of a catalog: one for each day of 27 years.
-const TAGS_MAX: u64 = 10_000;
+/// The number of tags of a catalog, without those of restores: one for each day of 27 years.
+pub(super) const TAGS_MAX: u64 = 10_000;
 /// The length of the name of a tag, in bytes.
 const TAG_BYTES_MAX: usize = 128;
 /// The number of held documents that an erasure releases for a table at once. Jobs do the rest.
@@ -101,6 +102,7 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
         TAGS.delete_prefix(self.store, &warehouse.id);
+        RESTORE_TAGS.delete_prefix(self.store, &warehouse.id);
         TAG_ORDER.delete_prefix(self.store, &warehouse.id);
         self.sweep(
             warehouse.id,
@@ -116,10 +118,23 @@ impl Change<'_> {
         name: String,
         at: Option<Stamp>,
     ) -> Result<(), Refusal> {
-        if at.is_some_and(|at| !moments::is_kept(self.store, warehouse, at.lsn)) {
-            return Err(Refusal::new(Reason::Conflict, "the moment is no longer kept"));
+        at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+        let tags = JOURNALS.get(self.store, &warehouse).map_or(0, |journal| journal.tags);
+        if let Some(beyond) = tags.checked_sub(TAGS_MAX)
+            && !TAGS.contains(self.store, &(warehouse, name.clone()))
+            && RESTORE_TAGS.scan_prefix(self.store, &warehouse).nth(beyond as usize).is_none()
+        {
+            let message = format!("A catalog can have {TAGS_MAX} tags. Drop one first");
+            return Err(Refusal::new(Reason::TooLarge, message));
         }
         self.put_tag(warehouse, name, at.unwrap_or(self.stamp))
+    }
+
+    pub(super) fn check_kept(&self, warehouse: u64, at: Stamp) -> Result<(), Refusal> {
+        match moments::is_kept(self.store, warehouse, at.lsn) {
+            true => Ok(()),
+            false => Err(Refusal::new(Reason::Conflict, "the moment is no longer kept")),
+        }
     }
 
     /// Creates a tag for a moment that has all its undo rows.
@@ -135,10 +150,6 @@ impl Change<'_> {
             let message = format!("Tag '{name}' already exists");
             return Err(Refusal::new(Reason::NamespaceExists, message));
         }
-        if JOURNALS.get(self.store, &warehouse.id).is_some_and(|it| it.tags >= TAGS_MAX) {
-            let message = format!("A catalog can have {TAGS_MAX} tags. Drop one first");
-            return Err(Refusal::new(Reason::TooLarge, message));
-        }
         let user = self.context.caller.name.clone();
         TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
         self.keep_moment(warehouse.id, &name, at);
@@ -149,11 +160,12 @@ impl Change<'_> {
     pub(super) fn drop_tag(&mut self, warehouse: u64, name: String) -> Result<(), Refusal> {
         check_tag(&name)?;
         let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
-        let Some(Tag { at, .. }) = TAGS.get(self.store, &key) else {
+        let Some(Tag { at, user, .. }) = TAGS.get(self.store, &key) else {
             let message = format!("Unknown tag '{name}'. See SHOW TAGS FROM {}", warehouse.name);
             return Err(Refusal::new(Reason::NoWarehouse, message));
         };
         TAGS.delete(self.store, &key);
+        RESTORE_TAGS.delete(self.store, &(warehouse.id, user, name.clone()));
         self.give_up_moment(warehouse.id, &name, at.lsn);
         self.tell_of_tag(warehouse, &name, "drop tag");
         Ok(())

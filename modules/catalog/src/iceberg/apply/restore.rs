@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_guest::Reply;
+use quorate_guest::roles::ROOT_ROLE;
+use quorate_sql::ObjectPrivilege;
 
+use super::moments::TAGS_MAX;
 use super::{Change, Event};
 use crate::iceberg::command::{Action, Named, Swap, Target};
 use crate::iceberg::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
@@ -12,7 +15,7 @@ use crate::iceberg::moments::JOURNALS;
 use crate::iceberg::names::dotted;
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::restore::ending::{Ending, IDLE_US, UNDO_US};
+use crate::iceberg::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
 use crate::iceberg::restore::model::{
     DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
 };
@@ -23,6 +26,8 @@ use crate::shared::model::Stamp;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;
+/// The number of tags for undo in a catalog, of one user who may not create tags.
+const UNDO_TAGS_MAX: u64 = 200;
 
 impl Change<'_> {
     /// Runs a step of a restore. Only the last one changes tables, views and databases.
@@ -37,15 +42,16 @@ impl Change<'_> {
             let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end)?;
             if !is_first {
                 self.store.delete_job(&ending.key());
-                if let Some(warehouse) = ending.clear(self.store) {
-                    self.drop_tag(warehouse, ending.tag())?;
+                if let Some((warehouse, name)) = ending.finish(self.store) {
+                    self.drop_tag(warehouse, name)?;
                 }
             }
             return Ok(reply);
         }
         if is_first {
             self.check_room(number)?;
-            self.create_tag(warehouse.id, ending.tag(), Some(restore.at))?;
+            self.check_kept(warehouse.id, restore.at)?;
+            self.put_own_tag(warehouse.id, &ending, restore.at)?;
         }
         let is_known = |one: &Rewound| DRAFTS.contains(self.store, &(number, one.id));
         restore.repeats += u64::from(rewound.iter().any(is_known));
@@ -126,11 +132,41 @@ impl Change<'_> {
         if journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn <= lsn) {
             return Ok(None);
         }
-        if !ending.has_tag(self.store, warehouse, lsn) {
-            self.put_tag(warehouse, ending.tag(), Stamp { lsn, time_us })?;
-            ending.plan(self.store, time_us + UNDO_US);
+        if let Some(name) = ending.find_tag(self.store, warehouse, lsn) {
+            return Ok(Some(name));
         }
-        Ok(Some(ending.tag()))
+        self.check_undo_room(warehouse)?;
+        ending.plan(self.store, time_us + UNDO_US);
+        self.put_own_tag(warehouse, &ending, Stamp { lsn, time_us }).map(Some)
+    }
+
+    /// Checks that the caller can have one more tag for undo. None is dropped to make room, because
+    /// it may be all that keeps some rows.
+    fn check_undo_room(&self, warehouse: u64) -> Result<(), Refusal> {
+        let caller = &self.context.caller;
+        if caller.roles.contains(&ROOT_ROLE) {
+            return Ok(());
+        }
+        let may_tag = self.access().may(ObjectPrivilege::Alter, Securable::catalog(warehouse));
+        let max = if may_tag { TAGS_MAX } else { UNDO_TAGS_MAX };
+        let own = RESTORE_TAGS.scan_prefix(self.store, &(warehouse, caller.name.clone()));
+        if own.filter(|(_, is_undo)| *is_undo).nth(max as usize - 1).is_none() {
+            return Ok(());
+        }
+        let message = format!(
+            "You have {max} tags for undo in this catalog; nothing was changed. Each ends \
+             after seven days. An administrator can drop some (see SHOW TAGS), or restore for you"
+        );
+        Err(Refusal::new(Reason::TooLarge, message))
+    }
+
+    /// Creates the tag of a restore, whatever tags the catalog has. Returns its name.
+    fn put_own_tag(&mut self, warehouse: u64, of: &Ending, at: Stamp) -> Result<String, Refusal> {
+        let name = of.free_tag(self.store, warehouse);
+        self.put_tag(warehouse, name.clone(), at)?;
+        let key = (warehouse, self.context.caller.name.clone(), name);
+        RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
+        Ok(key.2)
     }
 
     /// Runs the commands of a plan, in an order in which each finds its name and its folder free.

@@ -44,6 +44,13 @@ impl Check<'_> {
                 let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);
                 ensure(matches, || format!("the index has '{name}', but there is no such tag"))
             }
+            tag::RESTORE_TAGS => {
+                let (id, user, name): (u64, String, String) = decoded_key(key)?;
+                let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
+                decoded::<bool>(value)?;
+                let matches = tag.is_some_and(|tag| tag.user == user);
+                ensure(matches, || format!("tag '{name}' counts for '{user}', who has no such tag"))
+            }
             tag::UNDO => {
                 let (changed, _) = undo::split(stored).ok_or("an undo row without an LSN")?;
                 decoded::<Undo>(value)?.value.map_or(Ok(()), |value| earlier(changed, &value))

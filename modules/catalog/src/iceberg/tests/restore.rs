@@ -6,6 +6,7 @@ mod later;
 mod names;
 mod random;
 mod steps;
+mod tags;
 
 use std::collections::BTreeMap;
 
