@@ -111,6 +111,7 @@ pub use summary::StateSummary;
 pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
 pub use work::{BYTE_WORK, Spent, WorkKind};
+pub(crate) use work::{Tried, UserWork, excess};
 
 /// Version of the key layout and of the row formats. A state with another version is not opened.
 const FORMAT: u8 = 1;

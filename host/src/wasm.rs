@@ -79,6 +79,7 @@ pub use module_log::{ModuleLine, ModuleLog};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
+pub(crate) use program::thread_time;
 pub use read::{Page, ReadCall};
 pub use round::{Asked, Given, ReadAs};
 pub use structure::imports_rules;

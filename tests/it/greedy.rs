@@ -3,10 +3,12 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, Frontend, modules};
+use quorate_tests::{Cluster, Frontend, eventually_within, modules};
 
 /// Time within which a statement must end. Without a guard, some would run for hours.
 const LIMIT: Duration = Duration::from_secs(15);
+/// Time for attempts that an overloaded machine can spoil.
+const PATIENCE: Duration = Duration::from_secs(120);
 /// Number of listings that are requested at the same time.
 const LISTINGS: usize = 40;
 
@@ -66,4 +68,37 @@ fn the_memory_of_a_module_counts_towards_the_limit_for_clients() {
         client.error("EVALUATE ALLOCATE", error);
         client.ok("PUT a 1; SELECT REPEAT('x', 1000000)");
     }
+}
+
+#[test]
+fn costly_statements_stay_within_the_fuel_and_the_share_of_their_user() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    let (root, user) = (frontend.mariadb(), frontend.mariadb().login("busy", "secret-of-busy"));
+    root.ok("CREATE DATABASE d; CREATE USER busy IDENTIFIED BY 'secret-of-busy'; \
+         CREATE TABLE d.t (k INT) PARTITION BY RANGE (k) (START ('0') END ('4000') EVERY (1)); \
+         GRANT ALTER ON TABLE d.t TO busy");
+    let alter = |action: &str, count| format!("ALTER TABLE d.t {}", vec![action; count].join(", "));
+    // Only the trial gives this advice.
+    let each = format!("DROP PARTITIONS WHERE {}", ["k < -1"; 50].join(" OR "));
+    let error = root.error(&alter(&each, 50), "fuel");
+    assert!(error.contains("Split it"), "{error}");
+
+    // The statement earns a debt of seconds, so one of the next ones cannot begin in time.
+    let costly = alter(&format!("MODIFY PARTITION (*) SET ('x' = '{}')", "x".repeat(1900)), 1);
+    let small =
+        format!("SET query_timeout = 1; ALTER TABLE d.t COMMENT = '{}'", "x".repeat(60_000));
+    thread::scope(|scope| {
+        let busy = scope.spawn(|| {
+            eventually_within(PATIENCE, "a statement has waited for its user's share", || {
+                user.ok(&costly);
+                user.run(&small).err().filter(|error| error.contains("your share"))
+            })
+        });
+        while !busy.is_finished() {
+            root.ok("ALTER DATABASE d SET DATA QUOTA 1G");
+            thread::sleep(Duration::from_millis(100));
+        }
+    });
+    user.ok("ALTER TABLE d.t COMMENT = 'ordinary'");
 }

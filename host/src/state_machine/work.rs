@@ -1,15 +1,22 @@
 //! Counts the work that this frontend does for the commands and jobs of each module beside
-//! the default one.
+//! the default one, and for the commands of each user of the default one.
 //!
 //! Applying only writes to this memory, and a restart empties it. The layers above the log read it
 //! to decide when they propose. Work is counted in units of fuel, so it depends on no clock.
+
+mod trial;
+mod users;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+pub(crate) use self::trial::Tried;
+pub(crate) use self::users::{UserWork, excess};
 use super::Machine;
+use crate::types::Outcome;
+use crate::wasm::{Effects, Overlay};
 
 /// The work of the host for each call, whatever the module does.
 const CALL_WORK: u64 = 10_000;
@@ -38,15 +45,35 @@ pub struct Spent {
     pub expected: Option<u64>,
 }
 
-/// The work by the names of modules. Clones share it.
+/// The work by the names of modules, and by users. Clones share it.
 #[derive(Clone, Default)]
-pub struct Work(Arc<Mutex<BTreeMap<String, [Spent; 2]>>>);
+pub struct Work {
+    modules: Arc<Mutex<BTreeMap<String, [Spent; 2]>>>,
+    users: UserWork,
+}
+
+/// Returns the work of a call that has used `fuel`, and has added `bytes` to the log and the state.
+pub(super) fn of_call(fuel: u64, bytes: u64, has_trapped: bool) -> u64 {
+    CALL_WORK + fuel + BYTE_WORK * bytes + TRAP_WORK * u64::from(has_trapped)
+}
+
+/// Returns the bytes that a command adds to the log and the state. The topmost savepoint of
+/// `overlay` has its writes.
+pub(super) fn bytes_of(
+    payload: &[u8],
+    overlay: &Overlay,
+    outcome: &Outcome,
+    effects: &Effects,
+) -> u64 {
+    let reply = if let Outcome::Applied(reply) = outcome { reply.len() } else { 0 };
+    overlay.written_bytes() + (payload.len() + reply) as u64 + effects.bytes()
+}
 
 impl Work {
     /// Counts a call that has used `fuel`, and has added `bytes` to the log and the state.
     pub fn note(&self, module: &str, kind: WorkKind, fuel: u64, bytes: u64, has_trapped: bool) {
-        let work = CALL_WORK + fuel + BYTE_WORK * bytes + TRAP_WORK * u64::from(has_trapped);
-        let mut modules = self.0.lock();
+        let work = of_call(fuel, bytes, has_trapped);
+        let mut modules = self.modules.lock();
         let spent = match modules.get_mut(module) {
             Some(kinds) => &mut kinds[kind as usize],
             None => &mut modules.entry(module.to_owned()).or_default()[kind as usize],
@@ -57,7 +84,7 @@ impl Work {
     }
 
     fn spent(&self, module: &str, kind: WorkKind) -> Spent {
-        self.0.lock().get(module).map(|kinds| kinds[kind as usize]).unwrap_or_default()
+        self.modules.lock().get(module).map(|kinds| kinds[kind as usize]).unwrap_or_default()
     }
 }
 
@@ -65,6 +92,11 @@ impl Machine {
     /// Returns the work that this process has done for a module, whichever frontend proposed it.
     pub fn spent(&self, module: &str, kind: WorkKind) -> Spent {
         self.shared.modules.work.spent(module, kind)
+    }
+
+    /// Returns the work that this process has done for the users of the default module.
+    pub(crate) fn user_work(&self) -> &UserWork {
+        &self.shared.modules.work.users
     }
 }
 

@@ -56,6 +56,7 @@ pub struct EntryRun {
     tracer: Option<Tracer>,
     /// The reason for the last rejection.
     trap: Option<String>,
+    is_trial: bool,
 }
 
 impl EntryRun {
@@ -73,6 +74,7 @@ impl EntryRun {
             answered_bytes: 0,
             tracer: None,
             trap: None,
+            is_trial: false,
         }
     }
 
@@ -81,6 +83,11 @@ impl EntryRun {
     pub fn with_fuel(mut self, fuel: u64) -> Self {
         self.fuel_left = fuel;
         self
+    }
+
+    /// Keeps the calls out of the module's log, because they belong to no entry.
+    pub(crate) fn on_trial(self) -> Self {
+        Self { is_trial: true, ..self }
     }
 
     /// Returns the fuel that all further calls have together.
@@ -279,6 +286,7 @@ impl EntryRun {
             Ok(live) => live,
             Err(ending) => return self.reject(ending, &at, granted).map(Err),
         };
+        live.store.data_mut().log.take_if(|_| self.is_trial);
         overlay.savepoint();
         live.store.data_mut().begin(mode, std::mem::take(overlay), context);
         let fuelled = live.store.set_fuel(granted);
@@ -342,6 +350,10 @@ impl EntryRun {
     /// between frontends. The text stays on this frontend.
     fn reject(&mut self, ending: CallError, at: &At, left: u64) -> Result<Outcome, Fault> {
         match ending {
+            CallError::Rejected(rejection, why) if self.is_trial => {
+                self.trap = Some(why.reason);
+                Ok(Outcome::Rejected(rejection))
+            }
             CallError::Rejected(rejection, why) => {
                 let At { lsn, index, export, origin } = *at;
                 self.module.log_trap(origin, &format!("{export}: {why}"));

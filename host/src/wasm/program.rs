@@ -90,7 +90,7 @@ impl CallEnd {
 }
 
 /// Returns the processor time that this thread has used.
-pub(super) fn thread_time() -> Duration {
+pub(crate) fn thread_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 

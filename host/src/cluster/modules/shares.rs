@@ -4,8 +4,11 @@
 //! cluster. It lets the module's commands wait before they are proposed while that work exceeds a
 //! [`Budget`]. A command under way counts with the work that is expected of it, so many clients at
 //! once cannot pass before the first one is charged. Nothing of this changes an outcome.
+//!
+//! Each user of the default module has such a share, too: see `users`.
 
 mod budget;
+mod users;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,6 +20,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::budget::Budget;
+pub(crate) use self::users::UserShare;
 use crate::cluster::Cluster;
 use crate::state_machine::{Active, BYTE_WORK, Spent, WorkKind};
 
@@ -33,9 +37,14 @@ const WAITING_MAX: usize = 4096;
 /// Maximum time that a command waits.
 const WAITING_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// The shares of one frontend, by the names of the modules that were active beside since its start.
+/// The shares of one frontend.
 #[derive(Default)]
-pub(in crate::cluster) struct Shares(Mutex<BTreeMap<String, Arc<Share>>>);
+pub(in crate::cluster) struct Shares {
+    /// By the names of the modules that were active beside since its start.
+    modules: Mutex<BTreeMap<String, Arc<Share>>>,
+    /// By the ids of users.
+    users: Mutex<BTreeMap<u64, Arc<UserShare>>>,
+}
 
 struct Share {
     commands: Mutex<Budget>,
@@ -90,7 +99,7 @@ impl Cluster {
     fn share(&self, module: &str) -> Arc<Share> {
         let total = |kind| self.machine().spent(module, kind).total;
         let new = || Arc::new(Share::new(total(WorkKind::Command), total(WorkKind::Job)));
-        Arc::clone(self.inner.shares.0.lock().entry(module.to_owned()).or_insert_with(new))
+        Arc::clone(self.inner.shares.modules.lock().entry(module.to_owned()).or_insert_with(new))
     }
 }
 
@@ -115,18 +124,30 @@ impl Share {
         fuel_max: u64,
         bytes: u64,
     ) -> Option<Admitted> {
+        let decide = move |budget: &mut Budget| {
+            let Spent { total, expected } = spent();
+            budget.pause(total).map_or(Ok(expected.unwrap_or(fuel_max).max(BYTE_WORK * bytes)), Err)
+        };
+        self.enter(decide).await
+    }
+
+    /// Waits until `decide` returns the work to reserve for a command, and not a pause.
+    async fn enter(
+        self: &Arc<Self>,
+        decide: impl Fn(&mut Budget) -> Result<u64, Duration>,
+    ) -> Option<Admitted> {
         let _waiting = self.waiting.try_acquire().ok()?;
         let _first = self.first.lock().await;
         let place = Arc::clone(&self.in_flight).acquire_owned().await.ok()?;
         loop {
-            let Spent { total, expected } = spent();
-            let pause = self.commands.lock().pause(total);
-            let Some(pause) = pause else {
-                let reserved = expected.unwrap_or(fuel_max).max(BYTE_WORK * bytes);
-                self.commands.lock().reserve(reserved);
-                return Some(Admitted { share: Arc::clone(self), reserved, _place: place });
-            };
-            let _ = timeout(pause, self.ended.notified()).await;
+            let decided = decide(&mut self.commands.lock());
+            match decided {
+                Ok(reserved) => {
+                    self.commands.lock().reserve(reserved);
+                    return Some(Admitted { share: Arc::clone(self), reserved, _place: place });
+                }
+                Err(pause) => _ = timeout(pause, self.ended.notified()).await,
+            }
         }
     }
 }

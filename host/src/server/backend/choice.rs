@@ -7,7 +7,7 @@ use quorate_wire::{Failure, Reply, errors};
 use super::Services;
 use super::evaluator::Evaluator;
 use super::permission::check_module;
-use crate::cluster::modules::shares::Admitted;
+use crate::cluster::modules::shares::{Admitted, UserShare};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Active, MachineView};
 use crate::types::{Caller, Rejection};
@@ -76,12 +76,26 @@ impl Services {
         self.evaluator.of(&view, view.module(name))
     }
 
-    /// Waits until a command of the chosen module may be proposed. The default module never waits.
+    /// Returns the share of the caller. A module beside has one share for all its users.
+    pub(super) fn user_share(&self, context: &StatementContext) -> Option<Arc<UserShare>> {
+        let is_beside = |name| beside(&self.cluster.machine().view(), Some(name)).is_some();
+        let is_beside = context.module.as_deref().is_some_and(is_beside);
+        if is_beside { None } else { self.cluster.user_share(&context.caller) }
+    }
+
+    /// Waits until a command of the chosen module may be proposed. `work` is 0 if it is unknown.
     pub(super) async fn admit(
         &self,
         context: &StatementContext,
         bytes: usize,
+        work: u64,
     ) -> Result<Option<Admitted>, Failure> {
+        if work > 0
+            && let Some(share) = self.user_share(context)
+        {
+            let now_us = || self.cluster.environment().now_us();
+            return Box::pin(share.admit(work, now_us, context.deadline)).await;
+        }
         let find = |name| beside(&self.cluster.machine().view(), Some(name)).cloned();
         let Some(active) = context.module.as_deref().and_then(find) else { return Ok(None) };
         Box::pin(self.cluster.admit(&active, bytes, context.deadline)).await.map(Some)

@@ -13,6 +13,7 @@
 //! callers' runtime never evaluates, and serves the sockets and timers of all clients meanwhile.
 
 mod beside;
+mod costly;
 mod queue;
 
 use std::collections::BTreeMap;
@@ -28,6 +29,8 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use self::beside::Pages;
+use self::costly::Costly;
+pub use self::costly::Gauge;
 use self::queue::{Queue, THREADS, Work};
 use crate::raft::ExecutionMode;
 use crate::wasm::lower_priority;
@@ -63,6 +66,7 @@ pub struct Evaluator {
     /// The evaluators of the modules beside the default one, by name.
     beside: Mutex<BTreeMap<String, Arc<Self>>>,
     pages: Pages,
+    costly: Costly,
 }
 
 /// The right to run one evaluation on the thread of the caller.
@@ -101,6 +105,7 @@ impl Evaluator {
             short,
             beside: Mutex::default(),
             pages: Pages::default(),
+            costly: Costly::default(),
         };
         let Some(shared) = &evaluator.threads else { return Ok(evaluator) };
         for _ in 0..count {

@@ -124,7 +124,7 @@ impl Services {
                 Ok(evaluated) => self.decide(&context, &request, evaluated).await,
                 Err(failure) => Err(failure),
             };
-            let Decided { lsn, digest, decision, follow_up, served } = match decided {
+            let Decided { lsn, digest, decision, follow_up, served, work } = match decided {
                 Err(why) if turn.as_mut().is_some_and(|own| own.goes_alone_after(&why)) => continue,
                 decided => decided?,
             };
@@ -147,7 +147,7 @@ impl Services {
             // A command without documents is refused as it is: see `NextStep` of the interface.
             let may_repeat = written.is_some() && conflicts < CONFLICTS_MAX;
             let written = written.unwrap_or_default();
-            let admitted = self.admit(&context, command.len()).await;
+            let admitted = self.admit(&context, command.len(), work).await;
             let _admitted = admitted.inspect_err(|_| self.discard(&written))?;
             progress.set_proposed(true);
             let ended = match turn.as_mut().filter(|_| !served.is_empty()) {

@@ -17,7 +17,7 @@ use crate::state_machine::privileges::check_active;
 use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
 use crate::state_machine::requests::Admission;
 use crate::state_machine::traps::TrapSite;
-use crate::state_machine::work::WorkKind;
+use crate::state_machine::work::{self, WorkKind};
 use crate::types::{
     Action, BatchHeader, BatchReply, Caller, Command, Entry, EntryPayload, HostCommand, LogId, Lsn,
     ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
@@ -274,21 +274,14 @@ impl Run<'_> {
             })
         };
         let at = (context.lsn, context.time_us);
-        let fuel = run.fuel_left();
+        let (fuel, user) = (run.fuel_left(), context.caller.id);
         let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
-        if let Some(name) = active.place() {
-            let reply = if let Outcome::Applied(reply) = &outcome { reply.len() } else { 0 };
-            let bytes = self.overlay.written_bytes() + (payload.len() + reply) as u64;
-            let (fuel, has_trapped) =
-                (fuel - run.fuel_left(), matches!(outcome, Outcome::Rejected(_)));
-            let bytes = bytes + effects.bytes();
-            self.machine.shared.modules.work.note(
-                name,
-                WorkKind::Command,
-                fuel,
-                bytes,
-                has_trapped,
-            );
+        let bytes = work::bytes_of(payload, &self.overlay, &outcome, &effects);
+        let (fuel, has_trapped) = (fuel - run.fuel_left(), matches!(outcome, Outcome::Rejected(_)));
+        let (modules, users) = (&self.machine.shared.modules.work, self.machine.user_work());
+        match active.place() {
+            Some(name) => modules.note(name, WorkKind::Command, fuel, bytes, has_trapped),
+            None => users.note(user, at.1, work::of_call(fuel, bytes, has_trapped)),
         }
         if let Some(reason) = run.take_trap() {
             self.machine.shared.modules.traps.note(TrapSite::command(at.0, payload), reason);

@@ -1,4 +1,4 @@
-//! Decides when the next call of a module may be proposed: a token bucket in units of fuel.
+//! Decides when the next call of a module or user may be proposed: a token bucket in units of fuel.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ pub struct Budget {
     balance: i128,
     /// The expected work of the calls that are proposed and not applied yet.
     reserved: i128,
+    debt_time: Duration,
     /// The time and the total work at the last look.
     seen: (Instant, u64),
 }
@@ -33,8 +34,19 @@ impl Budget {
             rate,
             balance: earned(rate, SAVINGS_TIME),
             reserved: 0,
+            debt_time: DEBT_TIME,
             seen: (Instant::now(), total),
         }
+    }
+
+    /// Allows a debt that takes another time than [`DEBT_TIME`] to pay.
+    pub fn with_debt_time(self, debt_time: Duration) -> Self {
+        Self { debt_time, ..self }
+    }
+
+    /// Returns the work that is set aside.
+    pub fn reserved(&self) -> i128 {
+        self.reserved
     }
 
     /// Charges the work up to `total`. Returns the time after which to ask again, or `None` if a
@@ -44,9 +56,9 @@ impl Budget {
         self.seen = (now, total);
         let balance = self.balance + earned(self.rate, now.duration_since(then));
         // The limit comes last: the work may be that of hours, proposed by other frontends.
-        let balance = balance - i128::from(total.wrapping_sub(before));
+        let balance = balance - i128::from(total.saturating_sub(before));
         self.balance =
-            balance.clamp(-earned(self.rate, DEBT_TIME), earned(self.rate, SAVINGS_TIME));
+            balance.clamp(-earned(self.rate, self.debt_time), earned(self.rate, SAVINGS_TIME));
         let lacking = u64::try_from((self.reserved - self.balance) * NANOSECONDS / self.rate);
         lacking.ok().map(|nanoseconds| Duration::from_nanos(nanoseconds).max(PAUSE_MIN))
     }

@@ -22,6 +22,8 @@ pub struct Queue {
     running: usize,
     /// The number of evaluations so far.
     arrived: u64,
+    /// The number of threads that one user can have, if it is lower than for [`RESERVED`].
+    pub each_max: Option<usize>,
     /// True if no more will come.
     pub is_closed: bool,
 }
@@ -51,7 +53,8 @@ impl Queue {
     pub fn begin(&mut self) -> Option<(u64, Work)> {
         let waiting = self.users.iter_mut().filter(|(_, user)| !user.waiting.is_empty());
         let (id, user) = waiting.min_by_key(|(_, user)| (user.running, user.waiting[0].0))?;
-        if user.running > 0 && self.running >= THREADS - RESERVED {
+        let has_enough = self.each_max.is_some_and(|max| user.running >= max);
+        if has_enough || user.running > 0 && self.running >= THREADS - RESERVED {
             return None;
         }
         let (_, work) = user.waiting.pop_front()?;
@@ -78,6 +81,15 @@ mod tests {
 
     fn begun(queue: &mut Queue) -> Vec<u64> {
         std::iter::from_fn(|| queue.begin().map(|(user, _)| user)).collect()
+    }
+
+    #[test]
+    fn a_user_gets_no_more_threads_than_each_may_have() {
+        let mut queue = Queue { each_max: Some(1), ..Queue::default() };
+        assert!([1, 1, 2].into_iter().all(|user| queue.push(user, Box::new(|| {}))));
+        assert_eq!(begun(&mut queue), [1, 2]);
+        queue.end(1);
+        assert_eq!(begun(&mut queue), [1]);
     }
 
     #[test]

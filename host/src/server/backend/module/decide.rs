@@ -10,11 +10,11 @@ use tokio::time::Instant;
 
 use super::Services;
 use super::documents::{Reading, Written};
-use super::failures::{lasting, passing};
+use super::failures::{exceeded, lasting, passing};
 use crate::server::backend::choice::chosen;
-use crate::server::backend::evaluator::SHORT_PROCESSOR_TIME;
+use crate::server::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
 use crate::session::{Request, StatementContext};
-use crate::state_machine::MachineView;
+use crate::state_machine::{MachineView, Tried};
 use crate::types::{Caller, Cancel, ModuleDigest};
 use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
 
@@ -44,6 +44,8 @@ pub struct Decided {
     pub follow_up: Option<String>,
     /// The indexes of the waiting requests whose work a command does too.
     pub served: BTreeSet<usize>,
+    /// The work to expect of a command, or 0 if there is no reason to take it for costly.
+    pub work: u64,
 }
 
 /// The decision of a module about a request.
@@ -63,6 +65,7 @@ pub struct Evaluated {
     result: Result<Evaluation, ReadError>,
     asked: Asked,
     reading: Reading,
+    work: u64,
 }
 
 impl Evaluated {
@@ -92,6 +95,17 @@ pub fn excerpt(request: &Request) -> String {
             Ok(request) => cut(&format!("{} {}", request.method, request.path)),
             Err(error) => format!("an HTTP request that cannot be read: {error}"),
         },
+    }
+}
+
+fn command_of(evaluation: &Evaluation) -> Option<&Bytes> {
+    match evaluation {
+        Evaluation::Command(command) => Some(command),
+        Evaluation::Write(writing) => match &writing.then {
+            Then::Command(command) => Some(command),
+            Then::Reply(_) => None,
+        },
+        _ => None,
     }
 }
 
@@ -132,7 +146,7 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, asked, reading }: Evaluated,
+        Evaluated { view, digest, result, asked, reading, work }: Evaluated,
     ) -> Result<Decided, Failure> {
         // The old documents need no memory while the new ones are written.
         drop(reading);
@@ -165,7 +179,7 @@ impl Services {
             Err(error) => return Err(passing(request, error.failure())),
         };
         let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
-        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served })
+        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served, work })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
@@ -186,23 +200,40 @@ impl Services {
         let evaluator = self.evaluator_of(module.as_deref())?;
         let environment = self.cluster.environment();
         let (now_us, seed) = (environment.now_us(), environment.seed());
-        let evaluation = move |(deadline, processor_time), view: Option<_>, reading: Reading| {
+        let share = self.user_share(context).filter(|share| share.has_company(now_us));
+        let evaluation = move |limits, view: Option<_>, reading: Reading| {
+            let (deadline, processor_time, gauge): (_, _, Option<Gauge>) = limits;
             let view: MachineView = view.unwrap_or_else(|| machine.view());
             let active = chosen(&view, &caller, module.as_deref())?;
-            let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);
-            call.context.time_us = call.context.time_us.max(now_us);
-            call.context.seed = seed;
-            call.processor_time = processor_time;
+            let call = || {
+                let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);
+                call.context.time_us = call.context.time_us.max(now_us);
+                call.context.seed = seed;
+                call.processor_time = processor_time;
+                call
+            };
             let given = Given { documents: reading.all.clone(), ..turn.clone() };
-            let (result, asked) =
-                active.module.evaluate_round(call, &session, &request, &reading.passed, given);
-            Ok(Evaluated { digest: active.digest, result, asked, view, reading })
+            let (mut result, asked) =
+                active.module.evaluate_round(call(), &session, &request, &reading.passed, given);
+            let mut work = 0;
+            if !active.is_beside
+                && let Some(gauge) = &gauge
+                && let Some(command) = result.as_ref().ok().and_then(command_of)
+            {
+                let tried = gauge.weigh(|| Tried::run(active, call(), command));
+                work = tried.work;
+                if let Some((rejection, reason)) = tried.exceeded {
+                    result = Err(ReadError::Failure(exceeded(&request, rejection, &reason)));
+                }
+            }
+            Ok(Evaluated { digest: active.digest, result, asked, view, reading, work })
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX
+            && !share.as_ref().is_some_and(|it| it.is_in_debt() || it.evaluates_too_much())
             && let Some(short) = evaluator.short()
         {
-            let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME));
+            let limits = (deadline.min(short.limit), Some(SHORT_PROCESSOR_TIME), None);
             let evaluated = short.run(|| evaluation(limits, view.clone(), reading))?;
             let is_cut_off = matches!(evaluated.result, Err(ReadError::Deadline))
                 && std::time::Instant::now() < deadline
@@ -213,8 +244,9 @@ impl Services {
             short.was_cut_off();
             reading = evaluated.reading;
         }
-        let evaluation = move |limit| evaluation((limit, None), view, reading);
-        Box::pin(evaluator.run(context.caller.id, context.deadline, evaluation)).await
+        let evaluation = move |limit, gauge| evaluation((limit, None, gauge), view, reading);
+        Box::pin(evaluator.run_within((context.caller.id, share), context.deadline, evaluation))
+            .await
     }
 
     /// Lets a module turn a failure into the answer to an HTTP request. Returns `None` if the

@@ -30,6 +30,13 @@ pub fn rejected(request: &Request, rejection: Rejection) -> Failure {
     with_code(request, code, rejection.failure())
 }
 
+/// Returns the failure for a command that has exceeded a limit in its trial.
+pub fn exceeded(request: &Request, rejection: Rejection, reason: &str) -> Failure {
+    let failure = rejected(request, rejection);
+    let message = format!("{} ({reason}). Split it into smaller changes", failure.message);
+    Failure { message, ..failure }
+}
+
 fn with_code(request: &Request, code: ErrorCode, failure: Failure) -> Failure {
     match matches!(request, Request::Http(_)) && errors::OTHER.is(&failure) {
         true => Failure::of(code, failure.message),
