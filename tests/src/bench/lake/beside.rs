@@ -1,5 +1,7 @@
 //! Commits of the catalog alone, and while clients keep a module beside it busy.
 
+pub mod users;
+
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
@@ -31,7 +33,8 @@ use crate::{Cluster, Frontend, modules};
 const CLIENTS: usize = 64;
 /// Number of snapshots that each table keeps.
 const SNAPSHOTS: usize = 10;
-/// The share of its commits that the catalog should keep beside a module that loops.
+/// The share of its commits that the catalog should keep beside a module that loops, or a user
+/// with costly statements.
 const AIM: f64 = 0.7;
 
 /// A module that has clients beside those of the catalog.

@@ -6,7 +6,8 @@
 //! With `--tables`, it measures statements of the catalog instead. With `--lake`, it compares
 //! Iceberg tables with other catalogs, and measures the price of history. With `--secure`, it
 //! measures the price of TLS and accounts. With `--state`, it measures a cluster with a large state.
-//! With `--beside`, it measures the catalog while other modules work beside it.
+//! With `--beside`, it measures the catalog while other modules work beside it, and with
+//! `--users` while one user sends costly statements.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -64,6 +65,9 @@ pub struct Arguments {
     /// commands use up their fuel, and one that serves leases
     #[arg(long)]
     beside: bool,
+    /// Compares commits alone with those beside a user who sends costly statements instead
+    #[arg(long)]
+    users: bool,
     /// Size of the large state in GiB
     #[arg(long, default_value_t = 1.0, requires = "state")]
     gib: f64,
@@ -71,7 +75,7 @@ pub struct Arguments {
 
 #[tokio::main]
 pub async fn run(arguments: Arguments) -> Result<()> {
-    let Arguments { lake, only, secure, state, gib, beside, .. } = arguments;
+    let Arguments { lake, only, secure, state, gib, beside, users, .. } = arguments;
     let Arguments { clients, peers, seconds, rounds, dir, out, tables, .. } = arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
@@ -89,6 +93,9 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     }
     if beside {
         return lake::beside::run(dir.path(), rounds).await;
+    }
+    if users {
+        return lake::beside::users::run(dir.path(), rounds).await;
     }
     if secure {
         return secure::run(dir.path(), &clients, rounds).await;
