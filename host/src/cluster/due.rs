@@ -117,7 +117,7 @@ pub(in crate::cluster) async fn propose_due(
                 match cluster.propose(command).await {
                     Ok(_) => {
                         applied(&cluster.machine().view());
-                        REST_MAX.min(began.elapsed() * REST)
+                        rest_after(began.elapsed())
                     }
                     Err(failure) => {
                         tracing::debug!("a due command failed, proposing it again: {failure}");
@@ -133,6 +133,10 @@ pub(in crate::cluster) async fn propose_due(
         };
         sleep(pause).await;
     }
+}
+
+fn rest_after(step: Duration) -> Duration {
+    REST_MAX.min(step * REST)
 }
 
 /// Returns the next command and the time until it is due. Returns `None` if there is no command, or
@@ -170,5 +174,11 @@ mod tests {
         }
         assert_eq!(order, "acdac");
         assert_eq!(turns.choose(waiting[1..3].to_vec(), || 0).map(|due| due.at_us), Some(90));
+    }
+
+    #[test]
+    fn a_step_that_has_waited_for_a_majority_is_followed_by_a_short_rest() {
+        let rests = [10, 60_000].map(|ms| rest_after(Duration::from_millis(ms)).as_millis());
+        assert_eq!(rests, [30, 1000]);
     }
 }

@@ -132,3 +132,29 @@ fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) ->
     }
     Round { swap: None, is_partial, next_us, held: held.len() as u64 }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    /// Snapshot 1 has a hold.
+    const HELD: &str = r#"{"format-version": 1, "location": "s3://b/t", "last-updated-ms": 9,
+        "last-column-id": 1, "partition-spec": [], "schema": {"type": "struct", "fields": [
+            {"id": 1, "name": "id", "required": true, "type": "long"}]},
+        "current-snapshot-id": CURRENT, "snapshots": [
+            {"snapshot-id": 1, "timestamp-ms": 1, "manifest-list": "s3://b/t/1"},
+            {"snapshot-id": 2, "timestamp-ms": 2, "manifest-list": "s3://b/t/2"}],
+        "refs": {"main": {"snapshot-id": CURRENT, "type": "branch"},
+            "quorate-moment-1": {"snapshot-id": 1, "type": "tag"}}}"#;
+
+    #[test]
+    fn no_expiry_waits_for_a_held_snapshot_that_is_current_again() {
+        let needed = Needed { snapshots: [(1, Some(70))].into(), ..Needed::default() };
+        for (current, next_us) in [("2", Some(70)), ("1", None)] {
+            let document = HELD.replace("CURRENT", current);
+            let table = Table::parse(document.as_bytes()).unwrap();
+            assert_eq!(plan(&table, &mut Expiry::default(), &needed, 10).next_us, next_us);
+        }
+    }
+}
