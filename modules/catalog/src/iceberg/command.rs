@@ -35,7 +35,7 @@ pub enum Client {
     Sql,
     /// An HTTP request: the answer is the one of Iceberg's specification.
     Http {
-        /// The `Idempotency-Key`, if the request has one. The answer is then recorded.
+        /// The key under which the answer is recorded, if the request has an `Idempotency-Key`.
         key: Option<(u64, u64)>,
     },
     /// An HTTP request for a new table, whose client also wants keys of the storage.

@@ -15,11 +15,11 @@ use quorate_sql::ObjectPrivilege;
 use super::answer;
 use super::command::{Action, Client, Command};
 use super::delegation::{self, Keys};
-use super::keys::{OBJECTS, OUTCOMES, live_namespace};
+use super::keys::{OBJECTS, live_namespace};
 use super::model::Object;
 use super::moments::shown::Shown;
+use super::outcome::Outcome;
 use super::prepare::Scope;
-use super::random::parse_uuid;
 use super::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
 
@@ -30,8 +30,11 @@ mod namespaces;
 mod objects;
 mod pages;
 pub mod path;
+mod repeats;
 mod routes;
+mod spelling;
 
+use repeats::Key;
 use routes::Operation;
 
 type Evaluated = Result<Evaluation<Command>, Refusal>;
@@ -40,7 +43,7 @@ type Evaluated = Result<Evaluation<Command>, Refusal>;
 struct Call<'a> {
     scope: Scope<'a>,
     request: &'a HttpRequest,
-    /// The variables of the path.
+    /// The warehouse, the namespace and the name that path and query mean.
     variables: Vec<String>,
     client: Client,
     /// The moment that the prefix names. The store of the scope is then this one.
@@ -55,30 +58,32 @@ pub fn evaluate(
     documents: &[Document],
 ) -> Evaluation<Command> {
     let scope = Scope { context, store, documents };
-    let call = routes::find(request).and_then(|(operation, variables)| {
-        // A read has no effect that could be repeated.
-        let reads = ["GET", "HEAD"].contains(&request.method.as_str());
-        let key = request.header("idempotency-key").filter(|_| !reads);
-        let key = key.map(idempotency_key).transpose()?;
-        let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
-        let client = match creates && delegation::is_wanted(request) {
-            true => Client::Engine { key },
-            false => Client::Http { key },
-        };
-        Ok((operation, key, Call { scope, request, variables, client, moment: None }))
-    });
-    let (operation, key, call) = match call {
-        Ok(call) => call,
-        Err(refusal) => return reply(answer::refused(&refusal)),
+    answered(scope, request).unwrap_or_else(|refusal| reply(answer::refused(&refusal)))
+}
+
+fn answered(scope: Scope<'_>, request: &HttpRequest) -> Evaluated {
+    let operation = routes::find(request)?;
+    let key = Key::of(&scope, request)?;
+    if let Some(key) = key
+        && let Some(outcome) = key.outcome(&scope)?
+    {
+        return Ok(reply(recorded(scope.context, scope.store, request, outcome)));
+    }
+    let key = key.map(|key| key.stored);
+    let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
+    let client = match creates && delegation::is_wanted(request) {
+        true => Client::Engine { key },
+        false => Client::Http { key },
     };
-    if let Some(evaluated) = call.at_moment(operation).unwrap_or_else(|why| Some(Err(why))) {
-        return evaluated.unwrap_or_else(|refusal| reply(answer::refused(&refusal)));
+    let mut call = Call { scope, request, variables: Vec::new(), client, moment: None };
+    call.variables = call.names(operation)?;
+    if operation != Operation::Config
+        && let Some(evaluated) = call.at_moment(operation)?
+    {
+        return evaluated;
     }
-    if let Some(answer) = key.and_then(|key| recorded(context, store, request, key)) {
-        return reply(answer);
-    }
-    let refusal = match call.run(operation).or_else(|why| call.run_with_plus(operation, why)) {
-        Ok(evaluation) => return evaluation,
+    let refusal = match call.run(operation) {
+        Ok(evaluation) => return Ok(evaluation),
         Err(refusal) => refusal,
     };
     // A later request with the same key must be refused as well, even if it could succeed by then.
@@ -87,19 +92,11 @@ pub fn evaluate(
     let is_final = key.is_some() && refusal.is_final() && call.sees_warehouse();
     let recorded =
         is_final.then(|| call.scope.log(call.client, Action::Refuse(refusal.clone()), Vec::new()));
-    match recorded {
-        Some(Ok(evaluation)) => evaluation,
-        _ => reply(answer::refused(&refusal)),
-    }
+    recorded.and_then(Result::ok).ok_or(refusal)
 }
 
 fn reply(answer: HttpAnswer) -> Evaluation<Command> {
     Evaluation::Reply(Reply::http(answer))
-}
-
-fn idempotency_key(text: &str) -> Result<(u64, u64), Refusal> {
-    let invalid = || Refusal::new(Reason::Invalid, "Invalid Idempotency-Key: it must be a UUID");
-    parse_uuid(text).ok_or_else(invalid)
 }
 
 /// Returns the answer to an earlier request with the same key. A table or view in it is shown as it
@@ -108,13 +105,8 @@ fn recorded(
     context: &Context,
     store: &dyn ReadStore,
     request: &HttpRequest,
-    key: (u64, u64),
-) -> Option<HttpAnswer> {
-    let outcome = OUTCOMES.get(store, &key)?;
-    if outcome.caller != context.caller.id {
-        let message = "The Idempotency-Key belongs to the request of another user";
-        return Some(answer::refused(&Refusal::new(Reason::Invalid, message)));
-    }
+    outcome: Outcome,
+) -> HttpAnswer {
     let access = Access::new(context, store);
     let may_load = |object: &Object| {
         let namespace = live_namespace(store, object.namespace);
@@ -122,10 +114,10 @@ fn recorded(
         on.is_some_and(|on| access.may(ObjectPrivilege::Select, on))
     };
     let object = outcome.object.and_then(|id| OBJECTS.get(store, &id)).filter(may_load);
-    Some(match object {
+    match object {
         Some(object) => answer::loaded(&object, Keys::wanted(request, &access, &object).as_ref()),
         None => outcome.answer,
-    })
+    }
 }
 
 impl Call<'_> {
@@ -161,22 +153,7 @@ impl Call<'_> {
         }
     }
 
-    /// Runs a request again if a name was not found, with each `+` in its path as it is. Iceberg's
-    /// own libraries mean a blank by it, and tell their version.
-    fn run_with_plus(&self, operation: Operation, why: Refusal) -> Evaluated {
-        let is_missing =
-            [Reason::NoNamespace, Reason::NoTable, Reason::NoView].contains(&why.reason);
-        let HttpRequest { method, path, .. } = self.request;
-        if !is_missing || !path.contains('+') || self.request.header("x-client-version").is_some() {
-            return Err(why);
-        }
-        let (method, path) = (method.clone(), path.replace('+', "%2B"));
-        let (_, variables) = routes::find(&HttpRequest { method, path, ..HttpRequest::default() })?;
-        let scope = Scope { ..self.scope };
-        Call { scope, variables, ..*self }.run(operation)
-    }
-
-    /// Returns the name of the warehouse, the first variable of all paths but `/v1/config`.
+    /// Returns the name of the warehouse: the prefix, or the parameter of `/v1/config`.
     fn warehouse(&self) -> &str {
         self.variables.first().map_or("", String::as_str)
     }

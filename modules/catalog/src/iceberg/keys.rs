@@ -13,8 +13,8 @@
 //! | 18 | history id, snapshot id | number of the snapshot in tag 17 |
 //! | 19 | URL of a folder, with a slash at the end | id of a live object. Only in schema 1 |
 //! | 20 | warehouse id, levels, name, object id | [`Dropped`] |
-//! | 22 | two halves of a key | [`Outcome`] of a request with an `Idempotency-Key` |
-//! | 23 | time, two halves of a key | index of tag 22 |
+//! | 22 | digests of a key and of its request | [`Outcome`] of a request with an `Idempotency-Key` |
+//! | 23 | time, the two digests | index of tag 22 |
 //! | 26 | warehouse or namespace id | [`DroppedPlace`] |
 //! | 27 | id of a namespace, an object or a staged table | [`Owner`]: its folders |
 //! | 28 | part of the index, URL of a folder with a slash, zero, id of the owner | id of the owner |

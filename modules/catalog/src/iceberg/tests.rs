@@ -10,6 +10,7 @@ mod grants;
 mod guards;
 mod hostile;
 mod idempotency;
+mod leniency;
 mod maintenance;
 mod migration;
 mod moments;

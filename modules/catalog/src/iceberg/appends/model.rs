@@ -66,7 +66,7 @@ versioned!(struct Appended { 1 = { merged, unchecked, last, further } });
 pub struct Further {
     /// Its [fingerprint](crate::iceberg::metadata::Commit::fingerprint).
     pub request: u64,
-    /// Its `Idempotency-Key`.
+    /// The key under which its answer is recorded, if it has an `Idempotency-Key`.
     pub key: Option<(u64, u64)>,
 }
 codec!(struct Further { request, key });

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use quorate_guest::{Evaluation, HttpRequest, Then, turns};
 
-use super::{Call, Evaluated, idempotency_key};
+use super::{Call, Evaluated, Key};
 use crate::iceberg::appends::model::Further;
 use crate::iceberg::appends::{Company, Waiting};
 use crate::iceberg::command::Client;
-use crate::iceberg::keys::OUTCOMES;
 use crate::iceberg::metadata::Commit;
 
 /// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
@@ -27,18 +26,20 @@ impl Call<'_> {
         let requests = turns::waiting(store);
         let mut keys = BTreeSet::new();
         if let Client::Http { key: Some(own) } = self.client {
-            keys.insert(own);
+            keys.insert(own.0);
         }
         let mut waiting = Vec::new();
         for (index, request) in requests.iter().enumerate().filter(|(_, one)| self.is_like(one)) {
-            let Ok(key) = request.header("idempotency-key").map(idempotency_key).transpose() else {
+            let Ok(key) = Key::of(&self.scope, request) else {
                 continue;
             };
-            // A request with a key that is taken gets the recorded answer when its turn comes.
-            if key.is_none_or(|key| !OUTCOMES.contains(store, &key) && keys.insert(key))
+            // A request with a key that is taken is answered when its turn comes.
+            let is_free = |key: Key| matches!(key.outcome(&self.scope), Ok(None));
+            if key.is_none_or(|key| is_free(key) && keys.insert(key.stored.0))
                 && let Some(commit) = parse(&request.body)
             {
                 let request = commit.fingerprint(self.scope.context.caller.id);
+                let key = key.map(|key| key.stored);
                 waiting.push(Waiting { index, commit, further: Further { request, key } });
             }
         }

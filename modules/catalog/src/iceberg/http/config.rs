@@ -2,7 +2,6 @@
 
 use quorate_guest::{HttpAnswer, percent_encode};
 
-use super::path::parameter;
 use super::{Call, Evaluated, reply, routes};
 use crate::iceberg::keys::{self, WAREHOUSES};
 use crate::iceberg::metadata::json::Output;
@@ -25,21 +24,21 @@ const NAMES_MAX: usize = 20;
 
 impl Call<'_> {
     pub(super) fn config(&self) -> Evaluated {
-        let wanted = parameter(self.request, "warehouse")?;
+        let wanted = self.warehouse();
         let (context, store) = (self.scope.context, self.scope.store);
-        if let Some(shown) = Shown::open(context, store, wanted.as_deref().unwrap_or_default())? {
+        if let Some(shown) = Shown::open(context, store, wanted)? {
             return Ok(reply(config(&shown.warehouse, Some(shown.prefix()))));
         }
-        let warehouse = match wanted.as_deref().filter(|name| !name.is_empty()) {
-            Some(name) => self.find_warehouse(name)?,
-            None => self.only_warehouse()?,
+        let warehouse = match wanted {
+            "" => self.only_warehouse()?,
+            name => self.find_warehouse(name)?,
         };
         Ok(reply(config(&warehouse, None)))
     }
 
     /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees,
     /// so that nobody can try out URLs to learn the folder and the name of a warehouse.
-    fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
+    pub(super) fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
         let store = self.scope.store;
         let by_url = || {
             let url = folders::resolve(name).ok()?;

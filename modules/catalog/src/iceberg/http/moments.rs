@@ -21,7 +21,7 @@ impl Call<'_> {
         }
         let (scope, variables) = (Scope { store: &shown, ..self.scope }, self.variables.clone());
         let call = Call { scope, variables, moment: Some(&shown), ..*self };
-        Ok(Some(call.run(operation).or_else(|why| call.run_with_plus(operation, why))))
+        Ok(Some(call.run(operation)))
     }
 
     /// Returns the keys for a table if the caller gets any. Those for a moment only read.

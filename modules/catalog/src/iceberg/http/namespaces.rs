@@ -6,7 +6,6 @@ use quorate_guest::HttpAnswer;
 use quorate_sql::ObjectPrivilege::{self, Alter, CreateDatabase, Drop};
 
 use super::pages::Page;
-use super::path::{levels, parameter};
 use super::{Call, Evaluated, reply};
 use crate::iceberg::answer;
 use crate::iceberg::command::Action;
@@ -23,8 +22,7 @@ impl Call<'_> {
     pub(super) fn list_namespaces(&self) -> Evaluated {
         let store = self.scope.store;
         let warehouse = self.warehouse_id()?;
-        let parent = parameter(self.request, "parent")?.filter(|parent| !parent.is_empty());
-        let parent = parent.map_or(Vec::new(), |parent| levels(&parent));
+        let parent = Some(self.levels()).filter(|levels| *levels != [""]).unwrap_or_default();
         let parent_id = match parent[..] {
             [] => warehouse,
             _ => self.listed_namespace(&parent)?,

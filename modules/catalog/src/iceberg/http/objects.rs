@@ -43,7 +43,8 @@ impl Call<'_> {
         let object = self.object(kind)?;
         let on = object.securable(self.warehouse_id()?);
         self.scope.access().check(ObjectPrivilege::Select, on, &object.name)?;
-        let is_partial = match parameter(self.request, "snapshots")?.as_deref() {
+        let wanted = parameter(self.request, "snapshots")?.map(|text| text.to_ascii_lowercase());
+        let is_partial = match wanted.as_deref() {
             None | Some("all") => false,
             Some("refs") => kind == Kind::Table,
             Some(_) => {

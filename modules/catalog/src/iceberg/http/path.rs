@@ -18,6 +18,17 @@ pub fn decode(part: &str) -> Result<String, Refusal> {
     text(percent_decode(&part.replace('+', " ")).unwrap_or_else(|| part.into()))
 }
 
+/// Works as [`decode`], but keeps each `+`.
+pub(super) fn unescape(part: &str) -> Result<String, Refusal> {
+    text(percent_decode(part).unwrap_or_else(|| part.into()))
+}
+
+/// Returns the value of a parameter in the query, as the client has written it.
+pub(super) fn raw_parameter<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
+    let mut all = request.query.split('&').map(|part| part.split_once('=').unwrap_or((part, "")));
+    all.find(|(key, _)| decode(key).is_ok_and(|key| key == name)).map(|(_, value)| value)
+}
+
 fn text(bytes: Vec<u8>) -> Result<String, Refusal> {
     let invalid = |_| Refusal::new(Reason::Invalid, "the path or the query is not UTF-8");
     String::from_utf8(bytes).map_err(invalid)

@@ -2,7 +2,6 @@
 
 use quorate_guest::HttpRequest;
 
-use super::path;
 use crate::iceberg::refusal::{Reason, Refusal};
 
 /// An operation that the catalog offers.
@@ -104,12 +103,12 @@ const OF_HOST: &str = "POST /v1/oauth/tokens";
 /// The maximum number of characters of a path in a message.
 const SHOWN_CHARS_MAX: usize = 200;
 
-/// Returns the operation of a request, and the decoded variables of its path.
+/// Returns the operation of a request.
 ///
 /// # Errors
 /// Fails if there is no such path, if it does not have the method, or if the operation is not
 /// offered.
-pub fn find(request: &HttpRequest) -> Result<(Operation, Vec<String>), Refusal> {
+pub fn find(request: &HttpRequest) -> Result<Operation, Refusal> {
     let (method, parts) = (request.method.as_str(), request.path.split('/').collect::<Vec<_>>());
     let has_path = |(_, template, _): &Route| fits(template, &parts);
     let found = ROUTES.iter().find(|route| route.0 == method && has_path(route));
@@ -126,9 +125,15 @@ pub fn find(request: &HttpRequest) -> Result<(Operation, Vec<String>), Refusal> 
         let message = format!("This catalog does not offer {method} {template}");
         return Err(Refusal::new(Reason::Unsupported, message));
     };
-    let parts = template.split('/').zip(parts);
-    let variables = parts.filter(|(name, _)| is_variable(name)).map(|(_, part)| path::decode(part));
-    Ok((*operation, variables.collect::<Result<_, _>>()?))
+    Ok(*operation)
+}
+
+/// Returns the variables in the path of a request, as the client has written them.
+pub fn variables(request: &HttpRequest) -> Vec<&str> {
+    let parts: Vec<_> = request.path.split('/').collect();
+    let route = ROUTES.iter().find(|route| route.0 == request.method && fits(route.1, &parts));
+    let parts = route.map_or("", |route| route.1).split('/').zip(parts);
+    parts.filter(|(name, _)| is_variable(name)).map(|(_, part)| part).collect()
 }
 
 /// Returns whether the parts of a path fit a template.

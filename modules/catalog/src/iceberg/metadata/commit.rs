@@ -324,7 +324,10 @@ impl Identifier {
     /// Fails if the text is none.
     pub fn parse(text: &str) -> Result<Self> {
         let object = Object::parse(text)?;
-        Ok(Self { namespace: object.need("namespace")?, name: object.need("name")? })
+        // No name has the character that separates levels in a path.
+        let levels: Vec<String> = object.need("namespace")?;
+        let levels = levels.iter().flat_map(|level| level.split('\u{1f}'));
+        Ok(Self { namespace: levels.map(str::to_owned).collect(), name: object.need("name")? })
     }
 }
 

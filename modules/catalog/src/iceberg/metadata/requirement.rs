@@ -3,7 +3,8 @@
 
 use super::error::{Result, conflict, invalid};
 use super::json::Object;
-use super::snapshot::SnapshotRef;
+use super::partition::FIRST_FIELD_ID;
+use super::snapshot::{NO_SNAPSHOT, SnapshotRef};
 use super::table::Table;
 use super::view::View;
 
@@ -34,7 +35,8 @@ impl Requirement {
             "assert-table-uuid" => Self::TableUuid(object.need("uuid")?),
             "assert-view-uuid" => Self::ViewUuid(object.need("uuid")?),
             "assert-ref-snapshot-id" => {
-                Self::RefSnapshot(object.need("ref")?, object.get("snapshot-id")?)
+                let id = object.get::<i64>("snapshot-id")?.filter(|id| *id != NO_SNAPSHOT);
+                Self::RefSnapshot(object.need("ref")?, id)
             }
             "assert-last-assigned-field-id" => {
                 Self::LastColumn(object.need("last-assigned-field-id")?)
@@ -55,6 +57,10 @@ impl Requirement {
     pub(super) fn check(&self, table: &Table<'_>) -> Result<()> {
         let same = |what: &str, expected: i32, found: i32| match expected == found {
             true => Ok(()),
+            // A client would try again after a conflict.
+            false if expected < 0 => invalid(format!(
+                "Invalid requirement: {what} cannot be {expected}; the table has {found}"
+            )),
             false => conflict(format!(
                 "Requirement failed: {what} changed: expected id {expected} != {found}"
             )),
@@ -74,6 +80,11 @@ impl Requirement {
             Self::RefSnapshot(name, snapshot) => check_ref(table.refs.get(name), name, *snapshot),
             Self::LastColumn(id) => same("last assigned field id", *id, table.last_column_id),
             Self::CurrentSchema(id) => same("current schema", *id, table.current_schema_id),
+            // The client knows of no partition field.
+            Self::LastPartition(-1) => {
+                let none = table.last_partition_id.min(FIRST_FIELD_ID - 1);
+                same("last assigned partition id", none, table.last_partition_id)
+            }
             Self::LastPartition(id) => {
                 same("last assigned partition id", *id, table.last_partition_id)
             }

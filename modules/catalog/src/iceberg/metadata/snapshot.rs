@@ -8,6 +8,8 @@ use super::json::{Json, Object, Output, find_number};
 
 /// The branch whose snapshot is the current one.
 pub(super) const MAIN: &str = "main";
+/// The id that some clients write for "no snapshot", as documents before format 3 do.
+pub(super) const NO_SNAPSHOT: i64 = -1;
 /// The highest sequence number or row id. It leaves room for any number of later commits.
 pub(super) const NUMBER_MAX: i64 = 1 << 62;
 /// The kinds of snapshots.
@@ -79,7 +81,7 @@ impl SnapshotFacts {
     fn read(object: &Object<'_>) -> Result<Self> {
         Ok(Self {
             id: object.need("snapshot-id")?,
-            parent_id: object.get("parent-snapshot-id")?,
+            parent_id: object.get::<i64>("parent-snapshot-id")?.filter(|id| *id != NO_SNAPSHOT),
             sequence_number: object.get("sequence-number")?.unwrap_or(0),
             timestamp_ms: object.need("timestamp-ms")?,
             schema_id: object.get("schema-id")?,

@@ -34,8 +34,8 @@ fn each_definite_no_stays_a_no() {
     let first = send(&mut client, KEY, "POST", path, &table);
     assert_eq!(first.status, 400);
     client.done("DELETE", ORDERS, &Value::Null);
-    table["name"] = "orders".into();
     assert_eq!(send(&mut client, KEY, "POST", path, &table), first);
+    table["name"] = "orders".into();
     assert_eq!(client.done("POST", path, &table).status, 200);
 }
 
@@ -93,4 +93,41 @@ fn old_answers_are_forgotten() {
     }
     assert_eq!(OUTCOMES.iter(&client.harness.store).count(), 4);
     client.check();
+}
+
+#[test]
+fn a_key_belongs_to_one_request_until_it_expires() {
+    let mut client = Client::with_table();
+    let other = format!("{ORDERS}2");
+    client.create("orders2");
+    let commit = append(None, snapshot(1));
+    let first = send(&mut client, KEY, "POST", ORDERS, &commit);
+    let lsn = client.harness.lsn;
+    for (method, path, body) in [
+        ("DELETE", ORDERS, &commit),
+        ("POST", &other, &commit),
+        ("POST", &format!("{ORDERS}?a=b"), &commit),
+        ("POST", ORDERS, &append(Some(snapshot(1)), snapshot(2))),
+    ] {
+        let answer = send(&mut client, KEY, method, path, body);
+        assert!(answer.status == 400 && answer.error().2.contains("new key"), "{method} {path}");
+    }
+    let mut again = request("POST", ORDERS, &Value::Null, &[("idempotency-key", KEY)]);
+    let (updates, requirements) = (&commit["updates"], &commit["requirements"]);
+    again.body = format!(r#"{{"updates": {updates:#}, "requirements": {requirements}}}"#).into();
+    assert_eq!((client.send(&again), client.harness.lsn), (first, lsn));
+    client.harness.time_us += LIFETIME_US + 1;
+    assert_eq!(send(&mut client, KEY, "DELETE", &other, &Value::Null).status, 204);
+    client.check();
+}
+
+#[test]
+fn an_answer_that_an_earlier_release_has_recorded_is_repeated() {
+    use crate::iceberg::command::{Action, Client as Sender, Command};
+    use crate::iceberg::refusal::{Reason, Refusal};
+    let mut client = Client::with_table();
+    let key = crate::iceberg::random::parse_uuid(KEY);
+    let action = Action::Refuse(Refusal::new(Reason::NoTable, "earlier"));
+    client.harness.apply(&Command { action, client: Sender::Http { key } }.into()).unwrap();
+    assert_eq!(send(&mut client, KEY, "DELETE", ORDERS, &Value::Null).error().2, "earlier");
 }

@@ -96,7 +96,7 @@ impl<'a> Change<'a> {
         if !self.has_snapshot(id) {
             let message = format!("Cannot set {name} to unknown snapshot: {id}");
             // Unless this commit removes it, it may have just expired.
-            ensure(!self.is_new && !self.leaving.contains(&id), || message.clone())?;
+            ensure(id >= 0 && !self.is_new && !self.leaving.contains(&id), || message.clone())?;
             return outdated(message);
         }
         self.check_parent(&name, id)?;

@@ -39,9 +39,12 @@ fn each_key_of_a_batch_is_recorded_and_used_once() {
     let mut lake = Lake::new(2, true);
     let drafts = [1, 2, 4, 8].map(|rows| lake.draft(rows));
     let [a, b, c, d] = drafts.each_ref().map(|one| lake.write(one));
-    assert_eq!(lake.together(&[keyed(&a, 1), keyed(&b, 2), keyed(&c, 1), keyed(&d, 2)]), [200; 4]);
+    assert_eq!(
+        lake.together(&[keyed(&a, 1), keyed(&b, 2), keyed(&c, 1), keyed(&d, 2)]),
+        [200, 200, 400, 400]
+    );
     assert_eq!(lake.rows(), [1, 3]);
-    assert_eq!(lake.together(&[keyed(&c, 3), keyed(&d, 2)]), [200; 2]);
+    assert_eq!(lake.together(&[keyed(&c, 3), keyed(&b, 2), keyed(&d, 2)]), [200, 200, 400]);
     assert_eq!(lake.rows(), [1, 3, 7]);
     lake.client.check();
 }
