@@ -197,6 +197,23 @@ fn iceberg_clients_log_in_with_passwords_and_with_tokens_that_can_be_revoked() {
 }
 
 #[test]
+fn iceberg_clients_may_leave_out_the_name_repeat_a_request_and_encode_twice() {
+    let warehouse = crate::folder();
+    let cluster = Cluster::start(2);
+    lake::create(&cluster, warehouse.path());
+    close(&cluster);
+    let rpc = cluster.frontends[0].rpc();
+    let created = program(
+        ROOT,
+        &["token", "--endpoints", &rpc, "create", "--for", "root", "--expires-in", "1d"],
+    );
+    let token = created.expect(0, &[]).trim().to_owned();
+    let clients = "from habits import *; without_a_name(TOKEN); repeated(TOKEN); odd_names(TOKEN)";
+    let (python, clients) = (Python::of(&cluster), format!("TOKEN = '{token}'; {clients}"));
+    Ended::of(python.program("python").args(["-c", &clients])).expect(0, &[]);
+}
+
+#[test]
 fn a_certificate_names_the_user_of_a_program() {
     let dir = crate::folder();
     let ca = Ca::new(dir.path());

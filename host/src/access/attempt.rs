@@ -68,6 +68,8 @@ impl<'a> Attempt<'a> {
     pub fn method(&self, wanted: AuthMethod) -> AuthMethod {
         let verifier = Candidate::find(&self.logins.accounts(), &self.name, self.address).verifier;
         match (verifier.native.is_empty(), verifier.sha2.is_empty()) {
+            // Only a token needs no name, and only this method delivers it.
+            _ if self.name.is_empty() => AuthMethod::CachingSha2Password,
             (false, true) => AuthMethod::MysqlNativePassword,
             (true, false) => AuthMethod::CachingSha2Password,
             _ => wanted,
@@ -130,7 +132,9 @@ impl<'a> Attempt<'a> {
             let accounts = logins.accounts();
             let token = evidence.text().unwrap_or_default();
             let login = logins.find_token(&accounts, token, *address);
-            if let Some(login) = login.filter(|login| login.account.name == *name) {
+            if let Some(login) =
+                login.filter(|login| name.is_empty() || login.account.name == *name)
+            {
                 self.forgive(token);
                 return Ok(login);
             }

@@ -240,6 +240,8 @@ async fn an_api_token_works_until_it_expires_or_is_dropped() {
     assert_eq!(login.caller.roles, [DB_ADMIN, PUBLIC]);
     // Programs that only know passwords can send the token as one.
     refused(logins.with_password("root", &token, here()).await);
+    assert_eq!(logins.with_password("", &token, here()).await, Ok(login.clone()));
+    refused(logins.with_password("", "secret", here()).await);
     assert_eq!(logins.with_password("jack", &token, here()).await, Ok(login));
     source.now_us.store(HOUR_US, Ordering::Relaxed);
     refused(logins.with_token(&token, here()).await);

@@ -138,11 +138,7 @@ fn client(
     let Some(secret) = form.remove("client_secret") else {
         return Credentials::of(&request.headers);
     };
-    // A setting without a colon contains only a token.
-    Ok(Some(match form.remove("client_id").filter(|user| !user.is_empty()) {
-        Some(user) => Credentials::Password { user, password: secret },
-        None => Credentials::Token(secret),
-    }))
+    Ok(Some(Credentials::new(form.remove("client_id").unwrap_or_default(), secret)))
 }
 
 /// Returns the token that a client wants to replace by a newer one. An `actor_token` is ignored:

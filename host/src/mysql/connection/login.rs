@@ -43,6 +43,10 @@ impl Connection {
         }
         let begun = self.channel.while_open(logins.begin(user, self.peer)).await?;
         let attempt = begun.map_err(End::Farewell)?;
+        // A client with neither name nor secret has no token to ask for.
+        if user.is_empty() && answer.as_ref().is_some_and(Vec::is_empty) {
+            return attempt.with_password(b"").await.map_err(End::Farewell);
+        }
         let mut can_switch = self.capabilities.contains(CapabilityFlags::CLIENT_PLUGIN_AUTH);
         loop {
             let method = attempt.method(self.method);
@@ -138,6 +142,9 @@ impl Connection {
         let mut data = self.ask().await?;
         if self.channel.is_encrypted() {
             let password = data[..].split(|byte| *byte == 0).next().unwrap_or_default();
+            if attempt.user().is_empty() {
+                return Ok(logins.with_token(&String::from_utf8_lossy(password), self.peer).await);
+            }
             return Ok(attempt.with_password(password).await);
         }
         if data[..] == [KEY_REQUEST] {
