@@ -15,7 +15,7 @@ const LAYERS: [&[&str]; 18] = [
     &["faults"],
     &["types"],
     &["config"],
-    &["security"],
+    &["security", "outside"],
     &["proto"],
     &["incoming"],
     &["storage", "documents"],

@@ -18,6 +18,7 @@ pub mod http;
 pub mod incoming;
 pub mod maintenance;
 pub mod mysql;
+pub mod outside;
 pub mod proto;
 pub mod query;
 pub mod raft;

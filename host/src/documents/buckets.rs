@@ -6,20 +6,20 @@
 
 use std::sync::Arc;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
-    ReqwestConnector,
 };
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
 use object_store::{ClientOptions, Error, ObjectStore, RetryConfig};
 
 use super::Scheme;
+use crate::outside::{Client, Options};
 
-/// Time limit for a request over HTTP, including the content.
-const REQUEST_TIMEOUT: &str = "30 seconds";
+/// The variables that name files with further CAs.
+pub(super) const CA_BUNDLES: [&str; 3] = ["AWS_CA_BUNDLE", "GOOGLE_CA_BUNDLE", "AZURE_CA_BUNDLE"];
 /// The variable that forbids requests to metadata services.
 pub(super) const METADATA_DISABLED: &str = "AWS_EC2_METADATA_DISABLED";
 /// The headers of requests to the metadata services of AWS, Google Cloud and Azure.
@@ -66,7 +66,7 @@ macro_rules! builder {
         let refused = |why: String| Error::Generic { store: "settings", source: why.into() };
         $variables.check($prefix).map_err(refused)?;
         let retry = RetryConfig { max_retries: $retries, ..RetryConfig::default() };
-        let connector = Connector { may_ask_metadata: $variables.may_ask_metadata() };
+        let connector = $variables.connector($prefix);
         let builder = <$builder>::new().with_url($bucket).with_retry(retry);
         let set = |builder: $builder, (name, value): (String, &str)| match name.parse() {
             Ok(key) => builder.with_config(key, value),
@@ -115,7 +115,25 @@ impl Variables {
 
     /// Returns whether any variable says where S3 is, or which keys open it.
     pub fn mention_s3(&self) -> bool {
-        self.0.iter().any(|(name, _)| name.starts_with("AWS_") && name != METADATA_DISABLED)
+        let others = [METADATA_DISABLED, "AWS_METADATA_ENDPOINT"];
+        self.0.iter().any(|(name, _)| name.starts_with("AWS_") && !others.contains(&name.as_str()))
+    }
+
+    fn connector(&self, prefix: &'static str) -> Connector {
+        let name = format!("{}CA_BUNDLE", prefix.to_ascii_uppercase());
+        let bundle = self.get(&[&name]).map(str::to_owned);
+        Connector { prefix, bundle, may_ask_metadata: self.may_ask_metadata() }
+    }
+
+    /// Creates the client for the token service, with the CAs, proxy and time limits of S3.
+    pub fn connect_sts(&self) -> Result<HttpClient, Error> {
+        let mut options = ClientOptions::new();
+        for (name, value) in self.of_store("aws_") {
+            if let Ok(AmazonS3ConfigKey::Client(key)) = name.parse() {
+                options = options.with_config(key, value);
+            }
+        }
+        self.connector("aws_").connect(&options.with_allow_http(true))
     }
 
     fn may_ask_metadata(&self) -> bool {
@@ -131,8 +149,7 @@ impl Variables {
             .iter()
             .filter(|(name, _)| !is_endpoint(name) || self.get(&[name.as_str()]).is_some());
         let all = all.map(|(name, value)| (name.to_ascii_lowercase(), &**value));
-        let own = all.filter(move |(name, _)| name.starts_with(prefix));
-        [("timeout".to_owned(), REQUEST_TIMEOUT)].into_iter().chain(own)
+        all.filter(move |(name, _)| name.starts_with(prefix))
     }
 
     /// Creates the client for a bucket. It connects at the first request, and repeats each request
@@ -164,12 +181,18 @@ impl Variables {
 /// Creates the connections of a client.
 #[derive(Debug)]
 struct Connector {
+    prefix: &'static str,
+    /// The path of a file with further CAs.
+    bundle: Option<String>,
     may_ask_metadata: bool,
 }
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> Result<HttpClient, Error> {
-        let client = ReqwestConnector::default().connect(options)?;
+        let options = Options::of_store(self.prefix, options, self.bundle.as_deref());
+        let client = options.and_then(Client::new).map(HttpClient::new);
+        let client =
+            client.map_err(|why| Error::Generic { store: "settings", source: why.into() })?;
         Ok(if self.may_ask_metadata { client } else { HttpClient::new(WithoutMetadata(client)) })
     }
 }

@@ -54,7 +54,7 @@ impl Calls {
 
     fn attempts(&self, deadline: Instant, bytes: usize) -> Attempts<'_> {
         let timeout = CALL_TIMEOUT + Duration::from_secs((bytes / BYTES_PER_SECOND) as u64);
-        Attempts { jitter: &self.jitter, deadline, timeout, pause: FIRST_PAUSE, throttled: None }
+        Attempts { jitter: &self.jitter, deadline, timeout, pause: FIRST_PAUSE, previous: None }
     }
 
     /// Makes one call. A call that is not answered in time continues in the background and counts
@@ -152,8 +152,8 @@ struct Attempts<'a> {
     timeout: Duration,
     /// The maximum of the next pause.
     pause: Duration,
-    /// The error of the previous attempt, if the store has throttled it.
-    throttled: Option<StoreError>,
+    /// The error of the previous attempt, unless it has only reached its time limit.
+    previous: Option<StoreError>,
 }
 
 impl Attempts<'_> {
@@ -172,12 +172,16 @@ impl Attempts<'_> {
         let pause = self.jitter.lock().random_range(self.pause / 2..=self.pause);
         if Instant::now() + pause >= self.deadline {
             // The deadline has cut the last attempt short, so the one before tells the cause.
-            return Err(self.throttled.take().filter(|_| is_late).unwrap_or(error));
+            return Err(match self.previous.take().filter(|_| is_late) {
+                Some(previous) if previous.kind == Throttled => previous,
+                Some(previous) => StoreError::new(Unknown, format!("{error}; before: {previous}")),
+                None => error,
+            });
         }
         sleep(pause).await;
         self.pause = PAUSE_MAX.min(self.pause * 2);
         self.timeout *= if is_late { 2 } else { 1 };
-        self.throttled = (error.kind == Throttled).then_some(error);
+        self.previous = (!is_late).then_some(error);
         Ok(())
     }
 }

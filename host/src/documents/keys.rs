@@ -6,8 +6,9 @@ mod file;
 
 use std::path::{Path, PathBuf};
 
-use super::buckets::{METADATA_DISABLED, Variables};
+use super::buckets::{CA_BUNDLES, METADATA_DISABLED, Variables};
 use crate::config::reader::{self, Doubt, Value};
+use crate::outside::Options;
 
 /// The beginnings of the names that concern object stores.
 const PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
@@ -48,6 +49,10 @@ impl Keys {
             if variables.get(&[half]).is_some() && variables.get(&[other]).is_none() {
                 warnings.push(format!("{half} is set without {other}; set both, in storage_keys_file or the environment"));
             }
+        }
+        for name in CA_BUNDLES {
+            let why = variables.get(&[name]).and_then(|path| Options::read_bundle(path).err());
+            warnings.extend(why.map(|why| format!("{name} is ignored: {why}")));
         }
         Ok(warnings)
     }

@@ -12,7 +12,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
-use object_store::client::{HttpError, HttpErrorKind};
+use object_store::client::{HttpClient, HttpError, HttpErrorKind};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
@@ -27,6 +27,7 @@ use super::{
     disk, listing, survey,
 };
 use crate::config::Config;
+use crate::outside::CallError;
 
 /// Time after which changed keys are noticed.
 const KEYS_FRESH: Duration = Duration::from_secs(5);
@@ -51,6 +52,7 @@ struct Open {
     clients: BTreeMap<(String, usize), Arc<dyn ObjectStore>>,
     /// The source of this frontend's own keys for AWS, which renews those that expire.
     identity: Option<AwsCredentialProvider>,
+    sts: Option<HttpClient>,
 }
 
 impl Stores {
@@ -118,6 +120,13 @@ impl Stores {
         Ok((provider.get_credential().await.map_err(translated)?, variables))
     }
 
+    /// Returns the client for the service that issues temporary keys.
+    pub(super) async fn sts(&self) -> Result<HttpClient, StoreError> {
+        let mut open = self.open().await?;
+        let client = open.sts.clone().map_or_else(|| open.variables.connect_sts(), Ok);
+        Ok(open.sts.insert(client.map_err(refused)?).clone())
+    }
+
     /// Checks the claim and the place, and then writes there, all on one thread.
     fn write_on_disk(
         &self,
@@ -168,8 +177,8 @@ fn refused(reason: impl ToString) -> StoreError {
     StoreError::new(StoreErrorKind::Refused, reason.to_string())
 }
 
-/// Repeats only listings. The caller repeats all other requests, because it must know if an earlier
-/// one may have taken effect.
+/// Repeats only listings, and reads and deletions whose connection breaks. The caller repeats all
+/// else, because it must know if an earlier request may have taken effect.
 impl DocumentStore for Stores {
     fn get(&self, location: &Location) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         if location.scheme() != Scheme::File {
@@ -254,11 +263,14 @@ impl DocumentStore for Stores {
             if folder.scheme() != Scheme::S3 || stores.open().await?.variables.mention_s3() {
                 return Ok(());
             }
-            // The library would choose AWS, although the user may mean another store.
-            let reason = "this frontend does not know where the store is. Set AWS_REGION for \
-                          Amazon S3, or AWS_ENDPOINT_URL for another store, and the keys, in the \
-                          environment or in storage_keys_file. Properties of a catalog, such as \
-                          aws.s3.endpoint, are for engines only";
+            // A machine with a role is in AWS. Elsewhere, the user may mean another store.
+            let Err(cause) = stores.identity(folder.bucket()).await else { return Ok(()) };
+            let reason = format!(
+                "this frontend does not know where the store is. Set AWS_REGION for Amazon S3, or \
+                 AWS_ENDPOINT_URL for another store, and the keys, in the environment or in \
+                 storage_keys_file. Properties of a catalog, such as aws.s3.endpoint, are for \
+                 engines only. No role of the machine was found: {cause}"
+            );
             Err(StoreError::new(StoreErrorKind::Unsuitable, reason))
         };
         check.boxed()
@@ -338,6 +350,10 @@ fn on_disk<T: Send + 'static>(
 
 /// Translates an error, so that it tells if the call may have taken effect.
 pub(super) fn translated(error: Error) -> StoreError {
+    if let Some(call) = CallError::within(&error) {
+        let kind = if call.is_lasting() { StoreErrorKind::Refused } else { kind_of(&error) };
+        return StoreError::new(kind, call.to_string());
+    }
     let mut reason = error.to_string();
     if reason.contains(NO_KEYS) {
         return StoreError::new(StoreErrorKind::Refused, NO_KEYS);

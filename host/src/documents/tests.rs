@@ -4,6 +4,7 @@
 
 mod bucket;
 mod folder;
+mod network;
 mod scripted;
 pub(super) mod server;
 

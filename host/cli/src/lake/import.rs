@@ -19,6 +19,7 @@ use reqwest::StatusCode;
 
 use super::catalog::{Catalog, Source};
 use super::rest::{Kind, Loaded, Object, Refused, Rest, is};
+use crate::client::tls;
 use crate::login::Access;
 use crate::{Exit, table};
 use old::{Content, Old};
@@ -33,13 +34,16 @@ pub struct Arguments {
     /// The old catalog: the URL of an Iceberg REST catalog, or the SQLite file of PyIceberg
     #[arg(long, value_name = "URL|FILE")]
     from: String,
+    /// File with the CA of the old catalog, if this machine does not trust it
+    #[arg(long, value_name = "FILE")]
+    from_ca_file: Option<std::path::PathBuf>,
     /// Name of the warehouse or catalog there, if there are several
     #[arg(long, default_value = "")]
     warehouse: String,
     /// Bearer token for the old catalog
     #[arg(long, env = "QUORATE_IMPORT_TOKEN", hide_env_values = true)]
     token: Option<String>,
-    /// Client id and secret for the old catalog, as ID:SECRET
+    /// Client id and secret for the old catalog, as ID:SECRET, or only the secret
     #[arg(long, env = "QUORATE_IMPORT_CREDENTIAL", hide_env_values = true)]
     #[arg(conflicts_with = "token")]
     credential: Option<String>,
@@ -62,10 +66,12 @@ enum Outcome {
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let Arguments { source, from, warehouse, token, credential, scope, yes } = arguments;
+    let Arguments { source, from, from_ca_file, warehouse, token, credential, scope, yes } =
+        arguments;
     let mut catalog = source.connect().await?;
     let new = catalog.rest().await?;
-    let access = Access { token, credential, scope, tls: None };
+    let tls = from_ca_file.map(|file| tls::config(Some(&file), None)).transpose()?;
+    let access = Access { token, credential, scope, tls };
     let old = Old::open(&from, &warehouse, &access).await?;
     let bar = table::progress_bar("{spinner} {human_pos} tables and views found");
     let content = old.read(&bar).await?;

@@ -9,8 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate::outside::{CallError, Client, Options, Trust};
 use reqwest::header::CONTENT_TYPE;
-use reqwest::{Client, Method, Response, StatusCode};
+use reqwest::{Method, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -24,7 +25,8 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 const LEVELS: &str = "\u{1f}";
 /// Time limit for a request.
 const TIMEOUT: Duration = Duration::from_secs(60);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The flags that name CAs.
+const CA_FLAGS: &str = "--from-ca-file (old catalog) or --ca-file (frontend)";
 /// Maximum size of an answer in bytes. It may have a metadata file of 256 MiB.
 const ANSWER_BYTES_MAX: usize = 320 << 20;
 /// Maximum number of attempts of a request that was surely not executed, or may be repeated.
@@ -96,13 +98,14 @@ impl Rest {
     /// Connects to a catalog. `warehouse` is the name that the catalog gives to one of its
     /// warehouses; it may be empty if there is only one.
     pub async fn connect(url: &str, warehouse: &str, access: &Access) -> anyhow::Result<Self> {
-        let mut client = Client::builder().timeout(TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
+        let mut options = Options::new(TIMEOUT, CA_FLAGS);
+        options.follows_redirects = true;
         if let Some(tls) = &access.tls {
-            client = client.tls_backend_preconfigured(tls.clone());
+            options.trust = Trust::Settings(Box::new(tls.clone()));
         }
         let url = format!("{}/v1", url.trim_end_matches('/').trim_end_matches("/v1"));
         let mut rest = Self {
-            client: client.build()?,
+            client: Client::new(options)?,
             access: access.clone(),
             tokens: format!("{url}/oauth/tokens"),
             token: Mutex::new(access.token.clone()),
@@ -124,14 +127,15 @@ impl Rest {
     /// none.
     async fn renew_token(&self) -> anyhow::Result<bool> {
         let Some(credential) = &self.access.credential else { return Ok(false) };
-        let (id, secret) = credential.split_once(':').context("a credential is ID:SECRET")?;
+        let (id, secret) = credential.split_once(':').unwrap_or(("", credential));
         let [id, secret, scope] = [id, secret, self.access.scope.as_str()].map(encode);
         let body = format!(
             "grant_type=client_credentials&client_id={id}&client_secret={secret}&scope={scope}"
         );
-        let request = self.client.post(&self.tokens).body(body);
+        let request = self.client.request(Method::POST, &self.tokens).body(body);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let answer = read(request.send().await?).await.and_then(|answer| parse(&answer));
+        let answer = read(self.client.fetch(request, ANSWER_BYTES_MAX).await?)
+            .and_then(|answer| parse(&answer));
         let answer = answer.context("the catalog issues no token")?;
         let token = answer["access_token"].as_str().context("the catalog has sent no token")?;
         *self.token.lock() = Some(token.to_owned());
@@ -296,14 +300,14 @@ impl Rest {
         path: &str,
         body: Option<&str>,
     ) -> anyhow::Result<Vec<u8>> {
-        let mut request = self.client.request(method, format!("{}{path}", self.url));
+        let mut request = self.client.request(method, &format!("{}{path}", self.url));
         if let Some(token) = &*self.token.lock() {
             request = request.bearer_auth(token);
         }
         if let Some(body) = body {
             request = request.header(CONTENT_TYPE, "application/json").body(body.to_owned());
         }
-        read(request.send().await?).await
+        read(self.client.fetch(request, ANSWER_BYTES_MAX).await?)
     }
 }
 
@@ -316,12 +320,7 @@ fn parse(answer: &[u8]) -> anyhow::Result<Value> {
 }
 
 /// Reads an answer.
-async fn read(mut response: Response) -> anyhow::Result<Vec<u8>> {
-    let (status, mut body) = (response.status(), Vec::new());
-    while let Some(chunk) = response.chunk().await? {
-        ensure!(body.len() + chunk.len() <= ANSWER_BYTES_MAX, "the answer is too long");
-        body.extend_from_slice(&chunk);
-    }
+fn read((status, body): (StatusCode, Vec<u8>)) -> anyhow::Result<Vec<u8>> {
     if status.is_success() {
         return Ok(body);
     }
@@ -335,6 +334,9 @@ async fn read(mut response: Response) -> anyhow::Result<Vec<u8>> {
 
 /// Returns whether the same request may succeed later.
 fn may_pass(error: &anyhow::Error) -> bool {
+    if let Some(call) = error.downcast_ref::<CallError>() {
+        return !call.is_lasting();
+    }
     error.downcast_ref::<Refused>().is_none_or(|refused| {
         refused.status.is_server_error() || refused.status == StatusCode::TOO_MANY_REQUESTS
     })

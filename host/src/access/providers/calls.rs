@@ -7,18 +7,20 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::redirect::Policy;
-use reqwest::{Client, RequestBuilder, StatusCode, Url};
+use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde_json::Value;
 use tokio::time::timeout;
 
 use super::jwt::shown;
 use super::keys;
-use super::settings::{Settings, is_loopback};
+use super::settings::Settings;
+use crate::outside::{Client, Options, Trust};
 use crate::types::Published;
 
 /// Maximum time for which a login waits for the provider.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PATIENCE: Duration = Duration::from_secs(6);
+/// Time limit for one call. It ends earlier, so that the error can name the host and the proxy.
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum size of an answer, in bytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
@@ -70,12 +72,13 @@ pub(super) async fn post(
 ) -> Result<(StatusCode, Value)> {
     patiently(async {
         let url = settings.url(url)?;
-        let request = client(settings, &url).await?.post(url).body(form);
+        let client = client(settings, &url).await?;
+        let request = client.request(Method::POST, url.as_str()).body(form);
         let mut request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         if let Some((user, password)) = login {
             request = request.basic_auth(user, Some(password));
         }
-        let (status, body) = send(request).await?;
+        let (status, body) = send(&client, request).await?;
         Ok((status, serde_json::from_slice(&body).unwrap_or_default()))
     })
     .await
@@ -102,35 +105,23 @@ async fn discover(settings: Settings<'_>) -> Result<Value> {
 }
 
 async fn get(settings: Settings<'_>, url: Url) -> Result<Vec<u8>> {
-    let (status, body) = send(client(settings, &url).await?.get(url.clone())).await?;
+    let client = client(settings, &url).await?;
+    let (status, body) = send(&client, client.request(Method::GET, url.as_str())).await?;
     ensure!(status.is_success(), "{url} answers with status {status}");
     Ok(body)
 }
 
-async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
+async fn send(client: &Client, request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
     let accepted = "application/json, application/jwk-set+json";
-    let (mut response, mut body) = (request.header(ACCEPT, accepted).send().await?, Vec::new());
-    while let Some(part) = response.chunk().await? {
-        ensure!(
-            body.len() + part.len() <= ANSWER_BYTES_MAX,
-            "the answer of {} has more than {ANSWER_BYTES_MAX} bytes",
-            response.url()
-        );
-        body.extend_from_slice(&part);
-    }
-    Ok((response.status(), body))
+    Ok(client.fetch(request.header(ACCEPT, accepted), ANSWER_BYTES_MAX).await?)
 }
 
 /// Returns a client for one call. Calls are rare, and so a changed CA counts at once.
 async fn client(settings: Settings<'_>, url: &Url) -> Result<Client> {
-    let mut builder = Client::builder().redirect(Policy::none()).user_agent("quorate");
-    if is_loopback(url) {
-        builder = builder.no_proxy();
-    }
-    // A machine without CAs can still call a provider without TLS.
+    let mut options = Options::new(CALL_TIMEOUT, "the property ca_certificate");
     if let Some(trusted) = settings.certificates()?.or((url.scheme() == "http").then(Vec::new)) {
-        builder = builder.tls_certs_only(trusted);
+        options.trust = Trust::Only(trusted);
     }
     // This reads the CAs of the machine from its disk.
-    Ok(tokio::task::spawn_blocking(|| builder.build()).await??)
+    Ok(tokio::task::spawn_blocking(|| Client::new(options)).await??)
 }

@@ -1,6 +1,5 @@
 //! The meaning of the properties of a security integration.
 
-use std::net::IpAddr;
 use std::num::NonZeroU32;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -8,6 +7,7 @@ use quorate_sql::public_integration_properties;
 use reqwest::{Certificate, Url};
 
 use super::keys;
+use crate::outside::is_loopback;
 use crate::types::Properties;
 
 /// The only property whose value is never shown.
@@ -188,9 +188,4 @@ fn web_url(text: &str) -> Result<Url> {
     };
     let url = Url::parse(text).ok().filter(is_plain);
     url.ok_or_else(|| anyhow!("this must be a URL with https or http, without user and password"))
-}
-
-pub(super) fn is_loopback(url: &Url) -> bool {
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }

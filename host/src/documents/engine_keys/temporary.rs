@@ -10,19 +10,17 @@ use std::time::{Duration, UNIX_EPOCH};
 use futures_util::FutureExt;
 use http_body_util::{BodyExt, Limited};
 use object_store::aws::{AwsAuthorizer, AwsCredential};
-use object_store::client::{
-    HttpClient, HttpConnector, HttpRequest, HttpRequestBody, ReqwestConnector,
-};
-use object_store::{ClientOptions, HeaderValue};
+use object_store::client::{HttpClient, HttpRequest, HttpRequestBody};
+use object_store::{Error, HeaderValue};
 use quick_cache::sync::Cache;
 use quorate_wire::{Failure, errors, percent_encode};
 use reqwest::{Method, StatusCode, Url};
-use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 
 use super::Settings;
 use super::policy::Rights;
 use crate::documents::buckets::Variables;
+use crate::documents::stores::translated;
 use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// The setting with the ARN of the role whose rights the keys get.
@@ -73,17 +71,15 @@ struct Issued {
 
 /// Gets temporary keys and keeps them for further engines.
 pub struct Issuer {
-    /// The source of the frontend's own identity.
+    /// The source of the frontend's own identity, and of the client.
     stores: Stores,
-    client: OnceCell<HttpClient>,
     calls: Calls,
     issued: Cache<Wanted, Issued>,
 }
 
 impl Issuer {
     pub fn new(stores: Stores) -> Self {
-        let (client, calls) = Default::default();
-        Self { stores, client, calls, issued: Cache::new(KEPT_MAX) }
+        Self { stores, calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
     }
 
     /// Returns settings with temporary keys, which are valid for at least half an hour.
@@ -115,11 +111,7 @@ impl Issuer {
                 self.calls.make(deadline, identity).await.map_err(failed)?
             }
         };
-        let connect = || async {
-            let options = ClientOptions::new().with_allow_http(true).with_timeout(PATIENCE);
-            ReqwestConnector::default().connect(&options)
-        };
-        let client = self.client.get_or_try_init(connect).await.map_err(failed)?;
+        let client = self.stores.sts().await.map_err(failed)?;
         for policy in policies {
             let request = wanted.request(&policy, &keys, &own).map_err(failed)?;
             let attempt = || ask(client.clone(), request.clone()).boxed();
@@ -147,7 +139,9 @@ fn failed(reason: impl std::fmt::Display) -> Failure {
 /// Sends a request once. Returns the body of an answer that reports success.
 async fn ask(client: HttpClient, request: HttpRequest) -> Result<String, StoreError> {
     let unavailable = |reason: String| StoreError::new(StoreErrorKind::Unavailable, reason);
-    let answer = client.execute(request).await.map_err(|error| unavailable(error.to_string()))?;
+    let answer = client.execute(request).await;
+    let answer =
+        answer.map_err(|why| translated(Error::Generic { store: "STS", source: why.into() }))?;
     let status = answer.status();
     let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await;
     let body = body.map_err(|error| unavailable(error.to_string()))?.to_bytes();

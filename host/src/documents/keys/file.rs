@@ -6,7 +6,7 @@ use object_store::gcp::GoogleConfigKey;
 
 use super::{PREFIXES, Parsed, taken};
 use crate::config::reader::{self, Entry};
-use crate::documents::buckets::{METADATA_DISABLED, check_variable};
+use crate::documents::buckets::{CA_BUNDLES, METADATA_DISABLED, check_variable};
 
 /// The variable that chooses a profile.
 pub const PROFILE: &str = "AWS_PROFILE";
@@ -127,8 +127,15 @@ fn name(written: &str) -> Result<Option<String>, String> {
     }
     // Profiles have most settings without the prefix.
     let has_prefix = PREFIXES.iter().any(|prefix| upper.starts_with(prefix));
-    let is_of_profile =
-        ["REGION", "ENDPOINT_URL", "ROLE_", "WEB_IDENTITY", "ACCESS_KEY", "SECRET_ACCESS"];
+    let is_of_profile = [
+        "REGION",
+        "ENDPOINT_URL",
+        "ROLE_",
+        "WEB_IDENTITY",
+        "ACCESS_KEY",
+        "SECRET_ACCESS",
+        "CA_BUNDLE",
+    ];
     let name = match is_of_profile.iter().any(|first| upper.starts_with(first)) {
         true => format!("AWS_{upper}"),
         false => upper,
@@ -143,7 +150,7 @@ fn name(written: &str) -> Result<Option<String>, String> {
         Some("azure") => lower.parse::<AzureConfigKey>().is_ok(),
         _ => false,
     };
-    if is_known || PROTECTING.contains(&name.as_str()) {
+    if is_known || CA_BUNDLES.contains(&name.as_str()) || PROTECTING.contains(&name.as_str()) {
         return Ok(Some(name));
     }
     let near = reader::nearest(&name, PROTECTING);

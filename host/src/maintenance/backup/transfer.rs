@@ -382,7 +382,11 @@ impl Transfers {
                 File::create_new(path).map_err(|error| cannot("write to", folder, error))?;
             }
             Place::Bucket(location) => {
-                let created = self.stores.create(location, Bytes::from_static(b"\n"));
+                let created = async {
+                    let mut upload = self.stores.upload(location).await?;
+                    upload.write(b"\n").await?;
+                    upload.finish().await
+                };
                 self.runtime
                     .block_on(created)
                     .map_err(|error| cannot("write to", folder, error))?;

@@ -49,7 +49,12 @@ async fn write_and_read(stores: &Stores, object: &Location) -> Result<(), String
     if found != Some(CONTENT) {
         return Err("the store does not return what was written; use another store".to_owned());
     }
-    match stores.create(object, CONTENT).await {
+    let mut again = stores.create(object, CONTENT).await;
+    // The store may have closed the connection. This write can change nothing.
+    if again.as_ref().is_err_and(|error| error.kind == StoreErrorKind::Unknown) {
+        again = stores.create(object, CONTENT).await;
+    }
+    match again {
         Err(error) if error.kind == StoreErrorKind::Exists => Ok(()),
         Err(error) => Err(refusal("write", &error)),
         Ok(()) => {

@@ -142,7 +142,8 @@ async fn starrocks(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     let connect = Connection::connect((host, url.port().unwrap_or(STARROCKS_PORT)), &login);
     let connected = timeout(CONNECT_TIMEOUT, connect).await.context("StarRocks does not answer")?;
-    Ok(match connected.context("cannot log in to StarRocks")?.run(&statement).await {
+    let refused = "cannot log in to StarRocks (check url, login and ca_file of the engine)";
+    Ok(match connected.context(refused)?.run(&statement).await {
         Ok(()) => Outcome::of(Ending::Done, "merged by StarRocks"),
         Err(error) => Outcome::of(ending(&error.to_string()), format!("StarRocks: {error:#}")),
     })

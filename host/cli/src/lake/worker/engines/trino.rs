@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
+use quorate::outside::{CallError, Client, Options, Trust};
 use quorate_lake::worker::{Ending, Outcome, Task};
-use reqwest::redirect::Policy;
-use reqwest::{Client, Method, RequestBuilder, Url};
+use reqwest::{Method, RequestBuilder, Url};
 use serde_json::Value;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
@@ -37,14 +37,23 @@ struct Query<'a> {
 
 pub async fn merge(engine: &Engine, task: &Task, cancels: &TaskTracker) -> anyhow::Result<Outcome> {
     let (statement, base) = (dialect::trino(engine.catalog(task), task)?, engine.url()?);
-    // The login goes to the configured host only.
-    let mut client = Client::builder().redirect(Policy::none()).no_proxy();
+    let mut options = Options::new(REQUEST_TIMEOUT, "ca_file of the engine");
+    options.connect_timeout = CONNECT_TIMEOUT;
     if engine.has_tls() {
-        client = client.tls_backend_preconfigured(tls::config(engine.ca_file.as_deref(), None)?);
+        options.trust = Trust::Settings(Box::new(tls::config(engine.ca_file.as_deref(), None)?));
     }
-    let client = client.timeout(REQUEST_TIMEOUT).connect_timeout(CONNECT_TIMEOUT).build()?;
-    let mut query = Query { client, engine, next: None, cancels };
-    let mut answer = query.ask(Method::POST, &base.join("/v1/statement")?, &statement).await?;
+    let mut query = Query { client: Client::new(options.direct())?, engine, next: None, cancels };
+    let url = base.join("/v1/statement")?;
+    let is_unsent = |error: &anyhow::Error| error.downcast_ref().is_some_and(CallError::is_unsent);
+    // An engine in the same network needs no entry in NO_PROXY.
+    let mut answer = match query.ask(Method::POST, &url, &statement).await {
+        Err(direct) if is_unsent(&direct) && options.has_proxy(&url) => {
+            query.client = Client::new(options)?;
+            let answer = query.ask(Method::POST, &url, &statement).await;
+            answer.map_err(|error| anyhow!("{error:#}. Before: {}", direct.root_cause()))?
+        }
+        answer => answer?,
+    };
     loop {
         if let Some(error) = answer.get("error").filter(|error| !error.is_null()) {
             query.next = None;
@@ -70,7 +79,7 @@ pub async fn merge(engine: &Engine, task: &Task, cancels: &TaskTracker) -> anyho
 
 impl Query<'_> {
     fn request(&self, method: Method, url: &Url) -> RequestBuilder {
-        let (request, user) = (self.client.request(method, url.clone()), self.engine.user());
+        let (request, user) = (self.client.request(method, url.as_str()), self.engine.user());
         let mut request = request.header("X-Trino-Source", "quorate");
         // A token names a user itself.
         if self.engine.token.is_none() || self.engine.user.is_some() {
@@ -85,26 +94,22 @@ impl Query<'_> {
 
     async fn ask(&self, method: Method, url: &Url, body: &str) -> anyhow::Result<Value> {
         let mut attempts = 0;
-        let mut response = loop {
+        let (status, content) = loop {
             attempts += 1;
-            let sent = self.request(method.clone(), url).body(body.to_owned()).send().await;
+            let request = self.request(method.clone(), url).body(body.to_owned());
+            let sent = self.client.fetch(request, ANSWER_BYTES_MAX).await;
             let may_repeat = match &sent {
-                Ok(response) => BUSY.contains(&response.status().as_u16()),
+                Ok((status, _)) => BUSY.contains(&status.as_u16()),
                 // A statement that may have arrived is not sent twice.
-                Err(_) => method == Method::GET,
+                Err(error) => method == Method::GET && !error.is_lasting(),
             };
             if !may_repeat || attempts == ATTEMPTS_MAX {
-                break sent.map_err(reqwest::Error::without_url).context("cannot reach Trino")?;
+                break sent.context("cannot reach Trino")?;
             }
             sleep(RETRY_PAUSE).await;
         };
-        if !response.status().is_success() {
-            bail!("Trino answers {}; check url and login of the engine", response.status());
-        }
-        let mut content = Vec::new();
-        while let Some(part) = response.chunk().await.map_err(reqwest::Error::without_url)? {
-            ensure!(content.len() + part.len() <= ANSWER_BYTES_MAX, "Trino's answer is too large");
-            content.extend_from_slice(&part);
+        if !status.is_success() {
+            bail!("Trino answers {status}; check url and login of the engine");
         }
         serde_json::from_slice(&content).context("the answer is not that of Trino")
     }
@@ -114,8 +119,9 @@ impl Drop for Query<'_> {
     fn drop(&mut self) {
         if let (Some(next), Ok(runtime)) = (&self.next, Handle::try_current()) {
             // If this fails, Trino ends the statement when nobody asks for it any more.
-            let cancel = self.request(Method::DELETE, next).send();
-            self.cancels.spawn_on(async move { drop(cancel.await) }, &runtime);
+            let (client, request) = (self.client.clone(), self.request(Method::DELETE, next));
+            let cancel = async move { drop(client.fetch(request, ANSWER_BYTES_MAX).await) };
+            self.cancels.spawn_on(cancel, &runtime);
         }
     }
 }
