@@ -55,12 +55,19 @@ struct Site {
 
 impl Site {
     fn start(size: usize, engines: &str, is_inside: bool) -> Self {
+        Self::with_variables(size, engines, is_inside, &[])
+    }
+
+    fn with_variables(size: usize, engines: &str, is_inside: bool, set: &[(&str, &str)]) -> Self {
         let dir = crate::folder();
         let file = dir.path().join("engines.conf");
         fs::write(&file, engines).expect("a test may write files");
         let cluster = Cluster::start_prepared(dir.path(), size, None, |_, frontend| {
             frontend.configure("lake_engines_file", file.display());
             frontend.configure("lake_worker", is_inside);
+            for (name, value) in set {
+                frontend.set_environment(name, value);
+            }
         });
         lake::create(&cluster, &dir.path().join("lake"));
         let site = Self { cluster, dir };
@@ -145,6 +152,20 @@ fn trino(answer: impl Fn(&[String], &str) -> serde_json::Value + Send + 'static)
 
 fn count(requests: &[String], method: &str) -> usize {
     requests.iter().filter(|request| request.starts_with(method)).count()
+}
+
+#[test]
+fn trino_is_called_through_the_proxy_if_there_is_no_direct_connection() {
+    let (proxy, seen) = trino(|_, _| json!({"id": "q"}));
+    let proxy = proxy.lines().find_map(|line| line.strip_prefix("url = ")).expect("it has a URL");
+    // This socket refuses connections, and its address does not count as loopback.
+    let closed = tokio::net::TcpSocket::new_v4().expect("a test may open sockets");
+    closed.bind(([0, 0, 0, 0], 0).into()).expect("a port is free");
+    let url = format!("http://{}", closed.local_addr().expect("it has an address"));
+    let engines = format!("[*]\ntype = trino\nurl = {url}");
+    let site = Site::with_variables(1, &engines, true, &[("HTTP_PROXY", proxy), ("NO_PROXY", "")]);
+    assert_eq!(site.sql().ok(MERGE).column("Message"), ["merged by Trino, in query q"]);
+    assert_eq!(count(&seen.lock(), &format!("POST {url}/v1/statement")), 1);
 }
 
 #[test]

@@ -132,6 +132,9 @@ fn each_port_takes_a_token(frontend: &Frontend, provider: &Provider) {
         Ended::of(&mut curl).expect(0, &[])
     };
     assert_eq!(status(), "403");
+    let mut nameless = Command::new(binary());
+    nameless.args(["sql", "--endpoints", &frontend.rpc(), "--user", "", who]);
+    Ended::of(nameless.env("QUORATE_PASSWORD", &token)).expect(0, &["'company:joiner'@'%'"]);
     root.ok("GRANT security_admin TO EXTERNAL GROUP 'company:joiner'");
     assert_eq!(status(), "200");
     sql(frontend, &token, "DROP SECURITY INTEGRATION portal").expect(1, &["only the role root"]);
