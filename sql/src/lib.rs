@@ -78,6 +78,6 @@ pub use like::{LikePattern, like_match};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
 pub use quote::{quote_ident, quote_string};
 pub use redact::{is_catalog_property, is_secret_property, redacted};
-pub use script::for_script;
+pub use script::{DUMP_WORDS, for_script, survives_dump};
 pub use split::{is_query, split};
 pub use token::{RESERVED, Token, TokenKind};

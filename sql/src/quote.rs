@@ -1,5 +1,6 @@
 //! Writes values and names as SQL text.
 
+use crate::script::DUMP_WORDS;
 use crate::token::{is_reserved, is_word_char};
 
 /// Returns `text` as a string literal in single quotes. This crate and MySQL read it back
@@ -43,7 +44,10 @@ fn quoted(text: &str, quote: char) -> String {
         }
     }
     out.push(quote);
-    out
+    match out.contains(DUMP_WORDS) {
+        true => out.replace(DUMP_WORDS, &DUMP_WORDS.replace('=', "\\=")),
+        false => out,
+    }
 }
 
 #[cfg(test)]

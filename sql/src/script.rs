@@ -2,17 +2,29 @@
 //!
 //! The command-line clients of MySQL and MariaDB split their input themselves, and run commands of
 //! their own such as `\!`. They know other comments than the lexer does: `--x` is none for them, so
-//! a `;` behind it ends the statement.
+//! a `;` behind it ends the statement. They also drop the CR of CR LF, and `mysqldump` cuts a
+//! statement at a NUL.
 
 use crate::lexer::Lexer;
+use crate::quote::{quote_double, quote_string};
 use crate::token::{Token, TokenKind};
 
 /// The clients join a line that begins with this word to the next one, also if it begins in quotes.
 const DELIMITER: &str = "delimiter";
 
+/// The words that `mysqldump` replaces anywhere in the statement of a view, by text that ends a
+/// comment. It makes them from the view's row in `information_schema.views`.
+pub const DUMP_WORDS: &str = "DEFINER=``@`` SQL SECURITY NONE";
+
+/// Returns whether `mysqldump` and the command-line clients pass on a quoted text unchanged.
+pub fn survives_dump(text: &str) -> bool {
+    !text.contains('\0') && !text.contains("\r\n") && !text.contains(DUMP_WORDS)
+}
+
 /// Returns a query or expression in a form that clients and server read alike, and as part of one
 /// statement. It has the same tokens, without semicolons at the end. Comments on which clients
-/// differ are left out or get a blank after their `--`.
+/// differ are left out or get a blank after their `--`. Strings get the escapes that they need to
+/// [survive a dump](survives_dump). Names have no escapes, so the caller must check the result.
 ///
 /// Returns `None` if there is no such form: the text is empty, has several statements or a command
 /// of the clients, or has a quote or comment that does not end.
@@ -31,18 +43,31 @@ pub fn for_script(text: &str) -> Option<String> {
         if gap.contains('\n') && !gap.starts_with(' ') && needs_blank(&out, token) {
             out.push(' ');
         }
-        out.push_str(&gap);
-        out.push_str(token.text);
+        push(&mut out, &gap);
+        match token.kind == TokenKind::String && !survives_dump(token.text) {
+            // A quote directly beside the same one would join two strings.
+            true if token.text.starts_with('"') => out.push_str(&quote_double(&token.value())),
+            true => out.push_str(&quote_string(&token.value())),
+            false => push(&mut out, token.text),
+        }
         copied = token.end();
     }
     let rest = gap(&text[copied..end]).filter(|rest| !rest.trim().is_empty());
-    out.push_str(&rest.unwrap_or_default());
+    push(&mut out, &rest.unwrap_or_default());
     (!tokens.is_empty()).then(|| out.trim_start().to_owned())
+}
+
+/// Appends a token or a gap. `mysqldump` puts a view into a comment, which `2*/* c */3` would end.
+fn push(out: &mut String, next: &str) {
+    if out.ends_with('*') && next.starts_with('/') {
+        out.push(' ');
+    }
+    out.push_str(next);
 }
 
 /// Returns whether a client stops at this token. `\N` is no command, but NULL.
 fn ends_statement(token: &Token<'_>, text: &str) -> bool {
-    token.text == ";"
+    matches!(token.text, ";" | "\0")
         || token.kind == TokenKind::Other
             && token.text == "\\"
             && !text[token.end()..].starts_with('N')
@@ -116,6 +141,9 @@ mod tests {
             ("SELECT 1 --x; DROP TABLE t\n+ 2", "SELECT 1 -- x; DROP TABLE t\n+ 2"),
             ("SELECT /*M! ; DROP TABLE t */ 1", "SELECT 1"),
             ("SELECT /*!99999 ; DROP TABLE t */ 1", "SELECT 1"),
+            ("SELECT 2*/* ; */3", "SELECT 2* /* ; */3"),
+            ("SELECT 'a\0', \"\\\0\r\n\"", r#"SELECT 'a\0', "\0\r\n""#),
+            ("'DEFINER=``@`` SQL SECURITY NONE'", r"'DEFINER\=``@`` SQL SECURITY NONE'"),
             ("SELECT /*+ ; */ 1", "SELECT 1"),
             ("SELECT /* /*/ '*/;'", "SELECT '*/;'"),
             ("SELECT /*! 1 */ + 2", "SELECT 1 + 2"),
@@ -128,7 +156,9 @@ mod tests {
 
     #[test]
     fn further_statements_and_commands_have_no_safe_form() {
-        for text in ["", ";", "SELECT 1; SELECT 2", "SELECT 1 \\! id", "SELECT 'a", "SELECT /* a"] {
+        for text in
+            ["", ";", "1 \0", "SELECT 1; SELECT 2", "SELECT 1 \\! id", "SELECT 'a", "SELECT /* a"]
+        {
             assert_eq!(for_script(text), None, "{text}");
         }
     }

@@ -2,6 +2,8 @@
 
 use quorate_tests::{Cluster, Mariadb};
 
+mod hostile;
+
 /// Two databases with every kind of object.
 const SCHEMA: &str = include_str!("dump.sql");
 /// The columns of all tables and views.

@@ -28,6 +28,7 @@ mod check;
 mod choice;
 mod command;
 mod grants;
+mod names;
 mod recycled;
 pub mod relations;
 mod sql;

@@ -9,7 +9,7 @@ use quorate_sql::{
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants, recycled, views};
+use super::{apply, grants, names, recycled, views};
 use crate::iceberg::sql::catalogs;
 use crate::iceberg::{maintenance, rules};
 use crate::shared::draft::Draft;
@@ -34,8 +34,10 @@ type Evaluated = Result<Evaluation<Command>, Failure>;
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Evaluated {
     let statement = catalog_statement_in(scope.current().catalog_name(), text)
         .map_err(|error| Failure::new(error.errno(), error.sqlstate(), error.to_string()))?;
+    // Definitions of Iceberg catalogs have their own rules, and never come as a plain command.
+    let named = names::check(scope, &statement, text);
     match pass_on(scope, statement)? {
-        Evaluation::Command(command) => propose(scope, command),
+        Evaluation::Command(command) => named.and_then(|()| propose(scope, command)),
         evaluation => Ok(evaluation),
     }
 }
@@ -64,7 +66,11 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         }
         CatalogStatement::Grant(grant) => return grants::evaluate(scope, *grant),
         CatalogStatement::CreateCatalog(create) => {
-            return catalogs::create(scope, create).map(wrap);
+            let name = create.name.clone();
+            return match catalogs::create(scope, create).map(wrap)? {
+                exists @ Evaluation::Reply(_) => Ok(exists),
+                new => names::check_catalog(scope, &name).map(|()| new),
+            };
         }
         CatalogStatement::DropCatalog(ref drop) => {
             return match choose(scope, Some(&drop.name)) {

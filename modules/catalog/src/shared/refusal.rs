@@ -181,3 +181,13 @@ pub fn unknown_partition(partition: &str, table: &str) -> Failure {
 pub fn not_partitioned(table: &str) -> Failure {
     Failure::of(errors::NOT_PARTITIONED, format!("Table '{table}' is not partitioned"))
 }
+
+/// Returns the refusal for a new name that does not [survive a dump](quorate_sql::survives_dump).
+pub fn undumpable(name: &str) -> Failure {
+    let shown: String = name.chars().take(quorate_sql::limits::NEAR_CHARS_MAX).collect();
+    invalid(format!(
+        "Invalid name '{}': a dump would change it. Choose one without NUL, CR LF and MySQL's \
+         clause DEFINER",
+        shown.escape_debug()
+    ))
+}

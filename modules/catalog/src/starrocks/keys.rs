@@ -95,6 +95,12 @@ fn is_possible(name: &str) -> bool {
     name.len() <= 4 * IDENTIFIER_CHARS_MAX
 }
 
+/// Returns whether the name of a database begins with a text without NUL. Case does not matter.
+pub fn has_database_with_prefix(store: &dyn ReadStore, start: &str) -> bool {
+    let prefix = [&[tag::DATABASE_NAMES], fold(start).as_bytes()].concat();
+    DATABASE_NAMES.scan_from(store, &(fold(start), String::new()), &prefix).next().is_some()
+}
+
 /// Returns the database with exactly this name.
 pub fn database(store: &dyn ReadStore, name: &str) -> Option<Database> {
     if !is_possible(name) {

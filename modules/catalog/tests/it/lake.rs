@@ -4,6 +4,7 @@ mod catalogs;
 mod columns;
 mod databases;
 mod duties;
+mod guards;
 mod history;
 mod relations;
 mod rules;

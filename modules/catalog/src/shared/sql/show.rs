@@ -2,7 +2,10 @@
 
 use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::limits::TEXT_BYTES_MAX;
-use quorate_sql::{CreateOf, DataType, Property, for_script, quote_ident, quote_string};
+use quorate_sql::{
+    CreateOf, DUMP_WORDS, DataType, Property, TokenKind, for_script, quote_ident, quote_string,
+    tokens,
+};
 
 use super::answer::Answer;
 use super::relations::Relation;
@@ -36,8 +39,7 @@ impl Gaps {
             ));
             return quote_string(text);
         };
-        let is_end = |c: char| c == ';' || c.is_whitespace();
-        if safe.trim_matches(is_end) != text.trim_matches(is_end) {
+        if safe != text && around_strings(&safe) != around_strings(text) {
             self.add(format!(
                 "{what} has other comments or blanks, so that all clients read it alike"
             ));
@@ -53,10 +55,21 @@ impl Gaps {
         end: &str,
         more: &[(&str, &str)],
     ) -> Result<Reply, Failure> {
-        if text.contains('\0') || text.contains("\r\n") {
-            self.add(
-                "Command-line clients do not pass on a NUL or CR LF in the statement".to_owned(),
-            );
+        // A name with a line break can make a line that clients join to the next one.
+        if text.to_ascii_lowercase().contains("\ndelimiter") {
+            text = for_script(&text).unwrap_or(text);
+        }
+        // Strings have escapes, so this changes only names and comments.
+        if text.contains('\0') {
+            self.add("A name has a NUL, which is shown as \\0: clients would stop there".into());
+            text = text.replace('\0', "\\0");
+        }
+        if kind == "View" && text.contains(DUMP_WORDS) {
+            self.add("A blank was added after DEFINER: mysqldump would replace it".to_owned());
+            text = text.replace(DUMP_WORDS, &DUMP_WORDS.replace('=', " ="));
+        }
+        if text.contains("\r\n") {
+            self.add("Command-line clients do not pass on CR LF in the statement".to_owned());
         }
         if text.len() >= TEXT_BYTES_MAX {
             self.add(format!("Only statements of up to {TEXT_BYTES_MAX} bytes can be executed"));
@@ -69,6 +82,17 @@ impl Gaps {
         let warn = |reply: Reply, gap| reply.with_warning(errors::UNSUPPORTED.number, gap);
         Ok(self.0.into_iter().fold(answer.reply(None)?, warn))
     }
+}
+
+/// Returns a query without the content of its strings, whose escapes make no difference.
+fn around_strings(text: &str) -> String {
+    let (mut rest, mut copied) = (String::new(), 0);
+    for string in tokens(text).iter().flatten().filter(|token| token.kind == TokenKind::String) {
+        rest.extend([&text[copied..string.start], "''"]);
+        copied = string.end();
+    }
+    rest.push_str(&text[copied..]);
+    rest.trim_matches(|c: char| c == ';' || c.is_whitespace()).to_owned()
 }
 
 /// Answers with the statement that creates a catalog.

@@ -170,7 +170,7 @@ impl Analyser<'_> {
         } else {
             let value = self.expression()?;
             let written = &self.text[self.since(start)];
-            let name = self.alias(true)?.or(value.name).unwrap_or_else(|| written.to_owned());
+            let name = self.alias(true)?.or(value.name).unwrap_or_else(|| name_of(written));
             self.spend(name.len())?;
             shape.columns.push((name, value.data_type));
         }
@@ -322,5 +322,15 @@ impl Shape {
         let mut types = self.columns.into_iter().filter(|_| !self.open);
         let typed = |name| (name, types.next().map_or(Type::Unknown, |(_, data_type)| data_type));
         Some(Self { columns: names.into_iter().map(typed).collect(), open: false })
+    }
+}
+
+/// Returns the name of a column without an alias: its expression, as a dump passes it on.
+fn name_of(written: &str) -> String {
+    match quorate_sql::survives_dump(written) {
+        true => written.to_owned(),
+        false => {
+            quorate_sql::for_script(written).as_deref().unwrap_or(written).replace("\r\n", "\n")
+        }
     }
 }

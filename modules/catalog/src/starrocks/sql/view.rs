@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{Evaluation, Failure, errors};
 use quorate_sql::{
-    AlterView, CreateView, MaterializedLayout, ObjectName, ObjectPrivilege, ViewColumn, quote_ident,
+    AlterView, CreateView, MaterializedLayout, ObjectName, ObjectPrivilege, ViewColumn,
+    quote_ident, survives_dump,
 };
 
 use super::{Internal, database};
@@ -137,6 +138,11 @@ impl<'a> Definer<'a> {
         let mut seen = BTreeSet::new();
         for (name, _) in &mut shape.columns {
             *name = name.chars().take(NAME_CHARS_MAX).collect();
+            // An alias may be a string with escapes. The columns of sources keep their names.
+            let is_new = || analysed.used.iter().all(|(_, used)| *used != *name);
+            if !survives_dump(&quote_ident(name)) && is_new() {
+                return Err(refusal::undumpable(name));
+            }
             if !seen.insert(fold(name)) {
                 return Err(refusal::duplicate_column(name));
             }
