@@ -187,3 +187,21 @@ def weak_statement(history):
     with playground(history):
         if history.change(lambda: as_weak_user(history, statement)):
             raise Finding(f"a user without privileges has run {statement}")
+
+
+@step(1)
+def weak_recover(history):
+    """The user gets a new database with the name of a dropped one, and asks for the old table."""
+    name = history.fresh("hidden")
+    table = f"lake.play.{name}"
+    drop = "DROP DATABASE IF EXISTS lake.play FORCE"
+    create = "CREATE DATABASE IF NOT EXISTS lake.play"
+    insist(drop, create, f"CREATE TABLE IF NOT EXISTS {table} ({COLUMNS})")
+    insist(f"DROP TABLE IF EXISTS {table} FORCE")
+    insist(drop)
+    history.say(name)
+    with playground(history) as (db, _):
+        history.change(lambda: as_weak_user(history, f"RECOVER TABLE {table}"))
+        if name in db.names():
+            raise Finding(f"a user has recovered {table} from a database of others")
+        history.cluster.once(f"ERASE TABLE {table} FROM HISTORY")

@@ -85,6 +85,8 @@ pub struct Analysed {
     pub query: String,
     /// The columns of tables and views that the query uses.
     pub used: BTreeSet<(Securable, String)>,
+    /// The names with the hint `[_SYNC_MV_]`, which the finder was not asked for.
+    pub rollups: Vec<ObjectName>,
     /// True for one `SELECT` from one table, without `HAVING` and `LIMIT`.
     pub is_simple: bool,
 }
@@ -108,6 +110,7 @@ struct Analyser<'a> {
     /// Ranges of bytes in the text, each with its replacement.
     edits: Vec<(usize, usize, String)>,
     used: BTreeSet<(Securable, String)>,
+    rollups: Vec<ObjectName>,
     columns_read: usize,
     effort: Cell<usize>,
     selects: usize,
@@ -145,6 +148,7 @@ fn run<'a>(text: &'a str, find: Finder<'a>, is_outline: bool) -> Result<Analysed
         common: Vec::new(),
         edits: Vec::new(),
         used: BTreeSet::new(),
+        rollups: Vec::new(),
         columns_read: 0,
         effort: Cell::new(0),
         selects: 0,
@@ -155,7 +159,7 @@ fn run<'a>(text: &'a str, find: Finder<'a>, is_outline: bool) -> Result<Analysed
     if analyser.at < analyser.tokens.len() {
         return Err(analyser.expected("the end of the query"));
     }
-    let Analyser { mut edits, used, is_simple, selects, .. } = analyser;
+    let Analyser { mut edits, used, rollups, is_simple, selects, .. } = analyser;
     edits.sort_by_key(|(start, ..)| *start);
     let (mut query, mut copied) = (String::new(), 0);
     for (start, end, replacement) in &edits {
@@ -163,7 +167,7 @@ fn run<'a>(text: &'a str, find: Finder<'a>, is_outline: bool) -> Result<Analysed
         copied = *end;
     }
     query.push_str(&text[copied..]);
-    Ok(Analysed { shape, query, used, is_simple: is_simple && selects == 1 })
+    Ok(Analysed { shape, query, used, rollups, is_simple: is_simple && selects == 1 })
 }
 
 impl Analyser<'_> {

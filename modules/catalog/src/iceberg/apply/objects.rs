@@ -126,6 +126,9 @@ impl Change<'_> {
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
         let definition = DEFINITIONS.get(self.store, &id).unwrap_or_default();
         let switches = Switches::of(self.store, &warehouse, Some(to.clone()));
+        if from.database != namespace {
+            switches.check_object(&self.access(), None, &definition.properties)?;
+        }
         let side = Side::of(&to.levels, &object, &definition);
         let case = FullCase::of(self.store, Operation::Recover, (&warehouse, &object), side);
         self.hear(&case, (&switches, None))?;

@@ -8,6 +8,7 @@
 //! | erase a table from the history | the role `root` or `db_admin` |
 //! | create a namespace | `CREATE DATABASE` on the catalog |
 //! | create, register or recover a table or view | `CREATE TABLE` or `CREATE VIEW` on the namespace |
+//! | recover it in another namespace, also one with the same name | `SELECT` on it, too |
 //! | drop a table or view | `DROP` on it |
 //! | rename it | `ALTER` on it |
 //! | move it to another namespace | as to drop it and to create it there |
@@ -77,10 +78,14 @@ impl Change<'_> {
             },
             Action::Recover { id, warehouse, from: (levels, name), to: (namespace, _) } => {
                 let key = (*warehouse, Levels(levels.clone()), name.clone(), *id);
-                match DROPPED.get(self.store, &key) {
-                    Some(dropped) => self.on_namespace(dropped.object.kind.creation(), *namespace),
-                    None => Ok(()),
+                let Some(dropped) = DROPPED.get(self.store, &key) else { return Ok(()) };
+                self.on_namespace(dropped.object.kind.creation(), *namespace)?;
+                // A namespace with the same name may have other users.
+                if dropped.object.namespace != *namespace {
+                    let on = dropped.object.securable(*warehouse);
+                    self.access().check(ObjectPrivilege::Select, on, name)?;
                 }
+                Ok(())
             }
             // The tables and views in a namespace are dropped with it.
             Action::ForceDropWarehouse { warehouse } => self.on_catalog(Drop, warehouse.id),

@@ -8,7 +8,7 @@ use super::{Moment, Past, newest, resolve, table_at};
 use crate::iceberg::keys::{self, OBJECTS};
 use crate::iceberg::metadata::Table;
 use crate::iceberg::metadata::properties::{GC, PATHS};
-use crate::iceberg::model::{Object, Pointer, Warehouse};
+use crate::iceberg::model::{Entry, Object, Pointer, Warehouse};
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
@@ -95,11 +95,22 @@ impl<'a> Shown<'a> {
         GRANTS.get(self.past.present, &key).map(|grant| grant.pack())
     }
 
-    /// Returns false for a table or view that has moved to a database where the caller may not read
-    /// it. Privileges on all tables of the earlier database must not open it.
-    fn may_read(&self, then: &Object) -> bool {
+    /// Returns false for the name or record of a table or view that has moved to a database where
+    /// the caller may not read it. Privileges on all tables of the earlier one must not open it.
+    fn may_read(&self, key: &[u8], value: &[u8]) -> bool {
         let access = Access::new(self.context, self.past.present);
-        let today = self.moved(then.id, then.namespace);
+        let today = match key.split_first() {
+            _ if access.is_full() => None,
+            Some((&tag::LAKE_OBJECTS, _)) => {
+                let then: Object = decoded(value);
+                self.moved(then.id, then.namespace)
+            }
+            Some((&tag::LAKE_OBJECT_NAMES, mut rest)) => {
+                let namespace = u64::decode_key(&mut rest).expect("stored keys decode");
+                self.moved(decoded::<Entry>(value).id, namespace)
+            }
+            _ => None,
+        };
         today.is_none_or(|on| access.may(ObjectPrivilege::Select, on))
     }
 }
@@ -159,10 +170,7 @@ impl ReadStore for Shown<'_> {
             Some(&tag::WAREHOUSES) => Some(self.warehouse.pack()),
             Some(&tag::RECENT) => None,
             Some(&tag::GRANTS) => self.grant(key),
-            Some(&tag::LAKE_OBJECTS) => {
-                self.past.get(key).filter(|record| self.may_read(&decoded(record)))
-            }
-            _ => self.past.get(key),
+            _ => self.past.get(key).filter(|value| self.may_read(key, value)),
         }
     }
 
@@ -171,6 +179,8 @@ impl ReadStore for Shown<'_> {
     }
 
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
-        self.past.scan(low, high, reverse, max_rows)
+        let mut page = self.past.scan(low, high, reverse, max_rows);
+        page.pairs.retain(|(key, value)| self.may_read(key, value));
+        page
     }
 }

@@ -45,7 +45,7 @@ pub struct Database {
     pub now: Option<Namespace>,
     /// The properties that it gets, unless it must be dropped.
     pub wanted: Option<Properties>,
-    /// The privileges that decide who sees it.
+    /// The privileges that decide who sees it: those of the moment's database, if there was one.
     pub on: Securable,
     /// The differences from the moment that remain.
     pub warnings: Vec<String>,
@@ -211,9 +211,14 @@ impl Plan {
     fn hide(&mut self, access: &Access<'_>) -> bool {
         let warehouse = self.warehouse;
         self.erased.retain(|table| access.sees(table.object.securable(warehouse)));
-        self.databases.retain(|database| database.differs() || access.sees(database.on));
+        // Another database may have the name now.
+        let sees = |Database { on, now, .. }: &Database| {
+            let now = now.as_ref().map_or(*on, |now| Securable::database(warehouse, now.id));
+            access.sees(*on) && access.sees(now)
+        };
+        self.databases.retain(|database| database.differs() || sees(database));
         let count = self.databases.len() + self.items.len();
-        self.databases.retain(|database| access.sees(database.on));
+        self.databases.retain(sees);
         self.items.retain(|item| access.sees(item.now.object.securable(warehouse)));
         self.databases.len() + self.items.len() < count
     }
@@ -254,7 +259,7 @@ impl Sides<'_> {
     fn database(&self, levels: Vec<String>) -> Option<Database> {
         let now = keys::namespace(self.now, self.warehouse, &levels);
         let then = self.then_database(&levels);
-        let on = Securable::database(self.warehouse, now.as_ref().or(then.as_ref())?.id);
+        let on = Securable::database(self.warehouse, then.as_ref().or(now.as_ref())?.id);
         let mut warnings = Vec::new();
         let wanted = then.map(|then| {
             let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));

@@ -175,9 +175,11 @@ impl Analyser<'_> {
             |(common, _): &&(String, _)| name.database.is_none() && *common == name.name;
         let mut found = match self.common.iter().rev().find(is_common) {
             Some((_, shape)) => Found::of(shape.clone()),
-            None if is_rollup && has_hints || self.is_outline && !is_plain => {
+            None if is_rollup && has_hints => {
+                self.rollups.push(name.clone());
                 Found::of(Shape::unknown())
             }
+            None if self.is_outline && !is_plain => Found::of(Shape::unknown()),
             None => (self.find)(&name)?,
         };
         if !found.qualifier.is_empty() {

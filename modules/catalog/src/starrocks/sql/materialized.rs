@@ -66,25 +66,25 @@ impl Internal<'_> {
     }
 
     /// Returns the synchronous materialized view that a name means, after its table. An
-    /// asynchronous one with the name has priority.
+    /// asynchronous one with the name has priority. Fails, without naming the table, if the caller
+    /// does not see it.
     fn base_table(&self, name: &ObjectName) -> Result<Option<(Target, View)>, Failure> {
         let (store, database) = (self.scope.store, self.place(name)?);
         let entry = keys::entry(store, database.id, &name.name);
         if entry.is_some_and(|entry| entry.kind == Kind::Materialized) {
             return Ok(None);
         }
-        Ok(views::synchronous(store, database.id, &name.name).map(|(table, view)| {
-            (Target { database, object: Ref { id: table.id, name: table.name } }, view)
-        }))
+        let Some((table, view)) = views::synchronous(store, database.id, &name.name) else {
+            return Ok(None);
+        };
+        let on = Securable::object(INTERNAL, database.id, Kind::Table, table.id);
+        self.scope.access().check_seen(on, &format!("of {}", name.name))?;
+        Ok(Some((Target { database, object: Ref { id: table.id, name: table.name } }, view)))
     }
 
     fn show_materialized(&self, name: &ObjectName) -> Result<Reply, Failure> {
         let view = match self.base_table(name)? {
-            Some((Target { database, object }, view)) => {
-                let on = Securable::object(INTERNAL, database.id, Kind::Table, object.id);
-                self.scope.access().check_seen(on, &object.name)?;
-                view
-            }
+            Some((_, view)) => view,
             None => match self.find(name)? {
                 super::Found::Object(_, Object::View(view)) if view.materialized.is_some() => *view,
                 _ => return Err(refusal::wrong_object(&name.name, Kind::Materialized.keyword())),

@@ -29,6 +29,8 @@ use crate::starrocks::{keys, views};
 const NAME_CHARS_MAX: usize = 1024;
 /// The maximum number of different tables and views in one query. `apply` checks each of them.
 const SOURCES_MAX: usize = 2000;
+/// The maximum number of names with `[_SYNC_MV_]` in one query. Each costs a search of a database.
+const ROLLUPS_MAX: usize = 64;
 
 /// Describes a table or view of an external catalog. Fails unless the caller may read it.
 pub type External<'a> = &'a dyn Fn(&ObjectName) -> Result<(Securable, Described), Failure>;
@@ -126,6 +128,13 @@ impl<'a> Definer<'a> {
             Entry::Occupied(found) => Ok(found.get().clone()),
             Entry::Vacant(free) => Ok(free.insert(self.find(&place, name)?).clone()),
         })?;
+        if analysed.rollups.len() > ROLLUPS_MAX {
+            return Err(refusal::invalid(format!(
+                "The query has [_SYNC_MV_] more than {ROLLUPS_MAX} times: move a part into another \
+                 view"
+            )));
+        }
+        analysed.rollups.iter().try_for_each(|name| self.check_rollup(&place, name))?;
         let mut shape = analysed.shape;
         if !names.is_empty() {
             let message = "View's SELECT and view's field list have different column counts";
@@ -193,6 +202,25 @@ impl<'a> Definer<'a> {
             }
             Err(failure) => Err(failure),
         }
+    }
+
+    /// Checks that the caller may read all that a name with `[_SYNC_MV_]` can mean. It may mean
+    /// nothing, because a dump lacks synchronous views.
+    fn check_rollup(&self, place: &Database, name: &ObjectName) -> Result<(), Failure> {
+        if name.catalog.as_ref().is_some_and(|catalog| !catalog.eq_ignore_ascii_case(CATALOG)) {
+            let denied = (self.external)(name).err().filter(|why| errors::DENIED.is(why));
+            return denied.map_or(Ok(()), Err);
+        }
+        let (store, access) = (self.catalog.scope.store, self.catalog.scope.access());
+        let schema = name.database.as_deref().unwrap_or(&place.name);
+        let Some(place) = keys::database(store, schema) else { return Ok(()) };
+        let named = keys::entry(store, place.id, &name.name).map(|entry| (entry.kind, entry.id));
+        let base = views::synchronous(store, place.id, &name.name);
+        for (kind, id) in named.into_iter().chain(base.map(|(table, _)| (Kind::Table, table.id))) {
+            let on = Securable::object(INTERNAL, place.id, kind, id);
+            access.check(ObjectPrivilege::Select, on, &name.name)?;
+        }
+        Ok(())
     }
 
     /// Finds a table of the internal catalog.
