@@ -105,6 +105,55 @@ fn a_location_that_is_wrong_or_unsafe_is_refused() {
         assert!(message.contains(why), "{location}: {message}");
     }
     assert!(!warehouse.join("saved").exists() && saved(frontend).is_empty());
+
+    // The same rule holds if the backups come first.
+    let (disk, link) = (dir.path().join("disk"), dir.path().join("other"));
+    fs::create_dir_all(disk.join("save")).expect("a test may create folders");
+    std::os::unix::fs::symlink(&disk, &link).expect("a test may link");
+    let root = frontend.mariadb();
+    root.ok(&set("backup_location", url(disk.join("saved"))));
+    let create = |folder: &str| {
+        format!(
+            "CREATE EXTERNAL CATALOG other PROPERTIES \
+             ('type' = 'iceberg', 'iceberg.catalog.warehouse' = '{folder}')"
+        )
+    };
+    for folder in [disk.join("saved"), disk.clone(), link].map(url) {
+        root.error(&create(&folder), "contains the backup_location");
+    }
+    let take_over = format!("ALTER SYSTEM TAKE OVER WAREHOUSE '{}'", url(disk.clone()));
+    root.error(&take_over, "contains the backup_location");
+    root.ok(&create(&url(disk.join("save"))));
+    eventually("a backup is taken", || saved(frontend).pop());
+}
+
+#[test]
+fn no_engine_gets_keys_for_backups_that_the_configuration_puts_into_a_table() {
+    let (server, dir) = (S3::start(&Python::new()), crate::folder());
+    let (warehouse, keys) = (format!("s3://{BUCKET}/lake"), dir.path().join("keys"));
+    let section = format!("[write {warehouse}]\ns3.access-key-id = a\ns3.secret-access-key = b\n");
+    fs::write(&keys, section).expect("a test may write files");
+    let mut cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
+        frontend.configure("engine_keys_file", keys.display());
+        for (name, value) in server.environment() {
+            frontend.set_environment(&name, &value);
+        }
+    });
+    lake::create_at(&cluster, &warehouse);
+    let frontend = &mut cluster.frontends[0];
+    frontend.mariadb().ok(&format!(
+        "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true'); \
+         CREATE DATABASE lake.d; CREATE TABLE lake.d.other (a INT); \
+         CREATE TABLE lake.d.t (a INT) PROPERTIES ('location' = '{warehouse}/t')"
+    ));
+    frontend.stop();
+    frontend.configure("backup_location", format!("{warehouse}/t/saved"));
+    frontend.start_and_wait();
+    for (table, part) in [("t", "contains the backup_location"), ("other", "secret-access-key")] {
+        let path = format!("/v1/lake/namespaces/d/tables/{table}/credentials");
+        let (_, answer) = frontend.ask("GET", &path, "");
+        assert!(answer.contains(part), "{answer}");
+    }
 }
 
 #[test]

@@ -353,6 +353,10 @@ impl<'a> Alive<'a> {
     /// is garbage. With `others`, files of other programs are garbage, too.
     pub fn reason_to_keep(&self, listed: &Listed, others: bool) -> Option<Kept> {
         let file = &listed.place;
+        // A backup of a cluster, also one that is being written, whatever a table says of it.
+        if file.name().split('.').skip(1).any(|ending| ending == "qbk") {
+            return Some(Kept::Other);
+        }
         let held = self.holds.iter().flat_map(|holds| {
             file.ancestors().filter_map(move |folder| holds.folders.get(folder).copied())
         });

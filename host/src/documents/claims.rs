@@ -42,10 +42,11 @@ impl Documents {
     /// # Errors
     /// If another cluster or generation has marked it, if it cannot be written, or if it is on a
     /// disk and a frontend does not see it under the same path. Also if it overlaps the folders of
-    /// a frontend, or if its store overwrites documents.
+    /// a frontend, if it contains the backups, or if its store overwrites documents.
     pub async fn claim(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
         let (folder, deadline) = (parse(folder)?, limit(deadline));
         self.check_folder(&folder, deadline).await?;
+        self.refuse_backups(folder.as_str()).await?;
         if let Some(known) = self.inner.folders.known(&folder).filter(|known| known.is_confirmed())
         {
             match self.inner.folders.check_owner(&known, deadline).await {

@@ -14,6 +14,7 @@ use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use super::backups::FindBackups;
 use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
 use super::folders::{Folder, Folders, OWNER_FRESH, failed};
@@ -40,6 +41,7 @@ pub type Charge = Arc<dyn Fn(Bytes) -> Bytes + Send + Sync>;
 pub struct Documents {
     pub(super) inner: Arc<Inner>,
     pub(super) peers: Option<Arc<dyn Peers>>,
+    pub(super) backups: Option<FindBackups>,
     charge: Option<Charge>,
 }
 
@@ -116,7 +118,7 @@ impl Documents {
             discards: Mutex::default(),
             counters: Counters::default(),
         };
-        Self { inner: Arc::new(inner), peers: None, charge: None }
+        Self { inner: Arc::new(inner), peers: None, backups: None, charge: None }
     }
 
     /// Tells this cluster from others that were restored to the same generation. `find` returns
@@ -365,7 +367,7 @@ impl Documents {
     }
 
     /// Deletes documents that a module no longer needs, as [`discard`](Self::discard) does. Leaves
-    /// markers, and all that is not in a folder of this cluster.
+    /// markers, backups, and all that is not in a folder of this cluster.
     pub fn delete_needless(&self, locations: Vec<String>) {
         self.delete_later(locations, true);
     }
@@ -374,7 +376,8 @@ impl Documents {
         let deadline = Instant::now() + PATIENCE;
         for text in locations {
             let parsed = Location::parse(&text).ok();
-            let Some(location) = parsed.filter(|at| !(checks_owner && Marker::is_at(at))) else {
+            let stays = |at: &Location| Marker::is_at(at) || at.path().ends_with(".qbk");
+            let Some(location) = parsed.filter(|at| !(checks_owner && stays(at))) else {
                 self.inner.counters.failed.add(1);
                 tracing::warn!("{text:?} is not deleted, because it names no document");
                 continue;

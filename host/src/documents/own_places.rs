@@ -38,7 +38,7 @@ impl OwnPlaces {
 }
 
 /// Returns the absolute path without symbolic links. Its end need not exist yet.
-fn real(path: &Path) -> PathBuf {
+pub(super) fn real(path: &Path) -> PathBuf {
     let path = absolute(path).unwrap_or_else(|_| path.to_owned());
     let through =
         |parent: &Path| Some(parent.canonicalize().ok()?.join(path.strip_prefix(parent).ok()?));

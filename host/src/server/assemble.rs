@@ -198,9 +198,11 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     let cluster = Cluster::new(identity, frontend, machine, node, environment);
     let (timeline, record) = (Arc::<CommitTimeline>::default(), Arc::<AddressRecord>::default());
     let (owner, state) = ((identity.cluster, identity.generation), cluster.machine().clone());
+    let configured = cluster.clone();
     let documents =
         Documents::new(parts.documents, owner, start_number, config.document_cache_bytes)
             .with_recovery(move || state.view().recovery_us(owner.1))
+            .with_backups(move || configured.config().get().backups.location.clone())
             .with_peers(Arc::new(cluster.clone()));
     let health =
         Health::new(cluster.clone(), Arc::clone(&timeline), Arc::clone(&record), documents.clone());

@@ -133,6 +133,15 @@ fn files_of_other_programs_are_counted_and_need_their_own_flag() {
 }
 
 #[test]
+fn backups_are_kept_with_all_flags() {
+    let lake = lake();
+    for path in ["a.qbk", "t/data/a.qbk", "t/a.qbk.x1.part"] {
+        lake.put(path, "x");
+    }
+    assert_eq!(garbage(&lake, &everything()), BOTH);
+}
+
+#[test]
 fn other_warehouses_and_staged_tables_are_kept_with_all_flags() {
     let mut lake = lake();
     lake.put("t/inner/.quorate-2.json", "");

@@ -314,6 +314,10 @@ impl Services {
                     }
                 }
                 BodyPart::Keys { folders, writes, renewal } => {
+                    // The warehouse may be older than this rule, or than a line in `fe.conf`.
+                    for folder in folders {
+                        self.documents.refuse_backups(folder).await?;
+                    }
                     self.engine_keys.members(folders, *writes, renewal, context.deadline).await?
                 }
             });
