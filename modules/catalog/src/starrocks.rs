@@ -40,6 +40,7 @@ pub use bin::run_job as empty_bin;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
 pub use keys::{has_database_with_prefix, names_of};
+pub(crate) use model::Source;
 pub use removal::run_job;
 pub use sql::Internal;
 pub use sql::materialized::columns as materialized_columns;

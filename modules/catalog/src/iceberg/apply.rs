@@ -38,6 +38,7 @@ mod restore;
 mod rules;
 mod tasks;
 mod tenure;
+mod warnings;
 
 /// Runs a command at its position in the log.
 ///
@@ -118,11 +119,7 @@ fn run_with(
         change.hearing.get_mut().is_exempt = true;
         return change.maintain(*step);
     }
-    let effects = match &action {
-        Action::Commit(swap) => swap.summary.effects.as_ref(),
-        _ => None,
-    };
-    let warnings = effects.map(|effects| effects.warnings.clone()).unwrap_or_default();
+    let warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
     let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
     for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);

@@ -26,7 +26,7 @@ mod create;
 mod documents;
 mod expiry;
 mod foreign;
-mod given;
+pub(super) mod given;
 mod load;
 mod metadata;
 mod probe;

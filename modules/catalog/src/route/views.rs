@@ -1,6 +1,6 @@
 //! Passes on statements about views. The query of an internal view may read any catalog.
 
-use quorate_guest::{Evaluation, Failure};
+use quorate_guest::{Evaluation, Failure, errors};
 use quorate_sql::{CatalogStatement, MaterializedStatement, ObjectName, ObjectPrivilege};
 
 use super::choice::choose;
@@ -8,7 +8,8 @@ use super::command::{Command, wrap};
 use crate::shared::grants::INTERNAL;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
-use crate::starrocks::{Definer, Internal};
+use crate::shared::sql::columns::Described;
+use crate::starrocks::{Definer, Internal, Source};
 
 /// Evaluates a statement about a view or materialized view of `catalog`.
 ///
@@ -21,7 +22,18 @@ pub fn evaluate(
 ) -> Result<Evaluation<Command>, Failure> {
     let chosen = choose(scope, catalog)?;
     let external = |name: &ObjectName| {
-        let catalog = choose(scope, name.catalog.as_deref())?;
+        // StarRocks has kinds of catalogs that cannot be created here, such as those of Hive.
+        let may_be_elsewhere =
+            |name: &str| !name.contains('@') && name != scope.current().catalog_name();
+        let catalog = match choose(scope, name.catalog.as_deref()) {
+            Err(why)
+                if why.code == errors::UNKNOWN_DATABASE.number
+                    && name.catalog.as_deref().is_some_and(may_be_elsewhere) =>
+            {
+                return Ok((Source::elsewhere(), Described::default()));
+            }
+            chosen => chosen?,
+        };
         // It is first, because it hides from the caller whether an unseen table exists.
         let described = catalog.describe(name)?;
         let on = catalog.find_object(name)?;

@@ -16,7 +16,6 @@ use quorate_sql::{
 use crate::shared::model::Stamp;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::colocation;
 use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 
 mod columns;
@@ -95,9 +94,6 @@ pub fn table(
         properties: properties(&statement.properties),
         partitions: 0,
     };
-    if statement.distribution.is_none() {
-        check_default_distribution(&table)?;
-    }
     table.distribution = distribution(&table, statement.distribution.as_ref())?;
     table.order_by = sort_key(&table, &statement.order_by)?;
     table.partitioning =
@@ -149,18 +145,6 @@ pub fn check_faults(table: &Table, before: &[Failure]) -> Result<(), Failure> {
         return Ok(());
     }
     Err(faults.iter().find(|fault| !before.contains(fault)).unwrap_or(&faults[0]).clone())
-}
-
-/// Checks that a new table may leave its distribution to the default.
-fn check_default_distribution(table: &Table) -> Result<(), Failure> {
-    if table.merges() {
-        let model = table.key.keyword();
-        return Err(refusal::invalid(format!(
-            "{model} KEY tables have no default distribution: add DISTRIBUTED BY HASH with key \
-             columns"
-        )));
-    }
-    colocation::wanted(table).map_or(Ok(()), |_| Err(colocation::needs_hash()))
 }
 
 fn by_name(table: &Table) -> Columns<'_> {

@@ -202,6 +202,9 @@ impl Dynamic {
             Some(by) if by.method == PartitionMethod::Range && by.keys.len() == 1 => {
                 key_type(&by.keys[0], table)
             }
+            Some(_) if range_type(table).is_some() => {
+                return Err(refusal::unsupported(&format!("{DYNAMIC} without PARTITION BY RANGE")));
+            }
             _ => {
                 let message = format!("{DYNAMIC} needs PARTITION BY RANGE with one column");
                 return Err(refusal::invalid(message));

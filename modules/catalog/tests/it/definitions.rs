@@ -22,6 +22,12 @@ impl Client {
         }
     }
 
+    /// Runs a statement that must get one warning, with a part of its message.
+    pub fn warns(&mut self, statement: &str, part: &str) {
+        let warnings = self.run(statement).warnings;
+        assert!(matches!(&warnings[..], [one] if one.message.contains(part)), "{warnings:?}");
+    }
+
     /// Changes `t`, and checks that its printed definition has `part` and is accepted.
     pub fn alters(&mut self, action: &str, part: &str) {
         self.run(&format!("ALTER TABLE t {action}"));
@@ -149,11 +155,7 @@ fn an_index_fits_its_column() {
     assert!(reply.warnings.is_empty());
     client.refuses(
         "ALTER TABLE t",
-        &[
-            ("ADD INDEX h (j)", "'j' is not"),
-            ("MODIFY COLUMN s INT", "needs a column of CHAR"),
-            ("DROP INDEX g, ADD INDEX h (s) USING NGRAMBF ('case_sensitive' = 'x')", "true or"),
-        ],
+        &[("ADD INDEX h (j)", "'j' is not"), ("MODIFY COLUMN s INT", "needs a column of CHAR")],
     );
     client.alters("DROP INDEX g, ADD INDEX h (s) USING ngrambf", "INDEX `h` (`s`) USING NGRAMBF");
 }
@@ -185,16 +187,14 @@ fn types_change_as_in_starrocks() {
 }
 
 #[test]
-fn tables_that_merge_rows_name_their_distribution() {
+fn tables_that_merge_rows_are_distributed_by_their_keys() {
     let mut client = Client::new();
-    client.refuses(
-        "CREATE TABLE t",
-        &[
-            ("(k INT, v INT) UNIQUE KEY (k)", "no default distribution"),
-            ("(k INT, v INT SUM)", "no default distribution"),
-            ("(v INT SUM) DISTRIBUTED BY RANDOM", "first column"),
-        ],
-    );
+    for columns in ["(k INT, v INT) UNIQUE KEY (k)", "(k INT, v INT SUM)"] {
+        client.warns(&format!("CREATE TABLE t {columns}"), "no default distribution");
+        assert!(client.reprinted().contains("DISTRIBUTED BY HASH(`k`)"));
+        client.run("DROP TABLE t");
+    }
+    client.refuses("CREATE TABLE t", &[("(v INT SUM) DISTRIBUTED BY RANDOM", "first column")]);
     client.run("CREATE TABLE t (k INT, l INT, v INT SUM) DISTRIBUTED BY RANDOM ORDER BY (l, k)");
     client.refuses("ALTER TABLE t", &[("ADD COLUMN r INT REPLACE", "Random distribution")]);
     client.alters("ADD COLUMN m INT", "ORDER BY(`l`, `k`, `m`)");

@@ -235,12 +235,10 @@ fn wrong_properties_are_refused() {
     }
     for (code, by, property) in [
         (1064, "PARTITION BY RANGE(d) ()", dynamic("time_unit=DAY").as_str()),
-        (1064, "PARTITION BY date_trunc('day', d)", &dynamic("time_unit=DAY end=1")),
         (1064, "PARTITION BY RANGE(d) ()", "'partition_ttl' = '3 eons'"),
         (1064, "PARTITION BY RANGE(n) ()", "'partition_ttl' = '3 days'"),
         (1064, "PARTITION BY RANGE(d) ()", "'partition_live_number' = '0'"),
         (1064, "", "'partition_live_number' = '3'"),
-        (1235, "PARTITION BY (n, d)", "'partition_live_number' = '3'"),
     ] {
         let statement = format!("CREATE TABLE t (n INT, d DATE) {by} PROPERTIES ({property})");
         assert_eq!(client.code(&statement), code, "{by} {property}");
@@ -321,4 +319,23 @@ fn only_users_who_may_alter_a_table_change_its_partitions() {
         assert_eq!(client.code(&format!("ALTER TABLE t {action}")), 5203);
     }
     assert!(client.rows("SHOW DYNAMIC PARTITION TABLES").is_empty());
+}
+
+#[test]
+fn a_property_that_cannot_act_on_these_partitions_stays_idle() {
+    let listed = "LIST (n) (PARTITION a VALUES IN ('1'), PARTITION b VALUES IN ('2'))";
+    for (by, property) in [
+        ("(n)", "'partition_live_number' = '1'"),
+        (listed, "'partition_live_number' = '1'"),
+        ("(n, d)", "'partition_ttl' = '1 day'"),
+        ("date_trunc('day', d)", &dynamic("time_unit=DAY end=1")),
+    ] {
+        let mut client = Client::new();
+        let rest = format!("(n INT NOT NULL, d DATE NOT NULL) PARTITION BY {by} PROPERTIES");
+        client.warns(&format!("CREATE TABLE u {rest} ({property})"), "no effect");
+        client.run(&format!("CREATE TABLE t {rest} ('partition_live_number' = '-1')"));
+        client.warns(&format!("ALTER TABLE t SET ({property})"), "no effect");
+        assert_eq!(client.harness.store.jobs().count(), 0, "{by}");
+        assert!(client.reprinted().contains("quorate.idle_properties"), "{by}");
+    }
 }

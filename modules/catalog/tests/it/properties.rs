@@ -10,7 +10,6 @@ fn known_properties_have_their_values() {
         ("compression", "lz4", "zip9"),
         ("compression", "ZSTD(3)", "zstd(23)"),
         ("write_quorum", "all", "TWO"),
-        ("enable_persistent_index", "TRUE", "maybe"),
         ("storage_medium", "ssd", "tape"),
         ("storage_cooldown_time", "2030-01-31 12:00:00", "2030-02-31 12:00:00"),
         ("storage_cooldown_ttl", "1 MONTH", "1 eon"),
@@ -67,16 +66,21 @@ fn an_unknown_property_is_kept_with_a_warning() {
 }
 
 #[test]
-fn one_change_sets_only_related_properties() {
+fn any_value_of_a_boolean_or_a_quota_is_kept_with_a_warning() {
+    let mut client = Client::new();
+    client.warns(&format!("{START} PROPERTIES ('in_memory' = '0')"), "true or false");
+    assert!(client.reprinted().contains("\"in_memory\" = \"0\""));
+    client.warns("ALTER DATABASE d SET ('data_quota' = '-1')", "no effect");
+    assert_eq!(client.select("schemata", &[(1, "d")])[0][5], i64::MAX.to_string());
+}
+
+#[test]
+fn one_change_sets_several_properties() {
     let mut client = Client::new();
     client.run(START);
-    client.refuses(
-        "ALTER TABLE t SET",
-        &[
-            ("('write_quorum' = 'ALL', 'enable_persistent_index' = 'true')", "one table property"),
-            ("('binlog_enable' = 'true', 'flat_json.enable' = 'true')", "one table property"),
-        ],
-    );
+    client.warns("ALTER TABLE t SET ('write_quorum' = 'ALL', 'bucket_size' = '7')", "StarRocks");
+    let printed = client.reprinted();
+    assert!(printed.contains("write_quorum") && printed.contains("bucket_size"), "{printed}");
     client.alters("SET ('binlog_enable' = 'true', 'binlog_ttl_second' = '5')", "binlog_ttl_second");
     client.alters("SET ('default.replication_num' = '2')", "\n\"replication_num\" = \"2\"");
 }
@@ -128,7 +132,6 @@ fn quotas_are_kept_and_shown() {
             ("DATA QUOTA 1.5GB", "a size above 0"),
             ("DATA QUOTA 8192PB", "a size above 0"),
             ("REPLICA QUOTA 0", "replica quota"),
-            ("('data_quota' = 'much')", "Invalid data_quota"),
         ],
     );
     assert_eq!(client.code("ALTER DATABASE nothing SET REPLICA QUOTA 1"), 1049);

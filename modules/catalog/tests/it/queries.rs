@@ -76,7 +76,6 @@ fn wrong_queries_are_refused() {
         ("SELECT 1 FROM (WITH w AS (SELECT 1) TABLE w) y, w", 1146, "'d.w'"),
         ("SELECT 1 FROM information_schema.nothing", 1146, "nothing"),
         ("SELECT 1 FROM nowhere.t", 1049, "nowhere"),
-        ("SELECT 1 FROM nowhere.d.t", 1049, "catalog"),
         ("SELECT x FROM t", 1064, unknown),
         ("SELECT a x FROM t WHERE x > 1", 1064, unknown),
         ("SELECT 1 FROM t JOIN u ON x = 1", 1064, unknown),

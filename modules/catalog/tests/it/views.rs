@@ -111,3 +111,16 @@ fn the_views_in_a_dump_of_mysql_are_accepted() {
     assert_eq!(client.column("DESC v", 0), ["a", "s.b[1]"]);
     assert_eq!(client.code("CREATE SQL SECURITY INVOKER VIEW w AS SELECT 1"), 1235);
 }
+
+#[test]
+fn a_view_may_read_a_catalog_that_the_cluster_lacks() {
+    let mut client = Client::new();
+    client.run("CREATE TABLE t (a INT)");
+    client.warns("CREATE VIEW v AS SELECT * FROM hive.db.t", "catalog 'hive'");
+    assert_eq!(client.create_table("v"), "CREATE VIEW `v`\nAS SELECT * FROM hive.db.t");
+    client.warns("ALTER VIEW v AS SELECT t.a, b FROM t, hive.db.u, hive.db.w", "catalog 'hive'");
+    assert_eq!(client.column("DESC v", 1), ["int(11)", "unknown"]);
+    client.warns("CREATE MATERIALIZED VIEW m REFRESH MANUAL AS SELECT b FROM hive.db.t", "hive");
+    assert_eq!(client.code("CREATE VIEW w AS SELECT 1 FROM hive.db.t, nothing"), 1146);
+    client.check();
+}

@@ -371,7 +371,9 @@ impl Change<'_> {
         namespace: &Namespace,
     ) -> Result<(), Refusal> {
         migration::finish(self.store)?;
-        let Some(wanted) = namespace.properties.get(LOCATION) else {
+        let Some(wanted) =
+            namespace.properties.get(LOCATION).filter(|text| databases::is_folder(text))
+        else {
             let message = "The default folder of the database is taken. Give it a location";
             let url = databases::choose(self.store, warehouse, namespace);
             let url = url.ok_or_else(|| Refusal::new(Reason::Argument, message))?;

@@ -68,6 +68,10 @@ impl Change<'_> {
             true => value(RETENTION).unwrap_or(Ok(0)),
             false => Ok(journal.retention_us),
         };
+        // The name may be the user's own. But a retention in force would go on to remove moments.
+        if retention_us.is_err() && journal.retention_us == 0 {
+            return Ok(());
+        }
         let retention_us = retention_us.map_err(|why| Refusal::new(Reason::Invalid, why))?;
         let longest_us = Settings::of_catalog(warehouse).longest_write_us();
         if (1..longest_us).contains(&retention_us) {

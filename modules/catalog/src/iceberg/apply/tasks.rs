@@ -73,9 +73,14 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let warehouse = self.warehouse(namespace.warehouse)?;
         let around = Settings::of(self.store, &warehouse, namespace);
+        let own = around.table(self.store, table.id);
+        if order.before_us.is_none() && own.is_unclear() {
+            let message = "A property of the table, its database or its catalog may be meant to \
+                           keep files, but is not understood. Correct it, or name older_than";
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
         let usual_us = self.stamp.time_us.saturating_sub(around.file_age_us());
-        if order.before_us <= Some(usual_us) && around.table(self.store, table.id).is_on(self.store)
-        {
+        if order.before_us <= Some(usual_us) && own.is_on(self.store) {
             return Ok(());
         }
         check_deletion(

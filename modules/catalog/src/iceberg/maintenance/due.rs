@@ -7,7 +7,7 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::jobs::{self, Job};
 use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
 use super::queue::{self, subject};
-use super::settings::{self, SWITCH, Settings, is_setting};
+use super::settings::{self, SWITCH, Settings, doubts};
 use crate::iceberg::history;
 use crate::iceberg::keys::{DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
 use crate::iceberg::metadata::properties::may_delete_files;
@@ -36,7 +36,8 @@ pub fn committed(
     }
     let around = Settings::of(store, warehouse, namespace);
     let settings = around.with(object.id, Cow::Borrowed(properties));
-    if set.is_some() || settings::is_registered(summary) || settings.is_on(store) {
+    let is_changed = summary.properties.iter().any(|one| doubts::resembled(&one.name).is_some());
+    if is_changed || settings::is_registered(summary) || settings.is_on(store) {
         review(store, object.changed.time_us, &settings, namespace, object);
     }
     if set.is_some() {
@@ -190,7 +191,7 @@ pub fn configured(
     (warehouse, place): (u64, u64),
     (set, removed): (&Properties, &[String]),
 ) {
-    if !set.keys().chain(removed).any(|name| is_setting(name)) {
+    if !set.keys().chain(removed).any(|name| doubts::matters(name)) {
         return;
     }
     let was_used = settings::is_used(store, warehouse);

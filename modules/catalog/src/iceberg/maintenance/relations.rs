@@ -214,8 +214,10 @@ fn inner_switch(
             dropped.map(|dropped| dropped.object.namespace)
         }
     };
-    own.flatten().or_else(|| match namespace.and_then(|id| live_namespace(store, id)) {
-        Some(namespace) => Settings::of(store, warehouse, &namespace).inner_switch(store),
-        None => gone,
-    })
+    let namespace = namespace.and_then(|id| live_namespace(store, id));
+    let around = namespace.as_ref().map(|namespace| Settings::of(store, warehouse, namespace));
+    if around.as_ref().unwrap_or(&Settings::of_catalog(warehouse)).is_unclear() {
+        return Some(false);
+    }
+    own.flatten().or_else(|| around.map_or(gone, |around| around.inner_switch(store)))
 }

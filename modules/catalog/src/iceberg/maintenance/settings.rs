@@ -5,16 +5,17 @@ use std::borrow::Cow;
 use quorate_guest::{ReadStore, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
+use self::doubts::{Doubt, Spared};
 use super::SECOND_US;
 use super::model::{SWITCHES, Switch};
 use crate::iceberg::keys::{DEFINITIONS, NAMESPACES};
-use crate::iceberg::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS, check_value};
 use crate::iceberg::metadata::{FOREVER, Origin, Policy, Summary};
 use crate::iceberg::model::{Kind, Namespace, Object, Properties, Warehouse};
-use crate::iceberg::moments::RETENTION;
 use crate::iceberg::refusal::{Reason, Refusal};
 use crate::shared::duration;
 use crate::shared::grants::{ALL, Access, Securable};
+
+pub(crate) mod doubts;
 
 /// The property that switches maintenance on or off.
 pub const SWITCH: &str = "maintenance";
@@ -38,8 +39,6 @@ const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;
 /// The number of switches that are read to learn that a catalog has none that is on.
 const SWITCHES_MAX: usize = 256;
-/// The number of wrong letters up to which a name is taken for that of a setting.
-const SLIPS_MAX: usize = 2;
 
 /// The settings of a table, a database or a catalog.
 pub struct Settings<'a> {
@@ -89,12 +88,26 @@ impl<'a> Settings<'a> {
         self.inner_switch(store).or_else(|| switch(store, (*id, *id), properties)).unwrap_or(false)
     }
 
-    /// Returns the nearest switch below the catalog.
+    /// Returns what is spared for properties that the catalog cannot follow, at any level.
+    fn spared(&self) -> Spared {
+        let inner = self.inner.iter().map(|(_, own)| doubts::spared(own, false));
+        inner.fold(doubts::spared(&self.warehouse.properties, true), Spared::max)
+    }
+
+    /// Returns whether it is unclear which files must stay. No switch counts then.
+    pub(crate) fn is_unclear(&self) -> bool {
+        self.spared() == Spared::Everything
+    }
+
+    /// Returns the nearest switch below the catalog, or `off` if it is unclear what must stay.
     pub fn inner_switch(&self, store: &dyn ReadStore) -> Option<bool> {
+        if self.is_unclear() {
+            return Some(false);
+        }
         self.inner.iter().find_map(|(id, own)| switch(store, (self.warehouse.id, *id), own))
     }
 
-    /// Returns the nearest valid value. Earlier releases have stored any.
+    /// Returns the nearest valid value.
     fn find<T>(&self, name: &str, read: impl Fn(&str) -> Option<T>) -> Option<T> {
         let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
         let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
@@ -157,10 +170,11 @@ impl<'a> Settings<'a> {
     pub fn policy(&self) -> Policy {
         let ms = |us: u64| (us / 1000).cast_signed();
         let keep = self.limit(SNAPSHOTS_KEPT, 1).unwrap_or(1);
+        let spared = (self.spared() >= Spared::Snapshots).then_some(FOREVER);
         Policy {
-            age_ms: self.limit(SNAPSHOT_AGE, 0).unwrap_or(ms(5 * DAY_US)),
+            age_ms: spared.or(self.limit(SNAPSHOT_AGE, 0)).unwrap_or(ms(5 * DAY_US)),
             keep: u32::try_from(keep).unwrap_or(u32::MAX),
-            ref_age_ms: self.limit(REF_AGE, 0).unwrap_or(FOREVER),
+            ref_age_ms: spared.or(self.limit(REF_AGE, 0)).unwrap_or(FOREVER),
             pause_ms: ms(self.pause_us()),
         }
     }
@@ -178,6 +192,12 @@ fn flag(value: &str) -> Option<bool> {
 
 /// Returns the switch that one place has.
 pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -> Option<bool> {
+    let is_catalog = key.0 == key.1;
+    if doubts::switches_off(properties)
+        || doubts::spared(properties, is_catalog) == Spared::Everything
+    {
+        return Some(false);
+    }
     let is_on = flag(properties.get(SWITCH)?)?;
     let is_set = || SWITCHES.get(store, &key).is_some_and(|row| row.own == Some(true));
     (!is_on || is_set()).then_some(is_on)
@@ -205,31 +225,11 @@ pub fn is_setting(name: &str) -> bool {
         || OF_CATALOG.contains(&name)
 }
 
-fn check_one(name: &str, value: &str) -> Result<(), Refusal> {
-    let wanted = match name {
-        SWITCH if flag(value).is_none() => "on or off",
-        SMALL_FILES if !value.parse::<i64>().is_ok_and(|number| number > 0) => {
-            "a whole number above 0"
-        }
-        INTERVAL | CLEAN_INTERVAL | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE
-            if time_us(value).is_none() =>
-        {
-            "a whole number above 0 with ms, s, m, h, d or w, such as 12h"
-        }
-        SNAPSHOT_AGE | SNAPSHOTS_KEPT | REF_AGE | CHECK_APPENDS | MERGE_APPENDS => {
-            return Ok(check_value(name, value)?);
-        }
-        _ => return Ok(()),
-    };
-    Err(Refusal::new(Reason::Argument, format!("Invalid value for {name}: {value}. Use {wanted}")))
-}
-
 /// Checks the properties that a catalog gets. `all` are those that it has then.
 ///
 /// # Errors
-/// Fails for an invalid value, and if the files of a running writer could be deleted.
+/// Fails if the files of a running writer could be deleted.
 pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> {
-    set.iter().try_for_each(|(name, value)| check_one(name, value))?;
     let (age, write) = (all.get(FILE_AGE), all.get(LONGEST_WRITE).map_or("1d", String::as_str));
     match age.filter(|_| set.contains_key(FILE_AGE) || set.contains_key(LONGEST_WRITE)) {
         Some(age) if time_us(age).is_some_and(|us| us < time_us(write).unwrap_or(DAY_US)) => {
@@ -247,8 +247,7 @@ pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> 
 /// Checks the properties that a database gets.
 ///
 /// # Errors
-/// Fails for an invalid value, and if the caller may not switch maintenance on or let snapshots
-/// expire.
+/// Fails if the caller may not switch maintenance on or let snapshots expire.
 pub fn check_database(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -295,48 +294,22 @@ pub fn is_registered(summary: &Summary) -> bool {
     summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
 }
 
-/// Checks the name of a property below the catalog. Users may choose names of their own there.
+/// Checks a property below the catalog. The catalog itself keeps it in any case.
 ///
 /// # Errors
-/// Fails if it looks like a setting and would have no effect.
+/// Fails if it looks like a setting and is not followed.
 pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
-    let message = if OF_CATALOG.contains(&name) || name == RETENTION {
-        format!("{name} is a property of catalogs. Set it with ALTER CATALOG")
-    } else if let Some(right) = meant(name, value) {
-        format!("Invalid property {name}: did you mean {right}?")
-    } else {
-        return Ok(());
-    };
-    Err(Refusal::new(Reason::Argument, message))
+    let doubt = Doubt::of(name, value, false);
+    doubt.map_or(Ok(()), |doubt| Err(Refusal::new(Reason::Argument, doubt.warning(name))))
 }
 
-/// Returns the setting that a name misspells, if the value fits it.
-fn meant(name: &str, value: &str) -> Option<&'static str> {
-    let of_appends = [CHECK_APPENDS, MERGE_APPENDS];
-    let begins_as =
-        |right: &str| name.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(&right[..4]));
-    let begins_alike = begins_as(SWITCH) || begins_as(MERGE_APPENDS);
-    if !begins_alike || is_setting(name) || of_appends.contains(&name) {
-        return None;
-    }
-    let name = name.to_ascii_lowercase();
-    let all = [SWITCH, INTERVAL, SMALL_FILES, LONGEST_PAUSE].into_iter().chain(OF_CATALOG);
-    all.chain(of_appends).find(|right| {
-        name.len().abs_diff(right.len()) <= SLIPS_MAX
-            && check_one(right, value).is_ok()
-            && strsim::osa_distance(&name, right) <= SLIPS_MAX
-    })
-}
-
-/// Checks a property below the catalog.
+/// Checks that the caller may set a property below the catalog.
 fn check_inner(
     access: &Access<'_>,
     warehouse: &Warehouse,
     tables: Securable,
     (name, value): (&str, &str),
 ) -> Result<(), Refusal> {
-    check_inner_name(name, value)?;
-    check_one(name, value)?;
     match name == SWITCH && flag(value) == Some(true) {
         true => check_deletion(access, warehouse, tables, "switch it on"),
         false => Ok(()),

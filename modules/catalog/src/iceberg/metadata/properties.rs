@@ -7,6 +7,7 @@ use super::error::{Error, Result, ensure, invalid};
 use super::mapping::{MAPPING, Mapping};
 use super::schema::{Index, Schema};
 use super::table::Table;
+use crate::iceberg::maintenance::settings::doubts::resembled;
 
 mod values;
 
@@ -75,7 +76,8 @@ pub fn is_compressed(properties: &Properties) -> bool {
 /// Returns whether the state needs a property, however many others a table has.
 pub fn is_essential(name: &str) -> bool {
     ["rule.", "maintenance", "history.expire."].iter().any(|start| name.starts_with(start))
-        || [GC, COMMENT, CHECK_APPENDS, MERGE_APPENDS].contains(&name)
+        || [GC, COMMENT].contains(&name)
+        || resembled(name).is_some()
         || PATHS.contains(&name)
 }
 
@@ -83,7 +85,7 @@ pub fn is_essential(name: &str) -> bool {
 pub fn is_guard(name: &str) -> bool {
     ["rule.", "maintenance.", "history.", "encryption."].iter().any(|start| name.starts_with(start))
         || ["maintenance", "location", GC, PREVIOUS_MAX, DELETE_AFTER_COMMIT].contains(&name)
-        || [CHECK_APPENDS, MERGE_APPENDS].contains(&name)
+        || resembled(name).is_some()
         || PATHS.contains(&name)
 }
 

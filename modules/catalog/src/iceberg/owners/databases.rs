@@ -51,6 +51,11 @@ pub fn show_location(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &m
     }
 }
 
+/// Returns whether the `location` of a database is meant as a folder, unlike `Berlin`.
+pub(crate) fn is_folder(location: &str) -> bool {
+    location.contains('/')
+}
+
 /// Returns the folder that the property of a database names, if it is in the warehouse.
 pub(super) fn stored(warehouse: &Warehouse, namespace: &Namespace) -> Option<String> {
     let url = folders::resolve(namespace.properties.get(LOCATION)?).ok()?;

@@ -2,10 +2,10 @@
 
 use quorate_sql::is_catalog_property;
 
-use crate::iceberg::maintenance::settings::{SWITCH, check_inner_name, is_setting};
+use crate::iceberg::maintenance::settings::SWITCH;
 use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, check_alone};
 use crate::iceberg::model::{Properties, Warehouse};
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::refusal::Refusal;
 use crate::iceberg::{folders, rules};
 
 /// The beginning of warehouse properties that new tables get unless the request has other values.
@@ -14,18 +14,23 @@ pub const TABLE_DEFAULT: &str = "table-default.";
 /// The beginning of warehouse properties that replace those of the request.
 pub const TABLE_OVERRIDE: &str = "table-override.";
 
+/// Returns the name that a property of a catalog has in new tables, if it is one for them.
+pub(crate) fn for_tables(key: &str) -> Option<&str> {
+    key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE))
+}
+
+/// Returns whether a property switches maintenance on. No table is given that: it may be older than
+/// maintenance, and the creator of the table may lack the privilege.
+pub(crate) fn switches_on(name: &str, value: &str) -> bool {
+    name == SWITCH && value.eq_ignore_ascii_case("on")
+}
+
 /// Checks a property of the catalog in the folder `warehouse`, if it is one for new tables.
 ///
 /// # Errors
 /// Fails if no table could have it.
 pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusal> {
-    let name = key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE));
-    let Some(name) = name else { return Ok(()) };
-    if name.starts_with(SWITCH) && is_setting(name) {
-        let message = format!("{key} is not needed: set {name}, which all tables inherit");
-        return Err(Refusal::new(Reason::Argument, message));
-    }
-    check_inner_name(name, value)?;
+    let Some(name) = for_tables(key) else { return Ok(()) };
     if PATHS.contains(&name) {
         let url = folders::resolve(value)?;
         if name == METADATA_PATH && !folders::is_in(&url, warehouse) {
@@ -42,8 +47,9 @@ pub fn given(catalog: &Warehouse) -> [Properties; 2] {
     [TABLE_DEFAULT, TABLE_OVERRIDE].map(|start| {
         let own = |(key, value): (&String, &String)| {
             let name = key.strip_prefix(start)?;
-            let is_valid =
-                is_catalog_property(key) && check_given(&catalog.location, key, value).is_ok();
+            let is_valid = is_catalog_property(key)
+                && !switches_on(name, value)
+                && check_given(&catalog.location, key, value).is_ok();
             is_valid.then(|| (name.to_owned(), value.clone()))
         };
         catalog.properties.iter().filter_map(own).collect()

@@ -61,7 +61,8 @@ pub fn request(
     };
     actions.iter().try_for_each(|action| changes.apply(action))?;
     changes.settle()?;
-    let warnings = warnings::of(document, &schema, &changes.schema, format_version);
+    let mut warnings = warnings::of(document, &schema, &changes.schema, format_version);
+    warnings.extend(warnings::of_names(document, &schema, &changes.schema)?);
 
     let mut updates = Vec::new();
     let mut update = |action: &str, field: &str, json: String| {

@@ -25,9 +25,11 @@ const WAREHOUSE: &str = Warehouse::FOLDER;
 /// Properties of StarRocks that name a catalog service elsewhere.
 const ELSEWHERE: [&str; 3] =
     ["iceberg.catalog.type", "iceberg.catalog.uri", "iceberg.catalog.hive.metastore.uris"];
-/// The beginnings of StarRocks' properties for stores, metastores and their caches.
-const FOREIGN: [&str; 7] =
-    ["aws.", "azure.", "gcp.", "hadoop.", "hive.", "iceberg.catalog.", "enable_"];
+/// The first parts of the properties with which programs reach stores and other services.
+const SERVICES: &str =
+    "adls aliyun aws azure client fs gcp gcs hadoop header hf hive iceberg jdbc oss s3 tencent";
+/// The words by which a name with `key` differs from one such as `sort_key`.
+const SECRET_KEYS: &str = "access account api auth crypt license master private shared sign ssh";
 
 /// Returns the names and comments of the external catalogs that the caller sees.
 pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
@@ -41,7 +43,7 @@ pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
 /// Evaluates `CREATE EXTERNAL CATALOG`.
 ///
 /// # Errors
-/// Fails if the name is taken or invalid, or if a property is missing, unknown or secret.
+/// Fails if the name is taken or invalid, or if a property is missing or secret.
 pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Command>, Failure> {
     let CreateCatalog { name, if_not_exists, comment, properties } = create;
     let is_taken =
@@ -104,20 +106,31 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
         );
         return Err(Failure::of(errors::UNSUPPORTED, message));
     }
-    for key in properties.keys() {
-        if !is_catalog_property(key) {
-            let message = format!(
-                "'{key}' is no property of a catalog: see docs/lake-sql.md. Properties are \
-                 replicated and shown, so set keys of the storage in the environment of each \
-                 frontend"
-            );
-            let is_foreign =
-                is_secret_property(key) || FOREIGN.iter().any(|start| key.starts_with(start));
-            let code = if is_foreign { errors::UNSUPPORTED } else { errors::SYNTAX };
-            return Err(Failure::of(code, message));
-        }
+    if let Some(key) = properties.keys().find(|key| is_secret(key)) {
+        let message = format!(
+            "'{key}' is the name of a secret. Properties are replicated and shown, so set keys of \
+             the storage in the environment of each frontend"
+        );
+        return Err(Failure::of(errors::UNSUPPORTED, message));
     }
     Ok(())
+}
+
+fn is_of_service(key: &str) -> bool {
+    let first = prepare::given::for_tables(key).unwrap_or(key).split('.').next();
+    first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
+}
+
+/// Returns whether a property could be a secret. It is never shown.
+fn is_hidden(key: &str) -> bool {
+    !is_catalog_property(key) && (is_secret_property(key) || is_of_service(key))
+}
+
+/// Returns whether the name of a property says that it is a secret. It is refused.
+fn is_secret(key: &str) -> bool {
+    let rest = key.to_ascii_lowercase().replace("key", " ");
+    let says_so = is_secret_property(&rest) || SECRET_KEYS.split(' ').any(|one| rest.contains(one));
+    is_hidden(key) && is_secret_property(key) && (says_so || is_of_service(key))
 }
 
 /// Checks properties for new tables, so that a mistake does not make each creation fail.
@@ -140,9 +153,9 @@ impl Lake<'_> {
         for (key, value) in
             properties.iter().filter(|(key, _)| *key != COMMENT && *key != WAREHOUSE)
         {
-            match is_catalog_property(key) {
-                true => all.push(property(key, value)),
-                false => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
+            match is_hidden(key) {
+                false => all.push(property(key, value)),
+                true => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
             }
         }
         let properties = show::properties_text(&all);
@@ -156,10 +169,8 @@ impl Lake<'_> {
             let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
             return Err(refusal::invalid(message));
         }
-        let is_known =
-            |key: &str| is_catalog_property(key) || self.warehouse.properties.contains_key(key);
         let (remove, set): (Properties, Properties) =
-            set.into_iter().partition(|(key, value)| value.is_empty() && is_known(key));
+            set.into_iter().partition(|(_, value)| value.is_empty());
         check_properties(&set)?;
         check_given(&self.warehouse.location, &set)?;
         let (warehouse, remove) = (self.reference(), remove.into_keys().collect::<Vec<_>>());

@@ -17,7 +17,7 @@ use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Securable;
 use crate::shared::keys::Tail;
 use crate::shared::refusal::{self, noted_if};
-use crate::shared::sql::answer::Answer;
+use crate::shared::sql::answer::{Answer, Columns};
 use crate::shared::sql::columns::Described;
 use crate::shared::sql::{Catalog, Scope};
 
@@ -61,7 +61,8 @@ impl Lake<'_> {
     /// Lists the tags, the oldest moment first.
     fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
         let (store, generation) = (self.store(), requests::generation(self.store()));
-        let mut answer = Answer::new(["Tag", "Position", "Time", "User", "CreateTime"]);
+        let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime"]);
+        let mut answer = Answer::from(columns.timestamps(&["Time", "CreateTime"]));
         for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
             let Some(tag) = TAGS.get(store, &(warehouse, name.clone())) else { continue };
             let (time, created) = (timestamp_text(time_us), timestamp_text(tag.created.time_us));

@@ -192,7 +192,6 @@ fn wrong_statements_change_nothing() {
     client.run_as_root(&[TAG, "CREATE TAG IF NOT EXISTS t ON CATALOG lake"]);
     client.run_as_root(&["DROP TAG IF EXISTS u ON CATALOG lake"]);
     for (statement, reason) in [
-        ("ALTER CATALOG lake SET ('history.retention' = '7')", "is no duration"),
         ("ALTER CATALOG lake SET ('history.retention' = '1h')", "running writers"),
         (TAG, "already exists"),
         ("CREATE TAG `1:2` ON CATALOG lake", "Incorrect tag name"),

@@ -170,8 +170,10 @@ fn a_new_column_does_not_read_old_schemas() {
     let schemas = client.done("POST", ORDERS, &again).body["metadata"]["schemas"].take();
     assert_eq!(schemas.as_array().unwrap().len(), 102, "an equal schema keeps its id");
     client.run_as_root(&["ALTER TABLE lake.shop.orders RENAME COLUMN price TO cost"]);
-    let refused = client.harness.text("ALTER TABLE lake.shop.orders ADD COLUMN PRICE INT");
-    assert!(refused.unwrap_err().message.contains("older files may have it for column[cost]"));
+    let added = client.harness.text("ALTER TABLE lake.shop.orders ADD COLUMN PRICE INT");
+    assert!(
+        added.unwrap().warnings[0].message.contains("older files may have it for column[cost]")
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Checks and sets the properties that statements give.
 
-use quorate_guest::Failure;
+use quorate_guest::{Failure, Warning};
 use quorate_sql::{AlterAction, CreateTable, PartitionItem, Property};
 
 use super::Change;
@@ -17,12 +17,19 @@ impl Change<'_> {
         owner: Owner,
         given: &[Property],
     ) -> Result<Vec<Property>, Failure> {
-        for warning in properties::check(owner, given)? {
-            if self.warnings.len() < WARNINGS_MAX && !self.warnings.contains(&warning) {
-                self.warnings.push(warning);
-            }
-        }
+        properties::check(owner, given)?.into_iter().for_each(|warning| self.warn(warning));
         Ok(define::sorted(given))
+    }
+
+    fn warn(&mut self, warning: Warning) {
+        if self.warnings.len() < WARNINGS_MAX && !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
+    /// Turns an objection into a warning, for a statement that does no harm here.
+    pub(super) fn tolerate(&mut self, Failure { code, message, .. }: Failure) {
+        self.warn(Warning { code, message });
     }
 
     /// Checks the properties of a new table and of all its parts.
@@ -69,7 +76,7 @@ impl Change<'_> {
         given: &[Property],
     ) -> Result<(), Failure> {
         let mut given = self.checked(Owner::Table, given)?;
-        properties::check_related(&given)?;
+        properties::check_related(&given).unwrap_or_else(|why| self.tolerate(why));
         for property in &mut given {
             listed::check(table, property)?;
             if let Some(own @ ("replication_num" | "storage_medium")) =

@@ -4,7 +4,7 @@
 //! for each table, which is due when the next partition is to come or go. So nothing is logged in
 //! between. Dropped partitions go to the recycle bin.
 
-use quorate_guest::{Failure, Job, Key, WriteStore, store};
+use quorate_guest::{Failure, Job, Key, WriteStore, errors, store};
 use quorate_sql::{
     AlterAction, DataType, Literal, Partition as Item, PartitionChange, PartitionItem,
     PartitionValue, PartitionValues, Property,
@@ -54,9 +54,6 @@ impl Change<'_> {
             let is_active = |name: &str| !idle.contains(&name);
             given.retain(|property| schedule::name(&property.key).is_some_and(is_active));
         }
-        if schedule::names(&given).contains(&DYNAMIC) {
-            Dynamic::of(table)?;
-        }
         self.set_schedule(database, table, &given)
     }
 
@@ -81,6 +78,15 @@ impl Change<'_> {
         let place = (database, table.id);
         let mut state = SCHEDULES.get(self.store, &place).unwrap_or_default();
         for name in schedule::names(given) {
+            let alone = Schedule { active: vec![name.to_owned()], ..Schedule::default() };
+            if let Err(mut why) = Plan::of(table, &alone)
+                && why.code == errors::UNSUPPORTED.number
+            {
+                why.message += ". The property is kept, but has no effect";
+                self.tolerate(why);
+                state.active.retain(|active| active != name);
+                continue;
+            }
             // Idle properties may be wrong. They can be switched off all the same, and stay idle.
             let stays_idle =
                 name == DYNAMIC && !schedule::is_enabled(table) && Dynamic::of(table).is_err();
@@ -89,6 +95,8 @@ impl Change<'_> {
             }
         }
         if state.active.is_empty() {
+            self.put_schedule(place, state, None);
+            SCHEDULES.delete(self.store, &place);
             return Ok(());
         }
         let (plan, now_us) = (Plan::of(table, &state)?, self.origin.stamp.time_us);

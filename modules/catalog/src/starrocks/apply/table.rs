@@ -34,6 +34,13 @@ impl Change<'_> {
         }
         let (mut table, partitions, places) = define::table(statement, &mut self.origin)?;
         self.check_statement(statement)?;
+        if statement.distribution.is_none() && table.merges() {
+            self.tolerate(refusal::invalid(format!(
+                "The table is distributed by its key. In StarRocks, {} KEY tables have no default \
+                 distribution: add DISTRIBUTED BY HASH",
+                table.key.keyword()
+            )));
+        }
         colocation::join(self.store, &mut self.origin, database.id, &mut table, &partitions)?;
         self.insert_table(&database, table, &partitions, places)
     }

@@ -3,14 +3,14 @@
 //! A column that was dropped since the analysis is not noticed: the state is then the same as if
 //! the view had been created first.
 
-use quorate_guest::{Failure, Reply};
+use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{CreateView, ObjectPrivilege, ViewColumn};
 
 use super::{Change, Event, full_name, securable};
 use crate::shared::model::Ref;
 use crate::shared::refusal::{self, noted_if};
 use crate::starrocks::command::Target;
-use crate::starrocks::model::{Analysis, Database, Kind, Object, View};
+use crate::starrocks::model::{Analysis, Database, Kind, Object, Source, View};
 use crate::starrocks::{keys, views};
 
 impl Change<'_> {
@@ -92,13 +92,22 @@ impl Change<'_> {
     /// Checks that the sources of the view `name` are still those of its analysis, that the caller
     /// may read them, and that none of them reads the view.
     pub(super) fn check_sources(
-        &self,
+        &mut self,
         database: &Database,
         name: &str,
         analysis: &Analysis,
     ) -> Result<(), Failure> {
         for source in &analysis.sources {
             let table = &source.name.name;
+            if source.on == Source::elsewhere() {
+                let catalog = source.name.catalog.as_deref().unwrap_or_default();
+                let message = format!(
+                    "Unknown catalog '{catalog}': the view is kept, but its columns from there are \
+                     not checked"
+                );
+                self.tolerate(Failure::of(errors::UNKNOWN_DATABASE, message));
+                continue;
+            }
             if source.name.catalog.is_none() {
                 let schema = source.name.database.as_deref().unwrap_or(&database.name);
                 let place = keys::database(self.store, schema);

@@ -17,6 +17,7 @@ mod values;
 pub const DATA_QUOTA: &str = "data_quota";
 /// The property of a database for `SET REPLICA QUOTA`.
 pub const REPLICA_QUOTA: &str = "replica_quota";
+const QUOTAS: [&str; 2] = [DATA_QUOTA, REPLICA_QUOTA];
 
 /// The maximum number of warnings about one statement, as in MySQL.
 pub const WARNINGS_MAX: usize = 64;
@@ -165,26 +166,30 @@ const TRANSPARENT_REWRITES: &str = "TRUE, FALSE, TRANSPARENT_OR_ERROR, TRANSPARE
 /// The beginnings of the keys that one `ALTER TABLE .. SET` can set together.
 const FAMILIES: [&str; 4] = ["binlog", "bloom_filter", "dynamic_partition", "flat_json"];
 
-/// Checks the properties that a statement gives. Returns a warning for each unknown one.
+/// Checks the properties that a statement gives. Returns a warning for each one without meaning.
 ///
 /// # Errors
-/// Fails if a known property has a wrong value.
+/// Fails if a known property has a value that StarRocks refuses.
 pub fn check(owner: Owner, given: &[Property]) -> Result<Vec<Warning>, Failure> {
     let mut warnings = Vec::new();
     for Property { key, value } in given {
-        match values_of(owner, key) {
-            Some(values) if values.admit(value) => {}
+        let values = values_of(owner, key);
+        if values.is_some_and(|values| values.admit(value)) {
+            continue;
+        }
+        let (key, value) = (shown(key), shown(value));
+        let message = match values {
+            None => format!("Unknown property '{key}': it is kept, but has no effect"),
+            // StarRocks reads any other word as false, and has no properties for quotas.
+            Some(values) if matches!(values, Boolean) || QUOTAS.contains(&key.as_str()) => {
+                format!("Invalid {key}: '{value}' is kept, but has no effect. Write {values}")
+            }
             Some(values) => {
-                let (key, value) = (shown(key), shown(value));
-                let message = format!("Invalid {key}: '{value}'. Write {values}");
-                return Err(refusal::invalid(message));
+                return Err(refusal::invalid(format!("Invalid {key}: '{value}'. Write {values}")));
             }
-            None if warnings.len() < WARNINGS_MAX => {
-                let key = shown(key);
-                let message = format!("Unknown property '{key}': it is kept, but has no effect");
-                warnings.push(Warning { code: errors::SYNTAX.number, message });
-            }
-            None => {}
+        };
+        if warnings.len() < WARNINGS_MAX {
+            warnings.push(Warning { code: errors::SYNTAX.number, message });
         }
     }
     Ok(warnings)
@@ -203,7 +208,8 @@ pub fn check_related(given: &[Property]) -> Result<(), Failure> {
     {
         None => Ok(()),
         Some(other) => Err(refusal::invalid(format!(
-            "Can only set one table property at a time: set '{}' and '{}' in two statements",
+            "StarRocks sets only one table property at a time: there, '{}' and '{}' need two \
+             statements",
             shown(first),
             shown(other)
         ))),
@@ -214,7 +220,7 @@ impl model::Database {
     /// Returns the quotas of data and of replicas, if they are set.
     pub fn quotas(&self) -> [Option<i64>; 2] {
         let value = |key| self.properties.iter().find(|own| own.key == key)?.value.parse().ok();
-        [DATA_QUOTA, REPLICA_QUOTA].map(value)
+        QUOTAS.map(value).map(|quota: Option<i64>| quota.filter(|quota| *quota > 0))
     }
 }
 

@@ -259,7 +259,8 @@ impl<'a> Definer<'a> {
             }
             (found, _) => found?,
         };
-        let open = described.gap.is_some() || described.unread.is_some();
+        let open =
+            on == Source::elsewhere() || described.gap.is_some() || described.unread.is_some();
         self.unread.extend(described.unread.take());
         self.source(name, on, Found { database, ..Found::of(Shape { open, ..shape(described) }) })
     }

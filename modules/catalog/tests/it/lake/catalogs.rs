@@ -12,7 +12,6 @@ fn a_catalog_that_cannot_work_is_refused() {
     for (properties, reason) in [
         ("'iceberg.catalog.warehouse' = 's3://b/l'", "'type' = 'iceberg' is missing"),
         ("'type' = 'iceberg'", "'iceberg.catalog.warehouse' is missing"),
-        ("'type' = 'iceberg', 'colour' = 'red'", "is no property"),
         ("'type' = 'iceberg', 'iceberg.catalog.warehouse' = '/x'", "/x"),
     ] {
         let create = format!("CREATE EXTERNAL CATALOG lake PROPERTIES ({properties})");
@@ -108,7 +107,32 @@ fn a_session_can_be_in_another_catalog() {
 }
 
 #[test]
-fn a_catalog_has_only_known_properties() {
+fn a_catalog_keeps_unknown_properties_and_shows_the_harmless_ones() {
+    let mut client = lake();
+    for (key, is_shown) in [
+        ("owner", true),
+        ("enable_iceberg_metadata_cache", true),
+        ("sort_key", false),
+        ("aws.s3.use_instance_profile", false),
+        ("table-default.s3.endpoint", false),
+    ] {
+        client.warns(&format!("ALTER CATALOG lake SET ('{key}' = 'mine')"), "no effect");
+        assert_eq!(client.rows("SHOW CREATE CATALOG lake")[0][1].contains("mine"), is_shown);
+        assert!(!super::rest(&mut client, "GET", "/v1/config", "").1.contains("mine"), "{key}");
+        client.run(&format!("ALTER CATALOG lake SET ('{key}' = '')"));
+    }
+}
+
+#[test]
+fn the_times_of_tags_are_of_the_type_that_follows_the_time_zone() {
+    let reply = lake().run("SHOW TAGS FROM lake");
+    let quorate_guest::Body::Rows(rows) = reply.body else { panic!("{reply:?}") };
+    let types = [2, 4].map(|at| rows.columns[at].column_type);
+    assert_eq!(types, [quorate_guest::ColumnType::Timestamp; 2]);
+}
+
+#[test]
+fn a_catalog_has_no_secrets() {
     let mut client = lake();
     for key in [
         "s3.session-token",
@@ -119,7 +143,7 @@ fn a_catalog_has_only_known_properties() {
         "iceberg.catalog.oauth2.credential",
         "table-default.s3.secret-access-key",
         "table-override.adls.connection-string",
-        "aws.s3.regoin",
+        "my.Api-Key",
     ] {
         let failure = client.fail(&format!("ALTER CATALOG lake SET ('{key}' = 'hunter2')"));
         assert!(failure.message.contains(key) && !failure.message.contains("hunter2"), "{failure}");

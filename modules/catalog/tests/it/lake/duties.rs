@@ -75,15 +75,17 @@ fn a_name_that_files_may_have_for_another_column_is_refused() {
 }
 
 #[test]
-fn a_table_with_rows_does_not_hand_a_name_from_one_column_to_another() {
+fn a_table_with_rows_hands_a_name_from_one_column_to_another_with_a_warning() {
     let mut client = orders("(id INT, n INT)");
     append(&mut client, 1);
     let swap = "RENAME COLUMN n TO x, RENAME COLUMN id TO n, RENAME COLUMN x TO id";
-    refused(&mut client, swap, "Choose another name");
-    alter(&mut client, "RENAME COLUMN n TO old");
-    refused(&mut client, "ADD COLUMN N INT", "column[old]");
-    alter(&mut client, "RENAME COLUMN old TO n");
-    alter(&mut client, "DROP COLUMN n, ADD COLUMN n INT");
+    client.warns(&format!("ALTER TABLE orders {swap}"), "Trino");
+    let mut client = orders("(id INT, n INT)");
+    append(&mut client, 1);
+    assert_eq!(client.run("ALTER TABLE orders RENAME COLUMN n TO old").warnings, []);
+    client.warns("ALTER TABLE orders ADD COLUMN N BIGINT", "column[old]");
+    assert_eq!(client.column("DESC orders", 0), ["id", "old", "N"]);
+    assert_eq!(client.run("ALTER TABLE orders DROP COLUMN id, ADD COLUMN id INT").warnings, []);
 }
 
 #[test]

@@ -19,9 +19,8 @@ enum Values {
 const INT_MAX: i64 = i32::MAX as i64;
 
 /// The standard properties, separated by blanks. A dot at the end stands for any column.
-const STANDARD: [(&str, Values); 18] = [
+const STANDARD: [(&str, Values); 17] = [
     (FORMAT_VERSION, Values::Integer(1, FORMAT_VERSION_MAX as i64)),
-    ("commit.check-appends commit.merge-appends", Values::Words("true false")),
     (CODEC, Values::Words("none gzip")),
     ("write.format.default write.delete.format.default", Values::Words("parquet orc avro")),
     (

@@ -51,7 +51,6 @@ pub fn fulfil(
         mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
         *text = mapping.to_json();
     }
-    check_former(table, &named, &columns)?;
     follow(properties, &before, &columns);
     Ok(())
 }
@@ -115,33 +114,6 @@ fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
         for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
             let path = named.get(&field.name.to_lowercase());
             path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
-        }
-    }
-    Ok(())
-}
-
-/// Checks that none of the `columns` had one of the new names before. Trino takes the statistics of
-/// old files by name, and would skip rows.
-fn check_former(
-    table: &Table<'_>,
-    named: &[&Field],
-    columns: &BTreeMap<i32, &Field>,
-) -> Result<(), Failure> {
-    if named.is_empty() || table.snapshots.is_empty() {
-        return Ok(());
-    }
-    let named: BTreeMap<_, _> = named.iter().map(|new| (new.name.to_lowercase(), new)).collect();
-    for schema in &table.schemas {
-        for old in Schema::parse(&schema.json).map_err(broken)?.fields {
-            let new = named.get(&old.name.to_lowercase()).filter(|new| new.id != old.id);
-            if let Some((new, other)) = new.zip(columns.get(&old.id)) {
-                return Err(refusal::invalid(format!(
-                    "Can not use the name '{}': older files may have it for column[{}], and Trino \
-                     would lose rows in filters. Choose another name, or copy the rows to a new \
-                     table",
-                    new.name, other.name
-                )));
-            }
         }
     }
     Ok(())

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use quorate_guest::Failure;
+
 use crate::iceberg::metadata::{Field, Primitive, Schema, Table, Type};
+use crate::iceberg::sql::broken;
 
 /// The most digits of a decimal that Parquet stores as an integer.
 const SHORT_DIGITS_MAX: u8 = 18;
@@ -38,4 +41,32 @@ pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> 
         ));
     }
     warnings
+}
+
+/// Returns a warning if a column gets a name that another one had before. Trino takes statistics
+/// of old files by name, and skips rows.
+///
+/// # Errors
+/// Fails if an earlier schema is damaged.
+pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<String>, Failure> {
+    let before: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.name)).collect();
+    let named = new.fields.iter().filter(|field| before.get(&field.id) != Some(&&field.name));
+    let named: BTreeMap<_, _> = named.map(|field| (field.name.to_lowercase(), field)).collect();
+    if named.is_empty() || table.snapshots.is_empty() {
+        return Ok(None);
+    }
+    let columns: BTreeMap<_, _> = new.fields.iter().map(|field| (field.id, field)).collect();
+    for schema in &table.schemas {
+        for former in Schema::parse(&schema.json).map_err(broken)?.fields {
+            let heir = named.get(&former.name.to_lowercase()).filter(|one| one.id != former.id);
+            if let Some((heir, other)) = heir.zip(columns.get(&former.id)) {
+                return Ok(Some(format!(
+                    "Trino 434 can lose rows when it filters by the name '{}': older files may \
+                     have it for column[{}]. Let an engine rewrite these files",
+                    heir.name, other.name
+                )));
+            }
+        }
+    }
+    Ok(None)
 }

@@ -157,11 +157,10 @@ fn the_nearest_property_switches_the_check() {
     let removal = json!({ "action": "remove-properties", "removals": ["commit.check-appends"] });
     lake.client.done("POST", ORDERS, &json!({ "updates": [removal] }));
     assert_eq!((lake.send(&draft), lake.health().1), (200, [0; 3]));
-    for wrong in [json!({ "commit.merge-appends": "on" }), json!({ "commit.merge-append": "true" })]
-    {
-        assert_eq!(lake.client.refused("POST", ORDERS, &set(wrong)).0, 400);
-    }
-    assert!(
-        lake.client.harness.text("ALTER CATALOG lake SET ('commit.merge-appends' = '1')").is_err()
-    );
+    // A value that cannot be read does not switch the check off.
+    let mut lake = with_two(2);
+    let mut draft = lake.draft(4);
+    draft.entries.pop();
+    lake.client.done("POST", ORDERS, &set(json!({ "commit.check-appends": "no" })));
+    assert_eq!(lake.refused(&draft).0, 400);
 }

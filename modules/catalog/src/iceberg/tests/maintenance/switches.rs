@@ -148,27 +148,87 @@ fn only_a_user_who_could_delete_the_files_switches_maintenance_on() {
 }
 
 #[test]
-fn wrong_properties_are_refused() {
-    let mut client = Client::with_table();
-    for (place, property, wanted) in [
-        ("CATALOG lake", "'maintenance' = 'yes'", "Use on or off"),
-        ("CATALOG lake", "'maintenance.intervall' = '1h'", "is no property"),
-        ("CATALOG lake", "'maintenance.min-file-age' = '1h'", "files of running writers"),
-        ("CATALOG lake", "'maintenance.longest-write' = '0'", "above 0"),
-        ("CATALOG lake", "'table-default.maintenance' = 'on'", "all tables inherit"),
-        ("DATABASE lake.shop", "'history.expire.min-snapshots-to-keep' = '0'", "min-snapshots"),
-        ("DATABASE lake.shop", "'maintenance.clean-interval' = '1h'", "ALTER CATALOG"),
-        ("CATALOG lake", "'table-default.history.retention' = '7d'", "ALTER CATALOG"),
-        ("DATABASE lake.shop", "'history.retention' = '7d'", "ALTER CATALOG"),
-        ("TABLE lake.shop.orders", "'history.retention' = '7d'", "ALTER CATALOG"),
-        ("DATABASE lake.shop", "'maintainance' = 'off'", "mean maintenance?"),
-        ("TABLE lake.shop.orders", "'MAINTENANCE' = 'off'", "mean maintenance?"),
-        ("TABLE lake.shop.orders", "'maintenance.intervall' = '1h'", "mean maintenance.interval?"),
-        ("TABLE lake.shop.orders", "'maintenance.interval' = '1.5h'", "such as 12h"),
-        ("TABLE lake.shop.orders", "'maintenance.min-small-files' = '0'", "above 0"),
+fn a_property_that_is_not_understood_is_kept_and_spares_what_it_could_mean() {
+    let (catalog, database) = ("CATALOG lake", "DATABASE lake.shop");
+    let table = "TABLE lake.shop.orders";
+    // The state of maintenance, and the number of snapshots that are left of two.
+    let (off, kept, idle) = (("OFF", 2), ("ON", 2), ("ON", 1));
+    for (place, name, value, advice, (state, left)) in [
+        (table, "maintenance", "airflow", "on or off", off),
+        (table, "maintenance", "true", "on or off", off),
+        (table, "maintainance", "off", "mean maintenance?", off),
+        (table, "MAINTENANCE", "false", "mean maintenance?", off),
+        (table, "maintainance", "on", "mean maintenance?", idle),
+        (table, "history.retention", "7y", "max-snapshot-age-ms", kept),
+        (table, "maintenance.min-file-age", "90d", "ALTER CATALOG", off),
+        (table, "maintenance.longest-pause", "1y", "such as 12h", off),
+        (table, "maintenance.interval", "weekly", "such as 12h", idle),
+        (table, "maintenance.min-small-files", "0", "above 0", idle),
+        (table, "commit.merge-appends", "yes", "true or false", idle),
+        (database, "maintainance", "off", "mean maintenance?", off),
+        (database, "history.retention", "90d", "ALTER CATALOG", kept),
+        (database, "history.expire.min-snapshots-to-keep", "all", "above 0", kept),
+        (database, "maintenance.clean-interval", "1h", "ALTER CATALOG", idle),
+        (catalog, "history.retention", "7y", "such as 12h", off),
+        (catalog, "history.retension", "90d", "mean history.retention?", off),
+        (catalog, "history.expire.max-snapshots-age-ms", "9999999999", "mean history", kept),
+        (catalog, "maintenance.file-age", "90d", "no such setting", off),
+        (catalog, "gc.enabled", "false", "no such setting", off),
+        (catalog, "maintenance.team", "data", "no effect", idle),
+        (catalog, "table-default.maintenance", "on", "all tables inherit", idle),
     ] {
-        let message = client.error(&format!("ALTER {place} SET ({property})"));
+        let mut client = maintained();
+        (0..2).for_each(|_| client.commit(files(1)));
+        let statement = format!("ALTER {place} SET ('{name}' = '{value}')");
+        let warnings = client.harness.text(&statement).unwrap().warnings;
+        assert!(matches!(&warnings[..], [one] if one.message.contains(advice)), "{warnings:?}");
+        assert!(client.sql(&format!("SHOW CREATE {place}"))[1].contains(name), "{statement}");
+        client.pass(40 * DAY);
+        client.work();
+        assert_eq!(client.shown("table_health", &[8]), [state], "{statement}");
+        assert_eq!(client.snapshots().len(), left, "{statement}");
+        // Without the doubt, maintenance goes on.
+        let cleared = if name.ends_with("to-keep") { "1" } else { "" };
+        client.sql(&format!("ALTER {place} SET ('{name}' = '{cleared}')"));
+        client.pass(DAY);
+        client.work();
+        assert_eq!(client.snapshots(), [2], "{statement}");
+        client.check();
+    }
+}
+
+#[test]
+fn no_switch_and_no_order_cleans_while_the_age_of_files_is_unclear() {
+    let mut client = maintained();
+    client.done("POST", ORDERS, &set(json!({ "maintenance": "on", "Maintenance": "ann" })));
+    client.claim("clean").unwrap();
+    assert_eq!(cleaned(&client), ["shop", "shop.orders"]);
+    client.sql("ALTER DATABASE lake.shop SET ('maintenance.min-file-age' = '90d')");
+    assert_eq!(cleaned(&client), [""; 0]);
+    let order = "ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()";
+    assert!(client.error(order).contains("not understood"));
+}
+
+#[test]
+fn a_doubt_ends_with_the_right_setting_and_reaches_new_tables_as_a_default() {
+    let mut client = maintained();
+    client.sql("ALTER CATALOG lake SET ('table-default.maintenance' = 'airflow')");
+    client.sql("CREATE TABLE lake.shop.t (id INT)");
+    client.done("POST", ORDERS, &set(json!({ "maintainance": "off" })));
+    assert_eq!(client.shown("table_health", &[8]), ["OFF", "OFF"]);
+    client.done("POST", ORDERS, &set(json!({ "maintenance": "on" })));
+    assert_eq!(client.shown("table_health", &[8]), ["ON", "OFF"]);
+}
+
+#[test]
+fn a_setting_is_refused_if_keeping_it_would_delete_too_much() {
+    let mut client = Client::with_table();
+    client.sql("ALTER CATALOG lake SET ('history.retention' = '7d')");
+    for (property, wanted) in [
+        ("'history.retention' = '7y'", "is no duration"),
+        ("'maintenance.min-file-age' = '1h'", "files of running writers"),
+    ] {
+        let message = client.error(&format!("ALTER CATALOG lake SET ({property})"));
         assert!(message.contains(wanted), "{property}: {message}");
     }
-    client.sql("ALTER TABLE lake.shop.orders SET ('maintenance.team' = 'a', 'Maintenance' = 'b')");
 }

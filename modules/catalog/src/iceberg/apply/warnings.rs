@@ -1,0 +1,56 @@
+//! The warnings that a statement gets for its command.
+
+use quorate_sql::is_catalog_property;
+use quorate_sql::limits::NEAR_CHARS_MAX;
+
+use crate::iceberg::command::Action;
+use crate::iceberg::maintenance::settings::doubts::Doubt;
+use crate::iceberg::owners::databases::{LOCATION, is_folder};
+use crate::iceberg::prepare::given::{for_tables, switches_on};
+
+/// The maximum number of warnings about the properties of one statement, as in MySQL.
+const WARNINGS_MAX: usize = 64;
+
+/// Returns the warnings of the evaluation, and one for each property that is not followed.
+pub(super) fn of(action: &Action) -> Vec<String> {
+    match action {
+        Action::CreateWarehouse { properties: set, .. }
+        | Action::AlterWarehouse { set, .. }
+        | Action::AmendWarehouse { set, .. } => {
+            set.iter().filter_map(|(name, value)| outer(name, value)).take(WARNINGS_MAX).collect()
+        }
+        Action::CreateNamespace { properties: set, .. } | Action::SetProperties { set, .. } => {
+            let place = set.get(LOCATION).filter(|text| !is_folder(text));
+            let place =
+                place.map(|_| format!("'{LOCATION}' is no URL: the default folder is used"));
+            let doubts = set.iter().filter_map(|(name, value)| inner(name, value));
+            doubts.chain(place).take(WARNINGS_MAX).collect()
+        }
+        Action::Commit(swap) => {
+            let found = swap.summary.effects.iter().flat_map(|effects| effects.warnings.clone());
+            let set = swap.summary.properties.iter();
+            let doubts = set.filter_map(|one| inner(&one.name, one.value.as_deref()?));
+            found.chain(doubts.take(WARNINGS_MAX)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the warning for a property of a database, table or view.
+fn inner(name: &str, value: &str) -> Option<String> {
+    Doubt::of(name, value, false).map(|doubt| doubt.warning(name))
+}
+
+/// Returns the warning for a property of a catalog.
+fn outer(key: &str, value: &str) -> Option<String> {
+    if let Some(doubt) = Doubt::of(key, value, true) {
+        return Some(doubt.warning(key));
+    }
+    let why = match for_tables(key) {
+        _ if !is_catalog_property(key) => "docs/lake-sql.md lists the properties of a catalog",
+        Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",
+        name => return inner(name?, value),
+    };
+    let key: String = key.chars().take(NEAR_CHARS_MAX).collect();
+    Some(format!("Property '{key}' is kept but has no effect: {why}"))
+}
