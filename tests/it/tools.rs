@@ -37,12 +37,13 @@ fn variables_are_kept_and_checked(root: &Mariadb, guest: &Mariadb) {
         assert_eq!(shown.cell(("Variable_name", name), "Value"), Some(value), "{name}");
     }
     assert_eq!(guest.ok("SET no_such_thing = 1; SHOW WARNINGS").column("Code"), ["1193"]);
+    let idle = "SET resource_group = 'etl', warehouse = 'w', sql_dialect = 'trino'; SHOW WARNINGS";
+    assert_eq!(guest.ok(idle).column("Code"), ["1235"; 3]);
     guest.error("SET GLOBAL pipeline_dop = 1", "ERROR 5203");
     for (sql, code) in [
         ("SET pipeline_dop = 'many'", 1232),
         ("SET enable_query_queue_select = true", 1229),
         ("SET run_mode = 'shared_data'", 1238),
-        ("SET GLOBAL activate_all_roles_on_login = TRUE", 1235),
         ("SET query_mem_limit = 1; SELECT REPEAT('x', 4000000)", 1041),
     ] {
         root.error(sql, &format!("ERROR {code}"));

@@ -89,11 +89,13 @@ impl Variable {
     /// # Errors
     /// 1231 for a value that the variable does not accept, 1232 for a wrong type, 1115 for an
     /// unknown character set, 1273 for an unknown collation, 1298 for an unknown time zone, 1235
-    /// for an SQL mode or another value that is not implemented.
+    /// for an SQL mode that is not implemented.
     pub fn accept(&self, value: &Value) -> Result<(Value, Option<Warning>), Failure> {
         let (value, warning) = self.convert(value)?;
-        self.check_supported(&value)?;
-        Ok((value, warning))
+        Ok(match self.without_effect(&value) {
+            None => (value, warning),
+            ignored => (self.default(), ignored),
+        })
     }
 
     fn convert(&self, value: &Value) -> Result<(Value, Option<Warning>), Failure> {
@@ -235,8 +237,8 @@ mod tests {
             ("insert_max_filter_ratio", Value::from("NaN"), Err(1232)),
             ("spill_mode", Value::from("force"), Ok(Value::from("force"))),
             ("sql_dialect", Value::from("starrocks"), Ok(Value::from("starrocks"))),
-            ("sql_dialect", Value::from("trino"), Err(1235)),
-            ("activate_all_roles_on_login", Value::from("TRUE"), Err(1235)),
+            ("sql_dialect", Value::from("trino"), Ok(Value::from("StarRocks"))),
+            ("activate_all_roles_on_login", Value::from("TRUE"), Ok(Value::Int(0))),
         ] {
             assert_eq!(accept(name, value), expected, "{name}");
         }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use quorate_wire::{Failure, Value, errors};
+use quorate_wire::{Failure, Value, Warning, errors};
 
 use super::table::{Initial, of};
 use super::{Access, Kind, Variable, string};
@@ -29,7 +29,7 @@ const GLOBAL: &str = "activate_all_roles_on_login=false default_rowset_type=alph
 const FIXED: &str = "enable_table_name_case_insensitive=false enable_tde=false \
     language=/starrocks/share/english/ run_mode=shared_nothing";
 
-/// Variables whose other values a client would rely on in vain, each with the reason.
+/// Variables that keep their defaults, so that no client relies on another value, with the reasons.
 const ONLY_DEFAULT: [(&str, &str); 8] = [
     ("activate_all_roles_on_login", "use SET DEFAULT ROLE ALL TO user, which new users have"),
     ("audit_execute_stmt", "the audit log has all statements"),
@@ -84,18 +84,13 @@ impl Variable {
         })
     }
 
-    /// Checks a value that the variable has accepted.
-    ///
-    /// # Errors
-    /// 1235 if the value would need an effect that it does not have.
-    pub(super) fn check_supported(&self, value: &Value) -> Result<(), Failure> {
-        match ONLY_DEFAULT.iter().find(|(name, _)| *name == self.name) {
-            Some((name, why)) if !string(value).eq_ignore_ascii_case(&string(&self.default())) => {
-                let reason = format!("{name} = '{}' is not supported: {why}", self.shown(value));
-                Err(Failure::of(errors::UNSUPPORTED, reason))
-            }
-            _ => Ok(()),
-        }
+    /// Returns a warning if a value would need an effect that it does not have.
+    pub(super) fn without_effect(&self, value: &Value) -> Option<Warning> {
+        let (name, why) = ONLY_DEFAULT.iter().find(|(name, _)| *name == self.name)?;
+        (!string(value).eq_ignore_ascii_case(&string(&self.default()))).then(|| Warning {
+            code: errors::UNSUPPORTED.number,
+            message: format!("{name} = '{}' has no effect: {why}", self.shown(value)),
+        })
     }
 }
 
