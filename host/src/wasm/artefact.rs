@@ -27,8 +27,8 @@ const PARTIAL: &str = "partial";
 const HEAD_BYTES: usize = MAGIC.len() + blake3::OUT_LEN;
 
 /// Loads the compiled component from the program's own file, or from its file in `directory`. If
-/// neither is usable, compiles the component and writes the file. Without a directory, only
-/// compiles.
+/// neither is usable, compiles the component and writes the file. Without a directory, it writes
+/// nothing.
 ///
 /// # Errors
 /// Fails if the component is not valid, or if its compilation has ended the process several times.
@@ -39,7 +39,11 @@ pub(super) fn component(
     directory: Option<&Path>,
 ) -> Result<Component, LoadError> {
     let Some(directory) = directory else {
-        return load(engine, &compile(engine, bytes)?).map_err(invalid);
+        let carried = of_program(&path(engine, digest, Path::new("")));
+        return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
+            Ok(component) => Ok(component),
+            Err(_) => load(engine, &compile(engine, bytes)?).map_err(invalid),
+        };
     };
     let path = path(engine, digest, directory);
     faults::fetch_compiled(&path);

@@ -235,7 +235,7 @@ pub fn property(rows: &Rows, name: &str) -> Option<String> {
     table::cell(rows, rows.rows.iter().find(is_it)?, "Value")
 }
 
-/// Compiles the program's catalog, which tells its version and its schemas.
+/// Loads the program's catalog, which tells its version and its schemas.
 fn own_description() -> anyhow::Result<Description> {
     table::print_error("reading the catalog of this program");
     let module = Runtime::new(RuntimeOptions { read_slots: 1 })?.load(CATALOG)?;
