@@ -191,6 +191,11 @@ pub fn fetch_compiled(file: &Path) {
     }
 }
 
+/// Reads a compiled module from the shared folder, for a command that has no data directory.
+pub(crate) fn read_compiled(file: &Path) -> io::Result<Vec<u8>> {
+    fs::read(shared_path(file).ok_or(io::ErrorKind::NotFound)?)
+}
+
 /// Copies a module that this frontend has compiled to the shared folder.
 pub fn share_compiled(file: &Path) {
     if let Some(shared) = shared_path(file) {

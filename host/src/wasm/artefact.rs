@@ -39,7 +39,8 @@ pub(super) fn component(
     directory: Option<&Path>,
 ) -> Result<Component, LoadError> {
     let Some(directory) = directory else {
-        let carried = of_program(&path(engine, digest, Path::new("")));
+        let name = path(engine, digest, Path::new(""));
+        let carried = of_program(&name).or_else(|_| faults::read_compiled(&name));
         return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => Ok(component),
             Err(_) => load(engine, &compile(engine, bytes)?).map_err(invalid),
