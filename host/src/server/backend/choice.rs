@@ -83,6 +83,13 @@ impl Services {
         if is_beside { None } else { self.cluster.user_share(&context.caller) }
     }
 
+    /// Returns whether a command must wait for the share of its user. It must not hold a turn
+    /// meanwhile, or other users would wait with it.
+    pub(super) fn must_wait(&self, context: &StatementContext, work: u64) -> bool {
+        let now_us = || self.cluster.environment().now_us();
+        work > 0 && self.user_share(context).is_some_and(|share| share.delays(work, now_us()))
+    }
+
     /// Waits until a command of the chosen module may be proposed. `work` is 0 if it is unknown.
     pub(super) async fn admit(
         &self,

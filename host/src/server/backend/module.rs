@@ -95,7 +95,7 @@ impl Services {
     ) -> Result<Answer, Failure> {
         let passing = |failure| passing(&request, failure);
         let mut is_deferred = self.wait_unless_deferred(&context, &request).await?;
-        let (mut conflicts, mut missing, mut turn) = (0, None, None::<OwnTurn<'_>>);
+        let (mut conflicts, mut missing, mut turn, mut paid) = (0, None, None::<OwnTurn<'_>>, None);
         for _ in 0..EVALUATIONS_MAX {
             let (began, given) = (Instant::now(), turn.as_mut().map(OwnTurn::offer));
             let evaluated = self.evaluate_with_documents(&context, &request, given).await;
@@ -147,6 +147,12 @@ impl Services {
             // A command without documents is refused as it is: see `NextStep` of the interface.
             let may_repeat = written.is_some() && conflicts < CONFLICTS_MAX;
             let written = written.unwrap_or_default();
+            let work = if paid.is_some() { 0 } else { work };
+            if turn.take_if(|_| self.must_wait(&context, work)).is_some() {
+                self.discard(&written);
+                paid = self.admit(&context, command.len(), work).await?;
+                continue;
+            }
             let admitted = self.admit(&context, command.len(), work).await;
             let _admitted = admitted.inspect_err(|_| self.discard(&written))?;
             progress.set_proposed(true);

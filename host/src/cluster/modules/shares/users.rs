@@ -76,6 +76,11 @@ impl UserShare {
         self.share.commands.lock().pause(self.work.total(self.user)).is_some()
     }
 
+    /// Returns whether a command with this work would wait for the sake of other users.
+    pub fn delays(&self, work: u64, now_us: u64) -> bool {
+        excess(work) > 0 && self.has_company(now_us) && self.is_in_debt()
+    }
+
     /// Counts the processor time of an evaluation.
     pub fn note_evaluation(&self, time: Duration) {
         let Some(excess) = time.checked_sub(ORDINARY_TIME) else { return };
@@ -174,6 +179,8 @@ mod tests {
         work.note(OTHER, 0, 0);
         work.note(USER, 0, COSTLY);
         assert!(share.is_in_debt());
+        let cases = [(1_000_000, 0), (COSTLY, u64::MAX), (COSTLY, 0)];
+        assert_eq!(cases.map(|(work, now_us)| share.delays(work, now_us)), [false, false, true]);
         assert!(matches!(share.admit(1_000_000, || 0, soon).now_or_never(), Some(Ok(None))));
         assert!(matches!(share.admit(COSTLY, || u64::MAX, soon).now_or_never(), Some(Ok(Some(_)))));
         assert!(share.admit(COSTLY, || 0, soon).await.is_err_and(|why| errors::BUSY.is(&why)));

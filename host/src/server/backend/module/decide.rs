@@ -179,6 +179,8 @@ impl Services {
             Err(error) => return Err(passing(request, error.failure())),
         };
         let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
+        // Ordinary requests stay ordinary if one command serves many of them.
+        let work = work / (1 + asked.served.len() as u64);
         Ok(Decided { lsn, digest, decision, follow_up, served: asked.served, work })
     }
 
