@@ -7,6 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::holds::{BACKUP_MOMENT, ESTATES};
 use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
 use crate::iceberg::maintenance::due;
+use crate::iceberg::maintenance::settings::doubts::Doubt;
 use crate::iceberg::maintenance::settings::{LONGEST_WRITE, Settings};
 use crate::iceberg::metadata::properties::may_delete_files;
 use crate::iceberg::model::{Dropped, Warehouse};
@@ -58,6 +59,18 @@ impl Change<'_> {
         warehouse: &Warehouse,
         names: &[String],
     ) -> Result<(), Refusal> {
+        let is_misspelt = |name: &&String| {
+            let doubt = warehouse.properties.get(*name).and_then(|it| Doubt::of(name, it, true));
+            *name != RETENTION && doubt.is_some_and(|doubt| doubt.is_about(RETENTION))
+        };
+        if let Some(name) = names.iter().find(is_misspelt)
+            && self.journal(warehouse.id).retention_us > 0
+        {
+            let message = format!(
+                "Invalid property {name}: moments would still end as before. Set {RETENTION}"
+            );
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
         let is_named = |wanted: &str| names.iter().any(|name| name == wanted);
         if !is_named(RETENTION) && !is_named(LONGEST_WRITE) {
             return Ok(());

@@ -108,5 +108,7 @@ fn advice(
              Merging can double their rows.",
         );
     }
+    let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));
+    parts.extend(doubt.as_deref());
     parts.join(" ")
 }

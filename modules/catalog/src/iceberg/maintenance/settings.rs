@@ -37,6 +37,8 @@ const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAU
 
 const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;
+/// The longest pause of a streaming writer while its property is not understood: a century.
+const UNCLEAR_PAUSE_US: u64 = 36_500 * DAY_US;
 /// The number of switches that are read to learn that a catalog has none that is on.
 const SWITCHES_MAX: usize = 256;
 
@@ -94,6 +96,12 @@ impl<'a> Settings<'a> {
         inner.fold(doubts::spared(&self.warehouse.properties, true), Spared::max)
     }
 
+    /// Returns the doubts that spare something, the nearest first.
+    pub(crate) fn doubts(&self) -> impl Iterator<Item = (&str, Doubt)> {
+        let inner = self.inner.iter().flat_map(|(_, own)| doubts::all(own, false));
+        inner.chain(doubts::all(&self.warehouse.properties, true))
+    }
+
     /// Returns whether it is unclear which files must stay. No switch counts then.
     pub(crate) fn is_unclear(&self) -> bool {
         self.spared() == Spared::Everything
@@ -145,6 +153,10 @@ impl<'a> Settings<'a> {
 
     /// Returns the time after which a streaming writer counts as ended.
     pub(crate) fn pause_us(&self) -> u64 {
+        // Cleans by hand go on, and a writer that is forgotten does not come back.
+        if self.doubts().any(|(_, doubt)| doubt.is_about(LONGEST_PAUSE)) {
+            return UNCLEAR_PAUSE_US;
+        }
         self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)
     }
 
@@ -193,9 +205,7 @@ fn flag(value: &str) -> Option<bool> {
 /// Returns the switch that one place has.
 pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -> Option<bool> {
     let is_catalog = key.0 == key.1;
-    if doubts::switches_off(properties)
-        || doubts::spared(properties, is_catalog) == Spared::Everything
-    {
+    if doubts::switches_off(properties, is_catalog) {
         return Some(false);
     }
     let is_on = flag(properties.get(SWITCH)?)?;

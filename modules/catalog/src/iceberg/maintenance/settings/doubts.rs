@@ -17,6 +17,9 @@ use crate::shared::duration;
 
 /// The number of wrong letters up to which a name is taken for that of a setting.
 const SLIPS_MAX: usize = 2;
+/// The number of names in one place that are compared with those of settings. Commits of other
+/// users and jobs for a whole catalog do that, and must not run out of fuel.
+const EXAMINED_MAX: usize = 64;
 
 /// What maintenance leaves alone because of a doubt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,8 +32,8 @@ pub(crate) enum Spared {
 /// A property that the catalog cannot follow.
 pub(crate) struct Doubt {
     spared: Spared,
-    /// The setting that ends the doubt if the same place has it.
-    settled_by: Option<&'static str>,
+    /// The setting that the writer may have meant.
+    setting: Option<&'static str>,
     advice: String,
 }
 
@@ -40,10 +43,25 @@ pub(crate) fn resembled(name: &str) -> Option<&'static str> {
     let others = [SWITCH, INTERVAL, SMALL_FILES, RETENTION, CHECK_APPENDS, MERGE_APPENDS];
     others.into_iter().chain(OF_CATALOG).chain(OF_EXPIRY).find(|right| {
         start.eq_ignore_ascii_case(&right[..3])
-            && name.len().abs_diff(right.len()) <= SLIPS_MAX
-            && (name == *right
-                || strsim::osa_distance(&name.to_ascii_lowercase(), right) <= SLIPS_MAX)
+            && is_near(name.as_bytes(), right.as_bytes(), SLIPS_MAX)
     })
+}
+
+/// Returns whether at most so many wrong, missing, extra or swapped letters make the difference.
+/// Each commit asks this many times, and the whole edit distance would cost more than the commit.
+fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
+    if name.len().abs_diff(right.len()) > slips {
+        return false;
+    }
+    let same = name.iter().zip(right).take_while(|(a, b)| a.to_ascii_lowercase() == **b).count();
+    let (name, right) = (&name[same..], &right[same..]);
+    let rest = |own: usize, other: usize| is_near(&name[own..], &right[other..], slips - 1);
+    match (name, right) {
+        ([], _) | (_, []) => true,
+        _ if slips == 0 => false,
+        ([a, b, ..], [c, d, ..]) if [*b, *a].eq_ignore_ascii_case(&[*c, *d]) && rest(2, 2) => true,
+        _ => rest(1, 1) || rest(1, 0) || rest(0, 1),
+    }
 }
 
 /// Returns whether a change of this property can change what maintenance does.
@@ -90,7 +108,7 @@ impl Doubt {
         let Some(setting) = resembled(name) else {
             return (is_catalog && is_about_deletion(name) && could_limit(value)).then(|| Self {
                 spared: Spared::Everything,
-                settled_by: None,
+                setting: None,
                 advice: "catalogs have no such setting".to_owned(),
             });
         };
@@ -98,14 +116,14 @@ impl Doubt {
         if name != setting && wanted.is_some() && !could_limit(value) {
             return None;
         }
-        let (settled_by, advice) = if !is_catalog && setting == RETENTION {
-            (Some(SNAPSHOT_AGE), format!("set {SNAPSHOT_AGE}, or use ALTER CATALOG"))
+        let advice = if !is_catalog && setting == RETENTION {
+            format!("set {SNAPSHOT_AGE} instead, or use ALTER CATALOG")
         } else if !is_catalog && OF_CATALOG.contains(&setting) {
-            (None, "set it with ALTER CATALOG".to_owned())
+            "set it with ALTER CATALOG".to_owned()
         } else if name != setting {
-            (Some(setting), format!("did you mean {setting}?"))
+            format!("did you mean {setting}?")
         } else {
-            (None, format!("use {}", wanted?))
+            format!("use {}", wanted?)
         };
         let spared = match setting {
             SWITCH if flag(value) == Some(true) => Spared::Nothing,
@@ -114,7 +132,12 @@ impl Doubt {
             SWITCH | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE | RETENTION => Spared::Everything,
             _ => Spared::Nothing,
         };
-        Some(Self { spared, settled_by, advice })
+        Some(Self { spared, setting: Some(setting), advice })
+    }
+
+    /// Returns whether the writer may have meant this setting.
+    pub(crate) fn is_about(&self, setting: &str) -> bool {
+        self.setting == Some(setting)
     }
 
     /// Returns the warning for the statement that sets the property.
@@ -125,30 +148,70 @@ impl Doubt {
             Spared::Snapshots => "is not understood, so no snapshot expires here",
             Spared::Everything => "is not understood, so maintenance is off here",
         };
-        format!("Property '{name}' is kept but {effect}: {}", self.advice)
+        let until = if self.spared == Spared::Nothing { "" } else { " until you make it empty" };
+        format!("Property '{name}' is kept but {effect}{until}: {}", self.advice)
     }
 }
 
-/// Returns whether a place has a value of the switch, or a misspelt switch, that counts as `off`.
-pub(super) fn switches_off(properties: &Properties) -> bool {
-    let mut switches = properties.iter().filter(|(name, _)| resembled(name) == Some(SWITCH));
-    switches.any(|one| spared_by(properties, one, false) == Spared::Everything)
+/// Returns the doubts of a place that spare something, with the names of their properties. A right
+/// setting beside one does not end it, because it may be the value that was to be replaced.
+pub(super) fn all(own: &Properties, is_catalog: bool) -> impl Iterator<Item = (&str, Doubt)> {
+    let alike = own.iter().filter(|(name, value)| {
+        let start = name.as_bytes().first_chunk::<3>().map(|it| it.map(|c| c.to_ascii_lowercase()));
+        matches!(start.as_ref(), Some(b"mai" | b"his" | b"gc.")) && !value.is_empty()
+    });
+    alike.take(EXAMINED_MAX + 1).enumerate().filter_map(move |(count, (name, value))| {
+        let doubt = match count {
+            // The rest may have any setting. This one spares the most.
+            EXAMINED_MAX => Doubt {
+                spared: Spared::Everything,
+                setting: Some(LONGEST_PAUSE),
+                advice: format!("more than {EXAMINED_MAX} names begin like settings"),
+            },
+            _ => Doubt::of(name, value, is_catalog)?,
+        };
+        (doubt.spared > Spared::Nothing).then_some((name.as_str(), doubt))
+    })
 }
 
-/// Returns what the other doubts of a place spare, there and in everything below it.
-pub(super) fn spared(properties: &Properties, is_catalog: bool) -> Spared {
+/// Returns whether a place has a doubt that turns maintenance off.
+pub(super) fn switches_off(own: &Properties, is_catalog: bool) -> bool {
+    all(own, is_catalog).any(|(_, doubt)| doubt.spared == Spared::Everything)
+}
+
+/// Returns what the doubts of a place spare there and below it, whatever nearer settings say.
+pub(super) fn spared(own: &Properties, is_catalog: bool) -> Spared {
     // A limit of expiry that cannot be read keeps everything by itself, unless a nearer one counts.
-    let others = properties
-        .iter()
-        .filter(|(name, _)| ![SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE].contains(&name.as_str()))
-        .filter(|(name, _)| resembled(name) != Some(SWITCH));
-    others.map(|one| spared_by(properties, one, is_catalog)).max().unwrap_or(Spared::Nothing)
+    let others = all(own, is_catalog).filter(|(name, doubt)| {
+        let is_limit =
+            doubt.is_about(name) && [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE].contains(name);
+        !is_limit && !doubt.is_about(SWITCH)
+    });
+    others.map(|(_, doubt)| doubt.spared).max().unwrap_or(Spared::Nothing)
 }
 
-fn spared_by(all: &Properties, (name, value): (&String, &String), is_catalog: bool) -> Spared {
-    let is_set = |setting: &str| all.get(setting).is_some_and(|value| !value.is_empty());
-    let doubt = Doubt::of(name, value, is_catalog);
-    doubt
-        .filter(|one| !one.settled_by.is_some_and(is_set))
-        .map_or(Spared::Nothing, |one| one.spared)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_that_are_too_many_to_examine_spare_everything() {
+        let with = |start: &str, count: usize| {
+            let own = (0..count).map(|number| (format!("{start}.job-{number}"), "x".to_owned()));
+            spared(&own.collect(), false)
+        };
+        assert_eq!(with("comment", 1000), Spared::Nothing);
+        assert_eq!(with("maintenance", EXAMINED_MAX), Spared::Nothing);
+        assert_eq!(with("maintenance", EXAMINED_MAX + 1), Spared::Everything);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn nearness_is_that_of_the_edit_distance(name in "[abcA]{0,6}", right in "[abc]{0,6}") {
+            let distance = strsim::osa_distance(&name.to_ascii_lowercase(), &right);
+            for slips in 0..=SLIPS_MAX {
+                assert_eq!(is_near(name.as_bytes(), right.as_bytes(), slips), distance <= slips);
+            }
+        }
+    }
 }

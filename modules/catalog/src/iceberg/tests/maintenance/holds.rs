@@ -144,6 +144,19 @@ fn a_streaming_writer_holds_its_pending_files_as_long_as_its_snapshot() {
 }
 
 #[test]
+fn a_streaming_writer_does_not_end_while_its_longest_pause_is_not_understood() {
+    let mut client = maintained();
+    client.sql("ALTER DATABASE lake.shop SET ('maintenance.longest-pause' = '1y')");
+    client.commit(json!({ "flink.job-id": "j" }));
+    let pending = for_clean(&client, "LAST-WRITER", 5).remove(0);
+    client.pass(40 * DAY);
+    client.commit(json!({}));
+    assert_eq!(for_clean(&client, "WRITER", 5), [pending.as_str()]);
+    client.sql("ALTER DATABASE lake.shop SET ('maintenance.longest-pause' = '365d')");
+    assert_eq!(for_clean(&client, "WRITER", 5), [pending]);
+}
+
+#[test]
 fn a_registered_table_has_the_writers_of_its_document_and_the_holds_of_its_dropped_self() {
     let mut client = maintained();
     client.commit(json!({ "flink.job-id": "j" }));

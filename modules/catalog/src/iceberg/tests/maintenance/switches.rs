@@ -169,6 +169,7 @@ fn a_property_that_is_not_understood_is_kept_and_spares_what_it_could_mean() {
         (database, "history.retention", "90d", "ALTER CATALOG", kept),
         (database, "history.expire.min-snapshots-to-keep", "all", "above 0", kept),
         (database, "maintenance.clean-interval", "1h", "ALTER CATALOG", idle),
+        (catalog, "maintainance", "off", "mean maintenance?", off),
         (catalog, "history.retention", "7y", "such as 12h", off),
         (catalog, "history.retension", "90d", "mean history.retention?", off),
         (catalog, "history.expire.max-snapshots-age-ms", "9999999999", "mean history", kept),
@@ -187,6 +188,7 @@ fn a_property_that_is_not_understood_is_kept_and_spares_what_it_could_mean() {
         client.work();
         assert_eq!(client.shown("table_health", &[8]), [state], "{statement}");
         assert_eq!(client.snapshots().len(), left, "{statement}");
+        assert_eq!(client.shown("table_health", &[9])[0].contains(name), left == 2, "{statement}");
         // Without the doubt, maintenance goes on.
         let cleared = if name.ends_with("to-keep") { "1" } else { "" };
         client.sql(&format!("ALTER {place} SET ('{name}' = '{cleared}')"));
@@ -210,13 +212,15 @@ fn no_switch_and_no_order_cleans_while_the_age_of_files_is_unclear() {
 }
 
 #[test]
-fn a_doubt_ends_with_the_right_setting_and_reaches_new_tables_as_a_default() {
+fn a_doubt_outlasts_the_right_setting_and_reaches_new_tables_as_a_default() {
     let mut client = maintained();
     client.sql("ALTER CATALOG lake SET ('table-default.maintenance' = 'airflow')");
     client.sql("CREATE TABLE lake.shop.t (id INT)");
     client.done("POST", ORDERS, &set(json!({ "maintainance": "off" })));
     assert_eq!(client.shown("table_health", &[8]), ["OFF", "OFF"]);
     client.done("POST", ORDERS, &set(json!({ "maintenance": "on" })));
+    assert_eq!(client.shown("table_health", &[8]), ["OFF", "OFF"]);
+    client.done("POST", ORDERS, &set(json!({ "maintainance": "" })));
     assert_eq!(client.shown("table_health", &[8]), ["ON", "OFF"]);
 }
 
@@ -226,6 +230,7 @@ fn a_setting_is_refused_if_keeping_it_would_delete_too_much() {
     client.sql("ALTER CATALOG lake SET ('history.retention' = '7d')");
     for (property, wanted) in [
         ("'history.retention' = '7y'", "is no duration"),
+        ("'history.retension' = '90d'", "Set history.retention"),
         ("'maintenance.min-file-age' = '1h'", "files of running writers"),
     ] {
         let message = client.error(&format!("ALTER CATALOG lake SET ({property})"));
