@@ -53,6 +53,7 @@ pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 pub(crate) use source::ACCOUNTS_AGE_MAX;
 pub use source::AccountSource;
 pub use token::new_api_token;
+pub(crate) use token::{resembles_jwt, without_token};
 
 /// Maximum length of the name of a user, in bytes.
 pub const USER_BYTES_MAX: usize = ACCOUNT_NAME_BYTES_MAX;
@@ -174,14 +175,15 @@ impl Logins {
     /// 1045 if the name is too long for a user. 1040 if too many logins from this address wait
     /// already: the password may be right, so the client must not hear that it is wrong.
     pub async fn begin(&self, name: &str, address: IpAddr) -> Result<Attempt<'_>, Failure> {
+        let shown = without_token(name);
         if name.len() > USER_BYTES_MAX {
-            let shown = &name[..name.floor_char_boundary(USER_BYTES_MAX)];
+            let shown = &shown[..shown.floor_char_boundary(USER_BYTES_MAX)];
             return Err(self.refuse(format!("Access denied for user '{shown}..'")));
         }
         let Some(under_way) = self.pauses.begin(name, address).await else {
             let address = address.to_canonical();
             let refused = self.refuse(format!(
-                "The password of '{name}'@'{address}' was not checked: too many logins from this \
+                "The password of '{shown}'@'{address}' was not checked: too many logins from this \
                  address wait after failed ones. Try again in some seconds. If the address is that \
                  of an HTTP proxy, add it to trusted_proxies"
             ));
@@ -417,6 +419,7 @@ impl Logins {
 
     /// Refuses a login with the text of StarRocks and MySQL.
     fn deny(&self, name: &str, address: IpAddr, has_password: bool) -> Failure {
+        let name = without_token(name);
         let (address, using) = (address.to_canonical(), if has_password { "YES" } else { "NO" });
         self.refuse(format!(
             "Access denied for user '{name}'@'{address}' (using password: {using})"

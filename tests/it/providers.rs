@@ -125,13 +125,18 @@ fn each_port_takes_a_token(frontend: &Frontend, provider: &Provider) {
     let plain = Mariadb::new(frontend.query_port()).with(&["--skip-ssl".to_owned()]);
     plain.login("company:", &token).error(who, "ERROR 3159");
 
-    let status = || {
+    let status_with = |option: &str, value: &str| {
         let mut curl = Command::new("curl");
         curl.args(["-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}"]);
-        curl.args(["--oauth2-bearer", &token, &format!("{}api/v1/frontends", page(frontend))]);
+        curl.args([option, value, &format!("{}api/v1/frontends", page(frontend))]);
         Ended::of(&mut curl).expect(0, &[])
     };
+    let status = || status_with("--oauth2-bearer", &token);
     assert_eq!(status(), "403");
+    let small = provider.token("etl");
+    let named = |name: &str| status_with("--user", &format!("{name}:{small}"));
+    assert_eq!(named("company:"), status_with("--oauth2-bearer", &small));
+    assert_eq!(named("company:joiner"), "401");
     let mut nameless = Command::new(binary());
     nameless.args(["sql", "--endpoints", &frontend.rpc(), "--user", "", who]);
     Ended::of(nameless.env("QUORATE_PASSWORD", &token)).expect(0, &["'company:joiner'@'%'"]);

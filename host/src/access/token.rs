@@ -32,6 +32,10 @@ use crate::state_machine::Accounts;
 const API_PREFIX: &str = "qrt_";
 /// The beginning of a login token.
 const LOGIN_PREFIX: &str = "qrl_";
+/// The beginning of a provider's token: `{"` in Base64.
+const JWT_PREFIX: &str = "eyJ";
+/// The length of an API token, in characters. The other tokens are longer.
+const TOKEN_CHARS_MIN: usize = 47;
 /// Maximum length of a token, in characters.
 const TOKEN_CHARS_MAX: usize = 8 << 10;
 /// Separates the keys of login tokens from other hashes.
@@ -74,6 +78,24 @@ pub fn new_api_token() -> (String, [u8; 32]) {
     let token = format!("{API_PREFIX}{}", URL_SAFE_NO_PAD.encode(secret));
     let sha256 = hash(&token);
     (token, sha256)
+}
+
+/// Returns whether a text has the form of a provider's token.
+pub(crate) fn resembles_jwt(text: &str) -> bool {
+    text.len() >= TOKEN_CHARS_MIN && text.starts_with(JWT_PREFIX) && text.split('.').count() == 3
+}
+
+/// Returns the name of a refused user for messages and logs. Other services take a token in the
+/// place of the name, so clients send it there, too.
+pub(crate) fn without_token(name: &str) -> &str {
+    let begins = |prefix: &str| name.trim_start().starts_with(prefix);
+    if name.len() >= TOKEN_CHARS_MIN
+        && [API_PREFIX, LOGIN_PREFIX, JWT_PREFIX].into_iter().any(begins)
+    {
+        "<a token; send it as the password>"
+    } else {
+        name
+    }
 }
 
 /// Returns the hash by which the state knows an API token, or `None` if the text is none.

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use quorate_wire::Failure;
 
 use super::line_queue::LineQueue;
-use crate::access::Login;
+use crate::access::{Login, without_token};
 
 pub use event::{AuditEvent, AuditKind};
 
@@ -90,6 +90,7 @@ impl Audit {
         if !self.is_on() {
             return;
         }
+        let user = if login.is_ok() { user } else { without_token(user) };
         self.record(AuditEvent {
             client: address.to_canonical().to_string(),
             user: user[..user.floor_char_boundary(USER_BYTES_MAX)].to_owned(),

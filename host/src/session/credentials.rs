@@ -18,7 +18,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_wire::{Failure, errors};
 
-use crate::access::{Login, Logins};
+use crate::access::{Login, Logins, is_external_name, resembles_jwt};
 use crate::security::PeerCertificate;
 use crate::session::Sessions;
 
@@ -91,8 +91,12 @@ impl Credentials {
             return None;
         }
         let decoded = String::from_utf8(STANDARD.decode(value).ok()?).ok()?;
-        let (user, password) = decoded.split_once(':')?;
-        let fits = user.is_empty() || value.len() <= BASIC_BYTES_MAX;
+        // The name of a provider's user has a colon, and its token has none.
+        let external = decoded.rsplit_once(':').filter(|(user, token)| {
+            is_external_name(user) && user.len() <= BASIC_BYTES_MAX && resembles_jwt(token)
+        });
+        let (user, password) = external.or_else(|| decoded.split_once(':'))?;
+        let fits = user.is_empty() || external.is_some() || value.len() <= BASIC_BYTES_MAX;
         fits.then(|| Self::new(user.to_owned(), password.to_owned()))
     }
 
@@ -113,7 +117,11 @@ impl Credentials {
         let (logins, address) = (sessions.logins(), peer.address);
         let (user, login) = match self {
             Self::Password { user, password } => {
-                let login = logins.with_password(&user, &password, address).await;
+                let login = if is_external_name(&user) && resembles_jwt(&password) {
+                    Box::pin(logins.with_named_token(&user, &password, address)).await
+                } else {
+                    logins.with_password(&user, &password, address).await
+                };
                 (user, login)
             }
             Self::Token(token) => (String::new(), logins.with_token(&token, address).await),
@@ -197,6 +205,29 @@ mod tests {
             assert!(Credentials::of(&headers(wrong)).is_err(), "{wrong}");
         }
         assert!(matches!(Credentials::of(&HeaderMap::new()), Ok(None)));
+    }
+
+    #[test]
+    fn a_colon_belongs_to_the_name_only_before_the_token_of_a_provider() {
+        let jwt = format!("eyJ.{}.c", "b".repeat(BASIC_BYTES_MAX));
+        for (name, secret) in
+            [("ada", "a:b.c.d"), ("company:ada", jwt.as_str()), ("company:", jwt.as_str())]
+        {
+            let read = Credentials::of(&basic(&format!("{name}:{secret}")));
+            let Ok(Some(Credentials::Password { user, password })) = read else { panic!("{name}") };
+            assert_eq!((user.as_str(), password.as_str()), (name, secret));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_refusal_does_not_repeat_a_token_that_was_sent_as_the_name() {
+        let (fake, sessions) = Fake::sessions(1);
+        fake.close(&[]);
+        for token in [crate::access::new_api_token().0, "eyJ".repeat(200)] {
+            let sent = basic(&format!("{token}:"));
+            let refusal = log_in(&sessions, &peer(None), &sent).await.unwrap_err();
+            assert!(refusal.code == 1045 && !refusal.message.contains(&token[..20]), "{refusal}");
+        }
     }
 
     #[tokio::test]
