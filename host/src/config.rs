@@ -44,6 +44,7 @@ pub use dynamic::{DynamicConfig, SetError};
 pub use earlier::{check_meta_dir, earlier_meta_dir, has_data, remarked_meta_dir};
 pub use environment::{check_environment, from_environment, from_scripts};
 pub use file::{expand, parse, parse_option};
+pub use forms::is_unset;
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;

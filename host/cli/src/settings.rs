@@ -82,7 +82,9 @@ impl Source {
         };
         for option in self.settings.iter().filter(|option| !is_of_scripts(option)) {
             let (key, setting) = config::parse_option(option)?;
-            settings.insert(key, setting);
+            if !config::is_unset(&key, &setting.value) {
+                settings.insert(key, setting);
+            }
         }
         Ok(settings)
     }
@@ -156,4 +158,20 @@ fn variable(name: &str) -> Option<String> {
 fn variables() -> impl Iterator<Item = (String, String)> {
     let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
     std::env::vars_os().map(move |(name, value)| (text(name), text(value)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_option_does_not_put_the_default_in_the_place_of_a_value() {
+        let options = ["lake_worker=false", "lake_worker=", "rest_port=8181", "rest_port="];
+        let source = Source { conf: None, settings: options.map(String::from).to_vec() };
+        let settings = source.overrides().expect("the options are valid");
+        assert_eq!(
+            ["lake_worker", "rest_port"].map(|key| config::text(&settings, key)),
+            ["false", ""]
+        );
+    }
 }

@@ -30,7 +30,7 @@ impl Key {
 }
 
 /// Returns whether a value is empty, as a template leaves it, and has no meaning of its own.
-pub(super) fn is_unset(name: &str, value: &str) -> bool {
+pub fn is_unset(name: &str, value: &str) -> bool {
     let has_default =
         name == "election_profile" || lookup(name).is_some_and(|key| !key.default.is_empty());
     value.trim().is_empty() && has_default && !NEVER_GUESSED.contains(&name)
