@@ -25,6 +25,8 @@ pub struct Input<R> {
     /// The first code unit of the next line, if it was read already.
     ahead: Option<u16>,
     has_lf: bool,
+    /// True if a CR alone has ended a line.
+    has_cr: bool,
     has_ended: bool,
     lines_ended: usize,
     script: Script,
@@ -55,6 +57,7 @@ impl<R: BufRead> Input<R> {
             wide,
             ahead: None,
             has_lf: false,
+            has_cr: false,
             has_ended: false,
             lines_ended: 0,
             script,
@@ -84,6 +87,9 @@ impl<R: BufRead> Input<R> {
         }
         // Files can be joined, and some editors end a file with Ctrl-Z.
         let mut text = text.trim_start_matches('\u{feff}').trim_end_matches('\u{1a}').to_owned();
+        if text.trim() == "\u{1a}" && self.script.is_empty() {
+            text.clear();
+        }
         let word = text.trim().trim_end_matches(';').to_ascii_lowercase();
         if FAREWELLS.contains(&word.as_str()) && self.script.is_empty() {
             return Ok(None);
@@ -97,6 +103,11 @@ impl<R: BufRead> Input<R> {
         }
         let before_cr = text.trim_end().rsplit_once('\r');
         let hides_text = before_cr.is_some_and(|(before, _)| self.script.ends_in_remark(before));
+        ensure!(
+            !(hides_text && self.has_cr),
+            "line {number}: lines end with CR, but after an LF no CR ends a remark; save the file \
+             with LF"
+        );
         let statements = self.script.push(&text).with_context(|| format!("line {number}"))?;
         Ok(Some(Line { number, statements, hides_text }))
     }
@@ -109,6 +120,7 @@ impl<R: BufRead> Input<R> {
             let Some(unit) = self.unit()? else { break };
             if !self.has_lf && units.last() == Some(&CR) && unit != CR && unit != LF {
                 self.ahead = Some(unit);
+                self.has_cr = true;
                 break;
             }
             units.push(unit);
@@ -173,6 +185,17 @@ mod tests {
             assert!(read(bytes).unwrap_err().to_string().starts_with("line 2 has bytes"));
         }
         assert!(read(b"\xff\xfea\0;").is_err());
+    }
+
+    #[test]
+    fn a_remark_does_not_swallow_the_rest_of_a_script_whose_lines_end_with_cr() {
+        assert!(read(b"a;\rb '\n';\r-- c\rd;\r").is_err());
+        assert_eq!(read(b"a;\rb '\n';\rd;\r").unwrap().len(), 3);
+    }
+
+    #[test]
+    fn a_line_end_may_follow_ctrl_z() {
+        assert_eq!(read(b"a;\r\n\x1a\r\nb;").unwrap(), ["1: a", "3: b"]);
     }
 
     #[test]
