@@ -77,6 +77,7 @@ mod shadow;
 mod sim;
 mod spark;
 mod start;
+mod store_urls;
 mod strangers;
 mod subscribe;
 mod tls;
