@@ -13,7 +13,8 @@
 //! Each list that is passed to a component costs one allocation in the guest. So replies, rows,
 //! pages and descriptions are each encoded as a single byte list.
 //!
-//! [`calendar`] is no format. It is here because host and modules both convert dates.
+//! [`calendar`] and [`store_url`] are no formats. They are here because host and modules must read
+//! dates and URLs in the same way.
 
 pub mod calendar;
 mod codec;
@@ -27,6 +28,7 @@ mod place;
 mod relation;
 mod reply;
 pub mod roles;
+pub mod store_url;
 mod value;
 
 pub use codec::Codec;

@@ -6,6 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::iter::once;
 
 use percent_encoding::percent_decode_str;
+use quorate_wire::store_url::StoreUrl;
 
 /// Size of a set in bits: 64 MiB. Only what is used takes up memory.
 const BITS: u64 = 1 << 29;
@@ -120,13 +121,8 @@ impl Digests {
 
 /// Returns a path without scheme, bucket and superfluous parts.
 fn normal(path: &str) -> Cow<'_, str> {
-    let path = match path.split_once(':') {
-        Some((scheme, rest)) if !scheme.contains('/') => match rest.strip_prefix("//") {
-            Some(rest) => &rest[rest.find('/').unwrap_or(rest.len())..],
-            None => rest,
-        },
-        _ => path,
-    };
+    let url = StoreUrl::parse(path).filter(|url| !url.scheme.contains('/'));
+    let path = url.map_or(path, |url| url.path);
     if !path.contains("//") && !path.contains("/.") {
         return Cow::Borrowed(path);
     }

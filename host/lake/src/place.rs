@@ -4,9 +4,8 @@ use std::borrow::Borrow;
 use std::fmt;
 
 use anyhow::{Context, ensure};
+use quorate_wire::store_url::{StoreUrl, has_ambiguous_character};
 
-/// Schemes that name the same store, and the one that is kept.
-const ALIASES: [(&str, &str); 3] = [("s3a", "s3"), ("s3n", "s3"), ("abfs", "abfss")];
 /// The beginning of all places on a disk.
 const DISK: &str = "file://";
 /// Maximum length of a URL in bytes.
@@ -25,30 +24,17 @@ impl Place {
     pub fn parse(path: &str) -> anyhow::Result<Self> {
         ensure!(path.len() <= BYTES_MAX, "a path has more than {BYTES_MAX} bytes");
         let shown = path.escape_debug();
-        let is_odd = |c: char| c.is_control() || ['?', '#', '\\'].contains(&c);
-        ensure!(!path.contains(is_odd), "'{shown}' has a character that clients read differently");
-        let (scheme, rest) = match path.starts_with('/') {
-            true => ("file", path),
-            false => path.split_once(':').with_context(|| format!("'{shown}' is no URL"))?,
+        let is_plain = !has_ambiguous_character(path);
+        ensure!(is_plain, "'{shown}' has a character that clients read differently");
+        let url = match path.starts_with('/') {
+            true => Some(StoreUrl::on_disk(path)),
+            false => StoreUrl::parse(path).filter(|url| !url.scheme.contains('/')),
         };
-        ensure!(rest.starts_with('/') && !scheme.contains('/'), "'{shown}' is no URL");
-        let scheme = scheme.to_ascii_lowercase();
-        let alias = ALIASES.iter().find(|(alias, _)| *alias == scheme);
-        let scheme = alias.map_or(&*scheme, |(_, name)| name);
-        let (bucket, rest) = match rest.strip_prefix("//") {
-            Some(rest) if !path.starts_with('/') => rest.split_once('/').unwrap_or((rest, "")),
-            _ => ("", rest),
-        };
-        let bucket = if (scheme, bucket) == ("file", "localhost") { "" } else { bucket };
-        ensure!(scheme != "file" || bucket.is_empty(), "'{shown}' names a host");
-        ensure!(scheme == "file" || !bucket.is_empty(), "'{shown}' names no bucket");
-        let mut url = format!("{scheme}://{bucket}");
-        for segment in rest.split('/').filter(|segment| !["", "."].contains(segment)) {
-            ensure!(segment != "..", "'{shown}' has the segment '..'");
-            url.push('/');
-            url.push_str(segment);
-        }
-        Ok(Self(url))
+        let url =
+            url.filter(StoreUrl::is_absolute).with_context(|| format!("'{shown}' is no URL"))?;
+        ensure!(!url.is_on_disk() || url.bucket().is_none(), "'{shown}' names a host");
+        ensure!(url.is_on_disk() || url.bucket().is_some(), "'{shown}' names no bucket");
+        url.normal().map(Self).with_context(|| format!("'{shown}' has the segment '..'"))
     }
 
     /// Returns the URL.
@@ -63,7 +49,7 @@ impl Place {
 
     /// Returns the last segment.
     pub fn name(&self) -> &str {
-        self.0.rsplit('/').next().unwrap_or_default()
+        self.0.rsplit_once('/').expect("a place has // after its scheme").1
     }
 
     /// Returns the folder that contains this place, or `None` for a whole bucket.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use quorate_wire::store_url::{StoreUrl, has_ambiguous_character};
 use quorate_wire::{Failure, errors};
 
 /// Maximum length of a location in bytes. Object stores allow 1024 bytes for a key.
@@ -34,18 +35,6 @@ pub enum Scheme {
     Azure,
 }
 
-/// Accepted schemes, and how a normal location writes them.
-const SCHEMES: [(&str, &str, Scheme); 8] = [
-    ("file", "file", Scheme::File),
-    ("s3", "s3", Scheme::S3),
-    ("s3a", "s3", Scheme::S3),
-    ("s3n", "s3", Scheme::S3),
-    ("gs", "gs", Scheme::Google),
-    ("az", "az", Scheme::Azure),
-    ("abfss", "abfss", Scheme::Azure),
-    ("abfs", "abfss", Scheme::Azure),
-];
-
 impl Location {
     /// Parses a URL. Accepts a slash at the end, and `file:/folder`.
     ///
@@ -60,38 +49,33 @@ impl Location {
         if url.len() > LOCATION_BYTES_MAX {
             return Err(refused(&format!("has more than {LOCATION_BYTES_MAX} bytes")));
         }
-        let (scheme, rest) = url.split_once(':').ok_or_else(|| refused("has no scheme"))?;
-        let known = SCHEMES.iter().find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
-        let Some((_, scheme_name, scheme)) = known else {
-            return Err(refused("must begin with file, s3, gs, az or abfss"));
+        let parts = StoreUrl::parse(url).ok_or_else(|| refused("has no scheme"))?;
+        let scheme = match parts.scheme.as_str() {
+            "file" => Scheme::File,
+            "s3" => Scheme::S3,
+            "gs" => Scheme::Google,
+            "az" | "abfss" => Scheme::Azure,
+            _ => return Err(refused("must begin with file, s3, gs, az or abfss")),
         };
-        // Clients end the path of a URL at these characters.
-        if rest.contains(['?', '#', '\\']) || rest.contains(char::is_control) {
+        if has_ambiguous_character(url) {
             return Err(refused("has a character that clients read differently"));
         }
-        let (bucket, path) = match rest.strip_prefix("//") {
-            Some(rest) => rest.split_at(rest.find('/').unwrap_or(rest.len())),
-            None if *scheme == Scheme::File => ("", rest),
-            None => return Err(refused("has no // after the scheme")),
-        };
-        match scheme {
-            Scheme::File if !bucket.is_empty() => {
+        match (scheme, parts.authority) {
+            (Scheme::File, None | Some("")) if parts.path.starts_with('/') => {}
+            (Scheme::File, None | Some("")) => return Err(refused("has no absolute path")),
+            (Scheme::File, Some(_)) => {
                 return Err(refused("names a host; write file:/// and an absolute path"));
             }
-            Scheme::File if !path.starts_with('/') => {
-                return Err(refused("has no absolute path"));
-            }
-            Scheme::File => {}
-            _ if bucket.is_empty() => return Err(refused("names no bucket")),
-            _ => {}
+            (_, None) => return Err(refused("has no // after the scheme")),
+            (_, Some("")) => return Err(refused("names no bucket")),
+            (_, Some(_)) => {}
         }
-        let path = path.strip_suffix('/').unwrap_or(path);
-        let wrong = |segment: &str| matches!(segment, "" | "." | "..");
-        if path.split('/').skip(1).any(wrong) {
-            return Err(refused("has an empty segment, '.' or '..'"));
-        }
-        let head = format!("{scheme_name}://{bucket}");
-        Ok(Self { scheme: *scheme, path: head.len(), text: head + path })
+        // In a bucket, `a//b` and `a/./b` are other objects than `a/b`.
+        let path = parts.path.strip_suffix('/').unwrap_or(parts.path);
+        let is_exact = !path.split('/').skip(1).any(|segment| matches!(segment, "" | "."));
+        let text = parts.normal().filter(|_| is_exact);
+        let text = text.ok_or_else(|| refused("has an empty segment, '.' or '..'"))?;
+        Ok(Self { scheme, path: text.len() - path.len(), text })
     }
 
     /// Returns the kind of store.
