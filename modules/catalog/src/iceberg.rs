@@ -2,7 +2,7 @@
 //! as files in an object store or a folder.
 //!
 //! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
-//! writes a new one, and then a [`command`] replaces the [`Pointer`](model::Pointer) to the old one
+//! writes a new one, and then a [`command`] replaces the [`Pointer`](self::state::model::Pointer) to the old one
 //! in the replicated state. So the log holds pointers and a summary of each change, and no
 //! document.
 //!
@@ -20,42 +20,21 @@
 //! [`moments`] keeps and shows earlier states. `holds` lists all that expiry and clean must keep.
 //! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
 
-pub mod answer;
-pub mod appends;
 pub mod apply;
-pub mod changes;
-mod check;
-pub mod command;
-pub mod delegation;
-pub mod folders;
-pub mod history;
-pub(crate) mod holds;
-pub mod http;
-pub mod inventory;
-pub mod keys;
-pub mod maintenance;
-pub mod metadata;
-pub mod model;
-pub mod moments;
-pub mod names;
-pub mod outcome;
-pub mod owners;
+pub(crate) mod format;
+pub(crate) mod front;
 pub mod prepare;
-mod random;
-pub mod refusal;
-pub mod removal;
-pub mod restore;
-pub mod rules;
-pub mod sql;
+mod released;
+pub(crate) mod state;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use self::apply::logged as apply;
-pub(crate) use self::check::Check;
-pub(crate) use self::command::Command;
-pub(crate) use self::keys::names_of;
-pub(crate) use self::removal::run_job;
-pub(crate) use self::sql::Lake;
-pub(crate) use self::sql::moments::LakeAt;
-pub(crate) use self::sql::select::{relation, scan};
-pub use crate::shared::digest;
+pub(crate) use self::front::check::Check;
+pub(crate) use self::front::sql::Lake;
+pub(crate) use self::front::sql::moments::LakeAt;
+pub(crate) use self::front::sql::select::{relation, scan};
+pub use self::released::*;
+pub(crate) use self::state::command::Command;
+pub(crate) use self::state::keys::names_of;
+pub(crate) use self::state::removal::run_job;

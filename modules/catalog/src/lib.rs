@@ -166,7 +166,7 @@ impl Machine for WholeCatalog {
         }
         // The state has the progress, so the cursor only counts the steps.
         let steps = cursor.and_then(|cursor| u64::unpack(cursor).ok()).unwrap_or(0);
-        Ok((!iceberg::owners::migration::advance(store)).then(|| (steps + 1).pack()))
+        Ok((!iceberg::state::owners::migration::advance(store)).then(|| (steps + 1).pack()))
     }
 
     fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, Failure> {

@@ -48,7 +48,7 @@ pub fn evaluate(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Co
         Request::Text(text) => sql::evaluate(scope, text),
         Request::Http(request) => {
             let Scope { context, store, documents, .. } = *scope;
-            Ok(command::wrap(iceberg::http::evaluate(context, store, request, documents)))
+            Ok(command::wrap(iceberg::front::http::evaluate(context, store, request, documents)))
         }
         Request::Bytes(_) => Err(refusal::unsupported("requests in bytes")),
     }
@@ -84,7 +84,9 @@ pub fn run_job(
     if starrocks::empty_bin(store, context.time_us, key) {
         return Ok(());
     }
-    if removal::run_job(store, key) || iceberg::restore::ending::run_job(context, store, payload) {
+    if removal::run_job(store, key)
+        || iceberg::state::restore::ending::run_job(context, store, payload)
+    {
         return Ok(());
     }
     match payload {

@@ -8,7 +8,9 @@ use quorate_guest::{
 
 use super::command::{Command, converted};
 use crate::iceberg;
-use crate::iceberg::holds::{self, Care, Observed};
+use crate::iceberg::front::holds;
+use crate::iceberg::prepare::holds::observe;
+use crate::iceberg::state::holds::{Care, Observed};
 use crate::shared::sql::Scope;
 
 /// The tag before a command that concerns the holds. A [`Command`] has lower ones.
@@ -89,7 +91,7 @@ pub fn evaluate(
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
-        match holds::observe::observe(scope, request, &command.action) {
+        match observe(scope, request, &command.action) {
             Ok(found) => seen = found,
             Err(unread) => return Ok(Evaluation::Read(unread)),
         }

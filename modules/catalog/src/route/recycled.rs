@@ -20,7 +20,7 @@ pub fn scan(
     let mut page = match cursor {
         Some([tag::BIN, ..]) => starrocks::recycled(access, cursor),
         _ => {
-            let page = iceberg::sql::recycled::scan(access, cursor);
+            let page = iceberg::front::sql::recycled::scan(access, cursor);
             RelationPage { next: page.next.or_else(|| Some(vec![tag::BIN])), ..page }
         }
     };

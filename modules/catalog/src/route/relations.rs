@@ -8,9 +8,11 @@ use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
 use super::{grants, recycled};
-use crate::iceberg::holds::relations as holds;
-use crate::iceberg::moments::relation as history;
-use crate::iceberg::{self, inventory, maintenance, rules};
+use crate::iceberg;
+use crate::iceberg::front::holds::relations as holds;
+use crate::iceberg::front::inventory;
+use crate::iceberg::front::moments as history;
+use crate::iceberg::front::{maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
 use crate::shared::names::CATALOG;

@@ -10,8 +10,8 @@ use quorate_sql::{
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
 use super::{apply, grants, names, recycled, views};
-use crate::iceberg::sql::catalogs;
-use crate::iceberg::{maintenance, rules};
+use crate::iceberg::front::sql::catalogs;
+use crate::iceberg::front::{maintenance, restore, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::CATALOG;
@@ -132,7 +132,7 @@ fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
 
 /// Passes on a statement about a restore.
 fn restore(scope: &Scope<'_>, statement: RestoreStatement) -> Evaluated {
-    crate::iceberg::restore::steps::evaluate(scope, statement).map(wrap)
+    restore::steps::evaluate(scope, statement).map(wrap)
 }
 
 /// Passes on a statement about maintenance.
@@ -313,7 +313,7 @@ pub fn statements() -> Vec<StatementKind> {
     ];
     // The host tells statements apart by their words in capitals. So it is a breaking change to
     // activate a catalog that lacks one of these rules.
-    let rules = rules::properties()
+    let rules = crate::iceberg::state::rules::properties()
         .map(|name| StatementKind::reads(&format!("CHECK COMMIT RULE '{}'", name.to_uppercase())));
     let reads = reads.map(StatementKind::reads).into_iter().chain(rules);
     reads.chain(writes.map(StatementKind::writes)).collect()

@@ -4,21 +4,23 @@ use std::borrow::Cow;
 
 use super::folders::Claimant;
 use super::{Change, Event, Place};
-use crate::iceberg::command::{Swap, Target};
-use crate::iceberg::delegation::Keys;
-use crate::iceberg::holds::ledger::{Ledger, Passage};
-use crate::iceberg::holds::retired;
-use crate::iceberg::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
-use crate::iceberg::maintenance::settings::Settings;
-use crate::iceberg::maintenance::{due, registration, settings};
-use crate::iceberg::metadata::properties::is_essential;
-use crate::iceberg::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
-use crate::iceberg::model::{Commit, Definition, Entry, Kind, Object, Pointer};
-use crate::iceberg::owners::{Holder, migration};
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal::{self, Removal, STAGED_US};
-use crate::iceberg::rules::{self, FullCase, Operation, Side, Switches, guards};
-use crate::iceberg::{appends, history, moments, names};
+use crate::iceberg::format::metadata::properties::is_essential;
+use crate::iceberg::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
+use crate::iceberg::format::names;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::appends;
+use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::delegation::Keys;
+use crate::iceberg::state::holds::ledger::{Ledger, Passage};
+use crate::iceberg::state::holds::retired;
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::maintenance::{due, registration, settings};
+use crate::iceberg::state::model::{Commit, Definition, Entry, Kind, Object, Pointer};
+use crate::iceberg::state::owners::{Holder, migration};
+use crate::iceberg::state::removal::{self, Removal, STAGED_US};
+use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches, guards};
+use crate::iceberg::state::{history, moments};
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.
@@ -76,7 +78,7 @@ impl Change<'_> {
         object.location = location;
         self.remember(id, &effects, is_replaced);
         if let Some(appended) = &effects.appended {
-            appends::model::committed(self.store, id, appended);
+            appends::committed(self.store, id, appended);
         }
         object.uuid = uuid;
         object.format = summary.format_version;

@@ -8,21 +8,23 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Place, tenure};
-use crate::iceberg::delegation::{gives_keys, is_nameable};
-use crate::iceberg::folders::{self, is_in};
-use crate::iceberg::holds;
-use crate::iceberg::keys::{
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::metadata::properties::PATHS;
+use crate::iceberg::format::metadata::{Effects, Origin, Path};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::state::delegation::{gives_keys, is_nameable};
+use crate::iceberg::state::holds;
+use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
 };
-use crate::iceberg::metadata::properties::PATHS;
-use crate::iceberg::metadata::{Effects, Origin, Path};
-use crate::iceberg::model::{Dropped, Kind, Namespace, Warehouse};
-use crate::iceberg::names::dotted;
-use crate::iceberg::owners::databases::{self, LOCATION};
-use crate::iceberg::owners::{self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration};
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal;
+use crate::iceberg::state::model::{Dropped, Kind, Namespace, Warehouse};
+use crate::iceberg::state::owners::databases::{self, LOCATION};
+use crate::iceberg::state::owners::{
+    self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration,
+};
+use crate::iceberg::state::removal;
 use crate::shared::grants::{ALL, Securable};
 use crate::shared::keys::Tail;
 

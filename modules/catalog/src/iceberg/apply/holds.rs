@@ -4,14 +4,16 @@ use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
 use quorate_sql::SystemPrivilege;
 
 use super::{Change, Event};
-use crate::iceberg::holds::sharing::{Sharing, TENURES};
-use crate::iceberg::holds::{BACKUP_MOMENT, BACKUPS, BackupHold, Care, ESTATES, Estate, Observed};
-use crate::iceberg::keys::{OWNERS, WAREHOUSES};
-use crate::iceberg::maintenance::statements::check_worker;
-use crate::iceberg::maintenance::{due, queue};
-use crate::iceberg::moments::TAG_ORDER;
-use crate::iceberg::owners::migration;
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
+use crate::iceberg::state::holds::{
+    BACKUP_MOMENT, BACKUPS, BackupHold, Care, ESTATES, Estate, Observed,
+};
+use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
+use crate::iceberg::state::maintenance::{due, queue};
+use crate::iceberg::state::moments::TAG_ORDER;
+use crate::iceberg::state::owners::migration;
 use crate::shared::grants::{Access, Denied, Securable};
 use crate::shared::sql::answer::Columns;
 

@@ -4,20 +4,20 @@ use quorate_guest::Key;
 use quorate_guest::store::prefix_end;
 
 use super::{Change, Event};
-use crate::iceberg::holds::{BACKUP_MOMENT, ESTATES};
-use crate::iceberg::keys::{DEFINITIONS, DROPPED, OBJECTS};
-use crate::iceberg::maintenance::due;
-use crate::iceberg::maintenance::settings::doubts::Doubt;
-use crate::iceberg::maintenance::settings::{LONGEST_WRITE, Settings};
-use crate::iceberg::metadata::properties::may_delete_files;
-use crate::iceberg::model::{Dropped, Warehouse};
-use crate::iceberg::moments::{
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES};
+use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, OBJECTS};
+use crate::iceberg::state::maintenance::due;
+use crate::iceberg::state::maintenance::settings::doubts::Doubt;
+use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::iceberg::state::model::{Dropped, Warehouse};
+use crate::iceberg::state::moments::{
     self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
 };
-use crate::iceberg::owners::{self, Part};
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal;
-use crate::iceberg::restore::ending::RESTORE_TAGS;
+use crate::iceberg::state::owners::{self, Part};
+use crate::iceberg::state::removal;
+use crate::iceberg::state::restore::ending::RESTORE_TAGS;
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;

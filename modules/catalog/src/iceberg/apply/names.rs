@@ -3,18 +3,19 @@
 use quorate_guest::{HttpAnswer, ReadStore};
 
 use super::{Change, Event, Place};
-use crate::iceberg::keys::{
+use crate::iceberg::format::folders;
+use crate::iceberg::format::names::{check_levels, dotted};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{
     self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
 };
-use crate::iceberg::maintenance::{due, settings};
-use crate::iceberg::model::{Namespace, Properties, Warehouse};
-use crate::iceberg::names::{check_levels, dotted};
-use crate::iceberg::owners::databases::{self, LOCATION};
-use crate::iceberg::owners::migration;
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal::content;
-use crate::iceberg::rules::{Switches, bindings, guards};
-use crate::iceberg::{answer, folders, rules};
+use crate::iceberg::state::maintenance::{due, settings};
+use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
+use crate::iceberg::state::owners::databases::{self, LOCATION};
+use crate::iceberg::state::owners::migration;
+use crate::iceberg::state::removal::content;
+use crate::iceberg::state::rules::{Switches, bindings, guards};
+use crate::iceberg::state::{answer, rules};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::fold;

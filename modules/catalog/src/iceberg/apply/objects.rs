@@ -1,16 +1,16 @@
 //! Commands that rename, drop and recover tables and views.
 
 use super::{Change, Event, Place};
-use crate::iceberg::command::Named;
-use crate::iceberg::keys::{DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
-use crate::iceberg::maintenance::due;
-use crate::iceberg::metadata::properties::may_delete_files;
-use crate::iceberg::model::{Dropped, Entry, Kind, Object};
-use crate::iceberg::names::{check_name, dotted};
-use crate::iceberg::owners::{self, Holder};
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal::{self, content};
-use crate::iceberg::rules::{FullCase, Operation, Side, Switches, guards};
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::names::{check_name, dotted};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::Named;
+use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::state::maintenance::due;
+use crate::iceberg::state::model::{Dropped, Entry, Kind, Object};
+use crate::iceberg::state::owners::{self, Holder};
+use crate::iceberg::state::removal::{self, content};
+use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, guards};
 use crate::shared::grants;
 
 impl Change<'_> {

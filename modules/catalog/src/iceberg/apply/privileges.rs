@@ -15,7 +15,7 @@
 //! | commit to a table | see [`Need`] |
 //! | commit to a view | `ALTER` on it |
 //! | restore | as for each of its changes |
-//! | maintenance | see [`tasks`](super::tasks) |
+//! | maintenance | see [`tasks`](super::maintenance) |
 //! | choose a folder | see [`folders`](super::folders) |
 //! | bind a commit rule, or change its binding | `ALTER` on its catalog, namespace or table |
 //! | make an exception from a commit rule | `ALTER` where the rule was set |
@@ -23,12 +23,14 @@
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::Change;
-use crate::iceberg::command::{Action, Swap, Target};
-use crate::iceberg::keys::{DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace};
-use crate::iceberg::metadata::{Need, Summary};
-use crate::iceberg::model::{Namespace, Object};
-use crate::iceberg::names::dotted;
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::metadata::{Need, Summary};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::keys::{
+    DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace,
+};
+use crate::iceberg::state::model::{Namespace, Object};
 use crate::shared::grants::{ALL, Securable};
 
 /// The maximum number of nested namespaces that a caller without a privilege on all namespaces

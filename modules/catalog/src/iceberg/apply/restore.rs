@@ -8,19 +8,20 @@ use quorate_sql::ObjectPrivilege;
 
 use super::moments::TAGS_MAX;
 use super::{Change, Event};
-use crate::iceberg::command::{Action, Named, Swap, Target};
-use crate::iceberg::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
-use crate::iceberg::model::Warehouse;
-use crate::iceberg::moments::JOURNALS;
-use crate::iceberg::names::dotted;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::front::restore::steps;
 use crate::iceberg::prepare::Scope;
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
-use crate::iceberg::restore::model::{
+use crate::iceberg::state::command::{Action, Named, Swap, Target};
+use crate::iceberg::state::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::moments::JOURNALS;
+use crate::iceberg::state::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
+use crate::iceberg::state::restore::model::{
     DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
 };
-use crate::iceberg::restore::plan::{Database, Item, Placed, Plan};
-use crate::iceberg::restore::{CHANGED_MAX, answer, steps, too_large};
+use crate::iceberg::state::restore::plan::{Database, Item, Placed, Plan};
+use crate::iceberg::state::restore::{CHANGED_MAX, answer, too_large};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 

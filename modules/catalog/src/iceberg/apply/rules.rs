@@ -4,15 +4,17 @@ use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event};
-use crate::iceberg::changes;
-use crate::iceberg::keys::{self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
-use crate::iceberg::metadata::columns;
-use crate::iceberg::model::{Namespace, Object, Warehouse};
-use crate::iceberg::names::dotted;
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::removal;
-use crate::iceberg::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
-use crate::iceberg::rules::{FullCase, Judge, Operation, Side, Switches, guards};
+use crate::iceberg::format::metadata::columns;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::changes;
+use crate::iceberg::state::keys::{
+    self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
+};
+use crate::iceberg::state::model::{Namespace, Object, Warehouse};
+use crate::iceberg::state::removal;
+use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
+use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, guards};
 use crate::shared::grants::Securable;
 
 /// The number of warnings of one command.

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::Change;
 use super::folders::Claimant;
-use crate::iceberg::delegation::{fits_policy, gives_keys};
-use crate::iceberg::folders::is_in;
-use crate::iceberg::holds::sharing::{self, Sharing, TENURES};
-use crate::iceberg::keys::WAREHOUSES;
-use crate::iceberg::metadata::Origin;
-use crate::iceberg::owners::{self, Folder, Owner, Part, Role};
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::metadata::Origin;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::delegation::{fits_policy, gives_keys};
+use crate::iceberg::state::holds::sharing::{self, Sharing, TENURES};
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::owners::{self, Folder, Owner, Part, Role};
 use crate::shared::grants::ALL;
 
 impl Change<'_> {

@@ -3,10 +3,10 @@
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
-use crate::iceberg::command::Action;
-use crate::iceberg::maintenance::settings::doubts::Doubt;
-use crate::iceberg::owners::databases::{LOCATION, is_folder};
 use crate::iceberg::prepare::given::{for_tables, switches_on};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::maintenance::settings::doubts::Doubt;
+use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
 
 /// The maximum number of warnings about the properties of one statement, as in MySQL.
 const WARNINGS_MAX: usize = 64;

@@ -3,20 +3,21 @@
 use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
+use super::appends::{Appends, Company, Halt, Merged};
 use super::metadata::{Metadata, effects};
 use super::source::Source;
 use super::{Found, Place, Prepared, Scope, obsolete_documents};
-use crate::iceberg::appends::{Appends, Company, Halt, Merged};
-use crate::iceberg::command::{Action, Swap};
-use crate::iceberg::keys::RECENT;
-use crate::iceberg::maintenance::settings::{self, SWITCH};
-use crate::iceberg::metadata::outline::Wanted;
-use crate::iceberg::metadata::properties::deletes_old_documents;
-use crate::iceberg::metadata::{Commit, Error, Need, PropertyChange, Table};
-use crate::iceberg::model::{Kind, Object, Properties, Warehouse};
-use crate::iceberg::random::Random;
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::{folders, holds, keys, moments, owners};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::outline::Wanted;
+use crate::iceberg::format::metadata::properties::deletes_old_documents;
+use crate::iceberg::format::metadata::{Commit, Error, Need, PropertyChange, Table};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Action, Swap};
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::maintenance::settings::{self, SWITCH};
+use crate::iceberg::state::model::{Kind, Object, Properties, Warehouse};
+use crate::iceberg::state::{holds, keys, moments, owners};
 use crate::shared::grants::Securable;
 
 /// The privileges of which a caller needs one for any update.

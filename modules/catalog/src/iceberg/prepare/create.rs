@@ -3,14 +3,14 @@
 use super::given::{given, with_given};
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
-use crate::iceberg::command::{Action, Swap, Target};
-use crate::iceberg::folders::{self, Spelling};
-use crate::iceberg::metadata::{NewTable, NewView, Origin, Table};
-use crate::iceberg::model::Kind;
-use crate::iceberg::names::check_name;
-use crate::iceberg::owners::databases;
-use crate::iceberg::random::Random;
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::format::folders::{self, Spelling};
+use crate::iceberg::format::metadata::{NewTable, NewView, Origin, Table};
+use crate::iceberg::format::names::check_name;
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::model::Kind;
+use crate::iceberg::state::owners::databases;
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.

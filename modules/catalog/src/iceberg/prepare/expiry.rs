@@ -5,20 +5,20 @@ use std::collections::BTreeSet;
 
 use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
 
+use super::appends;
 use super::commit::damaged;
 use super::metadata::{Metadata, effects};
 use super::source::Source;
 use super::{Found, Place, Scope};
-use crate::iceberg::appends;
-use crate::iceberg::holds::ledger::Ledger;
-use crate::iceberg::holds::list::saved;
-use crate::iceberg::maintenance::model::{Order, Round};
-use crate::iceberg::maintenance::settings::Settings;
-use crate::iceberg::metadata::properties::may_delete_files;
-use crate::iceberg::metadata::{Commit, Expiry, Need, Needed, Table, snapshots_of};
-use crate::iceberg::model::Object;
-use crate::iceberg::moments;
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::metadata::{Commit, Expiry, Need, Needed, Table, snapshots_of};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::holds::ledger::Ledger;
+use crate::iceberg::state::holds::list::saved;
+use crate::iceberg::state::maintenance::model::{Order, Round};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::moments;
 
 /// The number of snapshots that one commit removes. Their ids take 200 KB of its command.
 const ROUND_SNAPSHOTS: usize = 20_000;

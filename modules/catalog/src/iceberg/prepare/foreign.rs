@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use super::Scope;
-use crate::iceberg::folders::{self, is_in};
-use crate::iceberg::keys::OWNERS;
-use crate::iceberg::metadata::properties::METADATA_PATH;
-use crate::iceberg::metadata::{Commit, Table};
-use crate::iceberg::owners::{self, Holder, Part};
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::metadata::properties::METADATA_PATH;
+use crate::iceberg::format::metadata::{Commit, Table};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::OWNERS;
+use crate::iceberg::state::owners::{self, Holder, Part};
 
 impl Scope<'_> {
     /// Checks the new snapshots of a commit whose result is `table`. A new table has no `id`.

@@ -4,13 +4,13 @@ use quorate_guest::{Evaluation, Reply};
 
 use super::commit::damaged;
 use super::{Found, Scope};
-use crate::iceberg::answer;
-use crate::iceberg::command::Command;
-use crate::iceberg::delegation::Keys;
-use crate::iceberg::metadata::Table;
-use crate::iceberg::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
-use crate::iceberg::model::Object;
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::answer;
+use crate::iceberg::state::command::Command;
+use crate::iceberg::state::delegation::Keys;
+use crate::iceberg::state::model::Object;
 
 /// The size of metadata that the module itself puts into an answer, in bytes.
 pub const SHOWN_BYTES_MAX: usize = 24 << 20;

@@ -1,15 +1,15 @@
 //! The metadata of a table or of a view.
 
 use super::{DOCUMENT_BYTES_MAX, documents, in_warehouse};
-use crate::iceberg::command::{Swap, Target};
-use crate::iceberg::digest::digest;
-use crate::iceberg::folders::{self, Spelling};
-use crate::iceberg::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
-use crate::iceberg::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
-use crate::iceberg::model::{Kind, Pointer, Properties, Warehouse};
-use crate::iceberg::moments::shown::check_unfenced;
-use crate::iceberg::random::{Random, parse_uuid};
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::folders::{self, Spelling};
+use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
+use crate::iceberg::format::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
+use crate::iceberg::format::random::{Random, parse_uuid};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::model::{Kind, Pointer, Properties, Warehouse};
+use crate::iceberg::state::moments::shown::check_unfenced;
+use crate::shared::digest::digest;
 
 /// The advice for a document that is too large.
 pub const SHRINK: &str =

@@ -6,10 +6,10 @@ use quorate_guest::folders::{is_empty, survey};
 use quorate_guest::parts::{self, Reading};
 
 use super::{Found, Scope};
-use crate::iceberg::folders::{self, is_in};
-use crate::iceberg::metadata::Table;
-use crate::iceberg::model::{Kind, Object};
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::model::{Kind, Object};
 
 /// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
 const FILE_BYTES_MAX: u64 = 16 << 20;

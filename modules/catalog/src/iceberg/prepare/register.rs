@@ -5,16 +5,18 @@ use std::borrow::Cow;
 use super::given::given;
 use super::metadata::{Before, Metadata, SHRINK, effects};
 use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
-use crate::iceberg::command::{Action, Swap, Target};
-use crate::iceberg::digest::digest;
-use crate::iceberg::folders::is_in;
-use crate::iceberg::keys::{self, DEFINITIONS};
-use crate::iceberg::metadata::json::limited;
-use crate::iceberg::metadata::{Column, Field, Need, Origin, Primitive, Schema, Type, plain};
-use crate::iceberg::model::{Kind, Object, Pointer, Properties};
-use crate::iceberg::names::{check_name, document_number};
-use crate::iceberg::refusal::{Reason, Refusal};
-use crate::iceberg::rules::{self, Switches};
+use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::metadata::json::limited;
+use crate::iceberg::format::metadata::{
+    Column, Field, Need, Origin, Primitive, Schema, Type, plain,
+};
+use crate::iceberg::format::names::{check_name, document_number};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::keys::{self, DEFINITIONS};
+use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
+use crate::iceberg::state::rules::{self, Switches};
+use crate::shared::digest::digest;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
 const VALUES_MAX: usize = 24_000_000;

@@ -4,13 +4,15 @@ use std::borrow::Cow;
 
 use super::metadata::{Before, Metadata, effects};
 use super::{Found, Scope, no_file};
-use crate::iceberg::command::{Swap, Target};
-use crate::iceberg::holds::list::saved;
-use crate::iceberg::metadata::{Earlier, Need, Restored, Table, View};
-use crate::iceberg::model::{Kind, Object, Warehouse};
-use crate::iceberg::moments::{Past, table_at};
-use crate::iceberg::random::Random;
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::format::metadata::{Earlier, Need, Restored, Table, View};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::holds::list::saved;
+use crate::iceberg::state::model::{Kind, Object, Warehouse};
+use crate::iceberg::state::moments::{Past, table_at};
+
+pub(crate) mod batch;
 
 /// The warning for a table that gets the history which it had before a registration.
 const REPLACED: &str = "it was registered again since. Its earlier files are gone if an engine has \

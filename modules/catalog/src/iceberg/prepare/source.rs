@@ -8,17 +8,17 @@ use quorate_guest::{Document, ReadStore};
 
 use super::Scope;
 use super::metadata::{Before, Metadata, check_size, effects};
-use crate::iceberg::command::{Swap, Target};
-use crate::iceberg::digest::digest;
-use crate::iceberg::keys::RECENT;
-use crate::iceberg::metadata::Commit;
-use crate::iceberg::metadata::outline::{
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::metadata::outline::{
     Draft, Fields, Held, LARGE_BYTES, Outline, Piece, Thin, Wanted,
 };
-use crate::iceberg::metadata::properties::is_compressed;
-use crate::iceberg::model::{Object, Warehouse};
-use crate::iceberg::random::Random;
-use crate::iceberg::refusal::Refusal;
+use crate::iceberg::format::metadata::properties::is_compressed;
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::shared::digest::digest;
 
 /// A document that the host has read for the request.
 pub(super) struct Remote<'r> {

@@ -7,13 +7,13 @@ use super::create::{LOGGED_BYTES_MAX, staged_document};
 use super::given::given;
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Scope};
-use crate::iceberg::command::Target;
-use crate::iceberg::keys;
-use crate::iceberg::metadata::{Commit, Origin};
-use crate::iceberg::model::Kind;
-use crate::iceberg::outcome::LIFETIME_US;
-use crate::iceberg::random::Random;
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::metadata::{Commit, Origin};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::Target;
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::Kind;
+use crate::iceberg::state::outcome::LIFETIME_US;
 
 impl Scope<'_> {
     /// Creates a table from the updates of a commit.

@@ -1,12 +1,12 @@
 //! Commits to several tables, all or none.
 
+use super::appends::Company;
 use super::commit::Step;
 use super::{Prepared, Scope};
-use crate::iceberg::appends::Company;
-use crate::iceberg::command::Action;
-use crate::iceberg::metadata::{Commit, Identifier, columns};
-use crate::iceberg::model::Kind;
-use crate::iceberg::refusal::{Reason, Refusal};
+use crate::iceberg::format::metadata::{Commit, Identifier, columns};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::model::Kind;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
 /// for a request.

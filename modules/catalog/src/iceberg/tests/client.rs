@@ -7,9 +7,9 @@ use quorate_guest::{
 use serde_json::{Value, json};
 
 use crate::WholeCatalog;
-use crate::iceberg::command::{Action, Client as Sender, Command};
-use crate::iceberg::http::failure;
-use crate::iceberg::metadata::plain;
+use crate::iceberg::format::metadata::plain;
+use crate::iceberg::front::http::failure;
+use crate::iceberg::state::command::{Action, Client as Sender, Command};
 
 /// A command as the module logs it.
 pub type Logged = <WholeCatalog as Machine>::Command;

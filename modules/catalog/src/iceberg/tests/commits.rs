@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot};
-use crate::iceberg::keys::HISTORY;
+use crate::iceberg::state::keys::HISTORY;
 use crate::shared::keys::CHANGES;
 
 #[test]

@@ -8,7 +8,7 @@ use super::client::{
 };
 use super::staging::{creation, staged};
 use super::views::view;
-use crate::iceberg::removal::{RECOVERABLE_US, STAGED_US};
+use crate::iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
 
 const KEYS: (&str, &str) = ("x-iceberg-access-delegation", "vended-credentials");
 pub(super) const REGISTER: &str = "/v1/lake/namespaces/shop/register";

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, JACK, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
-use crate::iceberg::removal::RECOVERABLE_US;
+use crate::iceberg::state::removal::RECOVERABLE_US;
 use crate::shared::keys::GRANTS;
 
 const JILL: u64 = 101;

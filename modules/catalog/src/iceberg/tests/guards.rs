@@ -6,8 +6,8 @@ use super::client::{
     Client, JACK, LAKE, ORDERS, TABLES, append, logged, new_table, placed, set, snapshot, update,
 };
 use super::folders::{REGISTER, client, moved, opened};
-use crate::iceberg::command::Action;
-use crate::iceberg::keys::{DEFINITIONS, WAREHOUSES};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
 use crate::shared::model::Ref;
 
 /// Stores an edited document of `orders`, and returns the request that replaces the table by it.

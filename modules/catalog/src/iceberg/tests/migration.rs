@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 use super::client::{Client, LAKE, NAMESPACES as CREATE, ORDERS, TABLES, placed, set, snapshot};
 use super::folders::opened;
 use crate::Catalog;
-use crate::iceberg::keys::{DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS};
+use crate::iceberg::state::keys::{
+    DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS,
+};
 use crate::shared::keys::{Tail, tag};
 
 /// The catalog 1.0.0. Its migration leaves the rows that it has for the same tables.

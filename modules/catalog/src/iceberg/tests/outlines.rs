@@ -4,10 +4,10 @@ use quorate_guest::{BodyPart, Codec, Evaluation, Failure, Request, Then};
 use serde_json::{Value, json};
 
 use super::client::{Client, Logged, NAMESPACES, ORDERS, TRANSACTION, request, set, update};
-use crate::iceberg::command::Action;
-use crate::iceberg::keys::{OBJECTS, RECENT};
-use crate::iceberg::metadata::outline::{Fields, List, Outline, Run};
-use crate::iceberg::model::{Object, Recent};
+use crate::iceberg::format::metadata::outline::{Fields, List, Outline, Run};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::keys::{OBJECTS, RECENT};
+use crate::iceberg::state::model::{Object, Recent};
 
 mod random;
 

@@ -6,9 +6,9 @@ use super::client::{
     Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request, set, snapshot, update,
 };
 use super::staging::{creation, staged};
-use crate::iceberg::keys::{DEFINITIONS, DROPPED};
-use crate::iceberg::metadata::{Extent, Table, compressed};
+use crate::iceberg::format::metadata::{Extent, Table, compressed};
 use crate::iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
+use crate::iceberg::state::keys::{DEFINITIONS, DROPPED};
 
 const REGISTER: &str = "/v1/lake/namespaces/shop/register";
 

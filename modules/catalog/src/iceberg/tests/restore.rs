@@ -14,7 +14,7 @@ use quorate_guest::{Body, Reply, Value as Cell};
 use serde_json::{Value, json};
 
 use super::client::{Client, JACK, append, update};
-use crate::iceberg::metadata::Table;
+use crate::iceberg::format::metadata::Table;
 
 const DAY_US: u64 = 86_400_000_000;
 const CATALOG: &str = "RESTORE CATALOG lake TO 'm'";

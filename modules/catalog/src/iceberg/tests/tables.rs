@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
-use crate::iceberg::removal::RECOVERABLE_US;
+use crate::iceberg::state::removal::RECOVERABLE_US;
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {

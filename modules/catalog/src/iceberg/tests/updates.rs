@@ -6,7 +6,7 @@ use super::client::{
     Client, JACK, LAKE, ORDERS, TABLES, TRANSACTION, append, new_table, set, update,
 };
 use super::staging::{creation, staged};
-use crate::iceberg::random::Random;
+use crate::iceberg::format::random::Random;
 
 /// Returns a snapshot whose id is also its sequence number.
 fn snapshot(id: i64, parent: Option<i64>, summary: Value) -> Value {

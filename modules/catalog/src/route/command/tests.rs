@@ -3,7 +3,7 @@
 use quorate_guest::testing::assert_golden;
 
 use super::*;
-use crate::iceberg::command::{Action, Client};
+use crate::iceberg::state::command::{Action, Client};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 

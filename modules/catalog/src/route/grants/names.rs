@@ -106,7 +106,7 @@ fn object_type(is_view: bool) -> ObjectType {
 fn catalog(scope: &Scope<'_>, name: Option<&String>) -> Result<(Securable, String), Failure> {
     let catalog = choose(scope, name.map(String::as_str))?;
     let (id, name) = catalog.identity();
-    match iceberg::moments::shown::read_only(scope.store, name) {
+    match iceberg::state::moments::shown::read_only(scope.store, name) {
         Some(refusal) => Err(refusal.into()),
         None => Ok((Securable::catalog(id), name.to_owned())),
     }

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::client::{Client, ORDERS, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
-use crate::iceberg::history::USED;
-use crate::iceberg::holds::ledger::LEDGERS;
+use crate::iceberg::state::history::USED;
+use crate::iceberg::state::holds::ledger::LEDGERS;
 
 fn point(client: &mut Client, name: &str, id: i64) {
     let set = json!({ "action": "set-snapshot-ref", "ref-name": name, "type": "branch",

@@ -6,9 +6,9 @@ use serde_json::json;
 use super::super::client::{Client, JACK, LAKE, ORDERS, TABLES, placed, set, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
 use crate::AnyCommand;
-use crate::iceberg::holds::Care;
-use crate::iceberg::holds::ledger::LEDGERS;
-use crate::iceberg::holds::sharing::{Sharing, TENURES};
+use crate::iceberg::state::holds::Care;
+use crate::iceberg::state::holds::ledger::LEDGERS;
+use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
 
 const REGISTER: &str = "/v1/lake/namespaces/shop/register";
 

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::client::{Client, JACK, LAKE, ORDERS, request};
 use super::{DAY, Maintained, SECOND, maintained};
-use crate::iceberg::keys::WAREHOUSES;
-use crate::iceberg::maintenance::settings::Settings;
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::maintenance::settings::Settings;
 
 /// Returns the URL of the newest metadata file of `orders`.
 fn newest(client: &mut Client) -> String {

@@ -9,8 +9,8 @@ use serde_json::json;
 use super::super::client::{Client, JACK, ORDERS, set};
 use super::{DAY, Maintained, ON, assert_idle, files, maintained};
 use crate::Catalog;
-use crate::iceberg::keys::RECENT;
-use crate::iceberg::maintenance::model::SWITCHES;
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::maintenance::model::SWITCHES;
 
 /// A module whose command leaves the properties as an earlier release has stored them.
 struct Earlier;

@@ -2,10 +2,10 @@
 
 use quorate_guest::testing::assert_golden;
 
-use crate::iceberg::command::Action;
-use crate::iceberg::metadata::{Earlier, Effects, Heads};
-use crate::iceberg::moments::{Journal, Tag, Undo};
-use crate::iceberg::removal::Removal;
+use crate::iceberg::format::metadata::{Earlier, Effects, Heads};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::moments::{Journal, Tag, Undo};
+use crate::iceberg::state::removal::Removal;
 use crate::shared::model::Stamp;
 
 const AT: Stamp = Stamp { lsn: 5, time_us: 6 };

@@ -2,9 +2,9 @@
 
 use quorate_guest::testing::assert_golden;
 
-use crate::iceberg::command::Action;
-use crate::iceberg::restore::ending::Ending;
-use crate::iceberg::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::restore::ending::Ending;
+use crate::iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
 use crate::shared::model::Stamp;
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
-use crate::iceberg::moments::UNDO;
+use crate::iceberg::state::moments::UNDO;
 use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS, TABLES, new_table, set};
 
 const MAPPING: &str = "schema.name-mapping.default";

@@ -11,10 +11,10 @@ use serde_json::json;
 
 use super::{CATALOG, TABLE, tagged, texts};
 use crate::WholeCatalog;
-use crate::iceberg::keys;
-use crate::iceberg::moments::prune;
-use crate::iceberg::restore::CHANGED_MAX;
-use crate::iceberg::restore::model::{DRAFTS, RESTORES};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::moments::prune;
+use crate::iceberg::state::restore::CHANGED_MAX;
+use crate::iceberg::state::restore::model::{DRAFTS, RESTORES};
 use crate::iceberg::tests::client::{Client, JACK, Logged, ORDERS, set};
 use crate::shared::model::Stamp;
 

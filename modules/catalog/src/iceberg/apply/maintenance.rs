@@ -1,0 +1,101 @@
+//! The commands of maintenance.
+
+use quorate_guest::Reply;
+use quorate_sql::ObjectPrivilege;
+
+use super::Change;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::state::maintenance::model::{Order, Round, Step, Task, Work};
+use crate::iceberg::state::maintenance::settings::{Settings, check_deletion};
+use crate::iceberg::state::maintenance::{leases, queue};
+use crate::iceberg::state::model::{Namespace, Object};
+
+impl Change<'_> {
+    /// Checks the privileges for a step, and applies it.
+    pub(super) fn maintain(&mut self, step: Step) -> Result<Reply, Refusal> {
+        let now_us = self.stamp.time_us;
+        if !matches!(step, Step::Order { .. } | Step::Expire(..)) {
+            check_worker(&self.access())?;
+        }
+        match step {
+            Step::Pause(is_paused) => leases::pause(self.store, is_paused),
+            Step::Claim(claim) => return Ok(leases::claim(self.store, now_us, &claim)),
+            Step::Renew(lease) => leases::renew(self.store, now_us, lease)?,
+            Step::Finish(lease, report) => {
+                if let Some(task) = leases::held(self.store, lease)? {
+                    leases::settle(self.store, now_us, (lease.task, task), &report);
+                }
+            }
+            Step::Expire(lease, round) => {
+                // A refusal makes the host delete the document of a repeated statement.
+                let ended = || Refusal::new(Reason::Conflict, "the task has ended meanwhile");
+                let task = leases::held(self.store, lease)?.ok_or_else(ended)?;
+                match (&task.order, &task.table) {
+                    (Some(_), Some(table)) => drop(self.altered(table.id)?),
+                    _ => check_worker(&self.access())?,
+                }
+                leases::going_on(self.store, &task)?;
+                self.expire((lease.task, task), &round)?;
+            }
+            Step::Order { number, table, work, order, round } => {
+                let (namespace, object) = self.altered(table)?;
+                if work == Work::Clean {
+                    self.check_clean(&namespace, &object, &order)?;
+                }
+                let (warehouse, table) = (namespace.warehouse, queue::subject(&namespace, &object));
+                let (table, order) = (Some(table), Some(order));
+                let mut task = Task { warehouse, table, work, order, ..Task::default() };
+                leases::order(self.store, (now_us, &self.context.caller.name), number, &mut task)?;
+                if let Some(round) = round {
+                    self.expire((number, task), &round)?;
+                }
+            }
+        }
+        Ok(Reply::done())
+    }
+
+    /// Returns a table on which the caller has `ALTER`.
+    fn altered(&self, id: u64) -> Result<(Namespace, Object), Refusal> {
+        let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
+        let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
+        let on = object.securable(namespace.warehouse);
+        self.access().check(ObjectPrivilege::Alter, on, &object.name)?;
+        Ok((namespace, object))
+    }
+
+    /// Checks that the caller may order a clean, unless maintenance deletes the same files anyway.
+    fn check_clean(
+        &self,
+        namespace: &Namespace,
+        table: &Object,
+        order: &Order,
+    ) -> Result<(), Refusal> {
+        let warehouse = self.warehouse(namespace.warehouse)?;
+        let around = Settings::of(self.store, &warehouse, namespace);
+        let own = around.table(self.store, table.id);
+        if order.before_us.is_none() && own.is_unclear() {
+            let message = "A property of the table, its database or its catalog may be meant to \
+                           keep files, but is not understood. Correct it, or name older_than";
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
+        let usual_us = self.stamp.time_us.saturating_sub(around.file_age_us());
+        if order.before_us <= Some(usual_us) && own.is_on(self.store) {
+            return Ok(());
+        }
+        check_deletion(
+            &self.access(),
+            &warehouse,
+            table.securable(warehouse.id),
+            "remove orphan files",
+        )
+    }
+
+    fn expire(&mut self, task: (u64, Task), round: &Round) -> Result<(), Refusal> {
+        if let Some(swap) = &round.swap {
+            self.commit((**swap).clone())?;
+        }
+        leases::expired(self.store, self.stamp.time_us, task, round);
+        Ok(())
+    }
+}

@@ -1,0 +1,228 @@
+//! The URLs of folders: their normal form, and the default folders of databases, tables and views.
+//! [`owners`](crate::iceberg::state::owners) knows whose they are.
+
+use quorate_guest::ReadStore;
+
+use super::random::Random;
+use super::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::shared::digest;
+
+/// The maximum length of the URL of a folder, in bytes. S3 allows 1024 for a key, and the names of
+/// metadata documents need some of them.
+const URL_BYTES_MAX: usize = 900;
+/// The maximum number of parts of a path.
+const DEPTH_MAX: usize = 64;
+/// The maximum length of a name in a default location, in characters.
+const NAME_CHARS_MAX: usize = 64;
+/// The number of levels of a namespace in a default location.
+const LEVELS_SHOWN: usize = 4;
+/// Schemes that name the same storage, and the one that is stored. Hadoop's clients write `s3a`.
+const ALIASES: [(&str, &str); 3] = [("s3a", "s3"), ("s3n", "s3"), ("abfs", "abfss")];
+
+/// Returns a URL in the form in which URLs are stored and compared: with one scheme for each kind
+/// of storage, with single slashes, and without one at the end.
+///
+/// # Errors
+/// Fails if the text is no URL, or if it has a part such as `..`.
+pub fn normal(url: &str) -> Result<String, Refusal> {
+    let refused = |why: &str| {
+        let shown: String = url.chars().take(200).collect();
+        Refusal::new(
+            Reason::Argument,
+            format!("Invalid location '{}': {why}", shown.escape_debug()),
+        )
+    };
+    if url.len() > URL_BYTES_MAX {
+        return Err(refused(&format!("it has more than {URL_BYTES_MAX} bytes")));
+    }
+    let (scheme, rest) = url.split_once(":/").ok_or_else(|| refused("it is no URL"))?;
+    let scheme = scheme.to_ascii_lowercase();
+    let alias = ALIASES.iter().find(|(alias, _)| *alias == scheme);
+    let scheme = alias.map_or(scheme.as_str(), |(_, name)| name);
+    // `file:/a` and `file:///a` are the same folder.
+    let rest = match (scheme, rest.strip_prefix('/')) {
+        ("file", Some(path)) => {
+            let path = path.strip_prefix("localhost").unwrap_or(path);
+            path.strip_prefix('/').ok_or_else(|| refused("it names a host"))?
+        }
+        ("file", None) => rest,
+        (_, Some(rest)) if rest.starts_with('/') => return Err(refused("it names no bucket")),
+        (_, Some(rest)) => rest,
+        (_, None) => return Err(refused("it has no // after the scheme")),
+    };
+    if rest.contains(|c: char| c.is_control() || ['?', '#', '\\'].contains(&c)) {
+        return Err(refused("it has a character that clients read differently"));
+    }
+    let parts: Vec<_> = rest.split('/').filter(|part| !part.is_empty()).collect();
+    if parts.is_empty() || parts.iter().any(|part| [".", ".."].contains(part)) {
+        return Err(refused("it has no folder, or a part '.' or '..'"));
+    }
+    if parts.len() > DEPTH_MAX {
+        return Err(refused(&format!("it has more than {DEPTH_MAX} parts")));
+    }
+    let rest = parts.join("/");
+    Ok(match scheme {
+        "file" => format!("file:///{rest}"),
+        _ => format!("{scheme}://{rest}"),
+    })
+}
+
+/// Returns a location as engines write it in [`normal`] form. An absolute path is a `file:` URL.
+///
+/// # Errors
+/// As [`normal`].
+pub fn resolve(location: &str) -> Result<String, Refusal> {
+    match location.starts_with('/') {
+        true => normal(&format!("file://{location}")),
+        false => normal(location),
+    }
+}
+
+/// The beginning of a URL as a client writes it. Engines compare locations as texts and choose a
+/// file system by the scheme, so they get the spelling that was chosen.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Spelling(Option<(&'static str, &'static str)>);
+
+impl Spelling {
+    /// Returns the spelling of a location. One that the host cannot read counts as the normal one.
+    pub(crate) fn of(location: &str) -> Self {
+        Self(match location.split_once(":/") {
+            Some(("file", path)) if !path.starts_with('/') => Some(("file:", "file://")),
+            Some((scheme, _)) => ALIASES.into_iter().find(|(alias, _)| *alias == scheme),
+            None => None,
+        })
+    }
+
+    /// Returns a URL of the same storage in this spelling. `url` is in [`normal`] form.
+    pub(crate) fn write(self, url: &str) -> String {
+        let spell = |(own, normal): (&str, &str)| Some([own, url.strip_prefix(normal)?].concat());
+        self.0.and_then(spell).unwrap_or_else(|| url.to_owned())
+    }
+
+    /// Returns the normal form of a URL that [`write`](Self::write) has returned.
+    pub(crate) fn undo(url: &str) -> String {
+        Self(Self::of(url).0.map(|(own, normal)| (normal, own))).write(url)
+    }
+}
+
+/// Returns a new location in the default folder of a namespace: see [`new_folder`].
+pub fn new_location(warehouse: &str, levels: &[String], name: &str, random: &mut Random) -> String {
+    new_folder(&of_namespace(warehouse, levels), name, random)
+}
+
+/// Returns a new location: `database/table-id`. Characters that some clients encode are replaced by
+/// `_`. The id keeps names apart, also those of a table that was dropped before.
+pub fn new_folder(database: &str, name: &str, random: &mut Random) -> String {
+    format!("{database}/{}-{}", plain(name), random.id())
+}
+
+/// Returns the default folder of a namespace. A name that is not shown as it is gets a digest after
+/// a dot, so that different namespaces get different folders.
+pub fn of_namespace(warehouse: &str, levels: &[String]) -> String {
+    let mut folder = warehouse.to_owned();
+    let shown = |(at, _): &(usize, &String)| *at < LEVELS_SHOWN || at + 1 == levels.len();
+    for (at, level) in levels.iter().enumerate().filter(shown) {
+        let name = plain(level);
+        folder = format!("{folder}/{name}");
+        if name != *level || at >= LEVELS_SHOWN {
+            let whole = digest::digest(levels[..=at].join("\0").as_bytes());
+            folder = format!("{folder}.{}", &digest::text(&whole)[..16]);
+        }
+    }
+    folder
+}
+
+/// Returns the folder around a URL in normal form.
+pub fn parent(url: &str) -> &str {
+    url.rsplit_once('/').map_or("", |(parent, _)| parent)
+}
+
+fn plain(name: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    name.chars().take(NAME_CHARS_MAX).map(|c| if is_plain(c) { c } else { '_' }).collect()
+}
+
+/// Returns whether a URL in normal form is in a folder in normal form.
+pub fn is_in(url: &str, folder: &str) -> bool {
+    url.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
+}
+
+/// Returns the refusal for a location outside of the warehouse.
+pub fn outside(location: &str, warehouse: &str) -> Refusal {
+    let message = format!("Invalid location: {location} is not in the warehouse {warehouse}");
+    Refusal::new(Reason::Argument, message)
+}
+
+/// Fails if the folder of a new warehouse overlaps with that of another one. Both are in normal
+/// form.
+///
+/// # Errors
+/// Names the other warehouse.
+pub fn check_warehouse(store: &dyn ReadStore, folder: &str) -> Result<(), Refusal> {
+    let overlaps = |other: &str| other == folder || is_in(other, folder) || is_in(folder, other);
+    match WAREHOUSES.iter(store).find(|(_, other)| overlaps(&other.location)) {
+        None => Ok(()),
+        Some((_, other)) => {
+            let message = format!(
+                "Invalid location: {folder} overlaps with the warehouse of catalog '{}'",
+                other.name
+            );
+            Err(Refusal::new(Reason::Argument, message))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LAKE: &str = "s3://b/lake";
+
+    #[test]
+    fn a_url_that_could_mean_another_folder_is_refused() {
+        for url in [
+            "lake",
+            "s3:/b/lake",
+            "s3:///lake",
+            "s3://b/lake/..",
+            "s3://b/./lake",
+            "s3://b/lake?x",
+            "s3://b/la\u{0}ke",
+            "file://host/lake",
+            "file:///",
+        ] {
+            assert_eq!(normal(url).unwrap_err().reason, Reason::Argument, "{url}");
+        }
+        assert!(normal(&format!("s3://{}", "a/".repeat(70))).is_err());
+        assert!(normal(&format!("s3://b/{}", "a".repeat(1024))).is_err());
+    }
+
+    #[test]
+    fn spellings_of_one_folder_are_equal() {
+        for (url, wanted) in [
+            ("S3A://b/lake/", "s3://b/lake"),
+            ("s3://b", "s3://b"),
+            ("s3://b//lake//t//", "s3://b/lake/t"),
+            ("/lake/t", "file:///lake/t"),
+            ("file://localhost/lake", "file:///lake"),
+            ("file:/lake/a b", "file:///lake/a b"),
+            ("file:///lake", "file:///lake"),
+            ("abfs://c@a/x", "abfss://c@a/x"),
+        ] {
+            assert_eq!(resolve(url).unwrap(), wanted);
+        }
+    }
+
+    #[test]
+    fn default_locations_have_plain_characters_only() {
+        let levels = ["Läden".to_owned(), "a/b".to_owned()];
+        let mut random = Random::new(&[0; 32]);
+        let location = new_location(LAKE, &levels, "t %", &mut random);
+        let (name, id) = location.rsplit_once('-').unwrap();
+        let parts: Vec<_> = name.split('/').filter_map(|part| part.split('.').next()).collect();
+        assert_eq!((&*parts.join("/"), id.len()), ("s3://b/lake/L_den/a_b/t__", 8));
+        let long = new_location(LAKE, &levels, &"x".repeat(2000), &mut random);
+        assert!(normal(&long).is_ok());
+    }
+}

@@ -1,0 +1,11 @@
+//! The requests that the catalog answers: HTTP, statements, relations and the check of its rows.
+
+pub mod check;
+pub mod holds;
+pub mod http;
+pub mod inventory;
+pub mod maintenance;
+pub mod moments;
+pub mod restore;
+pub mod rules;
+pub mod sql;

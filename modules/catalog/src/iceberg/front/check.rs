@@ -1,0 +1,208 @@
+//! Checks the rows of the Iceberg catalog.
+
+use quorate_guest::Table;
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::appends::Counts;
+use crate::iceberg::state::keys::{
+    DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
+    OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
+};
+use crate::iceberg::state::model::{
+    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
+};
+use crate::iceberg::state::outcome::Outcome;
+use crate::iceberg::state::restore::model::{RESTORES, Restore, Stored};
+use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown_tag};
+use crate::shared::keys::tag;
+use crate::shared::names::fold;
+
+mod holds;
+mod maintenance;
+mod moments;
+mod owners;
+mod rules;
+
+/// The outcomes without their index, for look-ups that do not panic on damaged data.
+const OUTCOMES: Table<(u64, u64), Outcome> = Table::new(tag::OUTCOMES);
+
+/// The check of one page.
+pub struct Check<'a> {
+    audit: &'a Audit<'a>,
+}
+
+impl<'a> Check<'a> {
+    /// Begins a page.
+    pub fn new(audit: &'a Audit<'a>) -> Self {
+        Self { audit }
+    }
+
+    /// Checks a row. `stored` is its key, which begins with `tag`.
+    pub fn row(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
+        let key = &stored[1..];
+        match tag {
+            tag::WAREHOUSES => self.warehouse(decoded_key(key)?, &decoded(value)?),
+            tag::WAREHOUSE_NAMES => self.warehouse_name(decoded_key(key)?, decoded(value)?),
+            tag::NAMESPACES => self.namespace(decoded_key(key)?, &decoded(value)?),
+            tag::NAMESPACE_NAMES => self.namespace_name(&decoded_key(key)?, decoded(value)?),
+            tag::LAKE_OBJECTS => self.object(decoded_key(key)?, &decoded(value)?),
+            tag::LAKE_OBJECT_NAMES => self.object_name(decoded_key(key)?, decoded(value)?),
+            // The definition of a dropped object stays until it can no longer be recovered.
+            tag::DEFINITIONS => {
+                let (id, definition): (u64, Definition) = (decoded_key(key)?, decoded(value)?);
+                self.switches_of(id, &definition.properties)
+            }
+            tag::HISTORY => self.commit(decoded_key(key)?, &decoded(value)?),
+            tag::SNAPSHOTS => self.snapshot(decoded_key(key)?, decoded(value)?),
+            tag::FOLDERS | tag::OWNERS | tag::FOLDER_OWNERS | tag::STAGED | tag::MIGRATION => {
+                self.row_of_folders(tag, key, value)
+            }
+            tag::RECENT => decoded_key::<u64>(key).and_then(|_| decoded::<Recent>(value)).map(drop),
+            tag::APPENDS => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<Counts>(value)).map(drop)
+            }
+            tag::DROPPED => {
+                let row: Dropped = decoded(value)?;
+                dropped(&decoded_key(key)?, &row)?;
+                self.owned(row.object.id, &row.object.name)
+            }
+            tag::DROPPED_PLACES => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<DroppedPlace>(value)).map(drop)
+            }
+            tag::OUTCOMES => {
+                self.audit.indexed(&OUTCOME_TIMES, &decoded_key(key)?, &decoded(value)?)
+            }
+            tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
+            tag::JOURNALS..=tag::ERASED | tag::RESTORE_TAGS => {
+                self.row_of_moments(tag, stored, value)
+            }
+            tag::RESTORES => {
+                decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
+            }
+            tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
+            tag::MAINTENANCE..=tag::TALLIES => self.row_of_tasks(tag, stored, value),
+            tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
+            tag::BACKUPS..=tag::RETIRED => self.row_of_holds(tag, key, value),
+            _ => unknown_tag(tag),
+        }
+    }
+
+    fn warehouse(&self, id: u64, warehouse: &Warehouse) -> Verdict {
+        self.audit.id(id)?;
+        let name = &warehouse.name;
+        ensure(warehouse.id == id, || format!("catalog '{name}' is stored under id {id}"))?;
+        let named = self.audit.read(&WAREHOUSE_NAMES.stored_key(&(fold(name), name.clone())))?;
+        ensure(named == Some(id), || format!("the index of names lacks catalog '{name}'"))?;
+        rules::switches(&warehouse.properties, &format!("catalog '{name}'"))
+    }
+
+    fn warehouse_name(&self, (folded, name): (String, String), id: u64) -> Verdict {
+        ensure(folded == fold(&name), || format!("name '{name}' is indexed as '{folded}'"))?;
+        let warehouse: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&id))?;
+        let matches = warehouse.is_some_and(|warehouse| warehouse.name == name);
+        ensure(matches, || format!("the index has '{name}', but there is no such catalog"))
+    }
+
+    fn namespace(&self, id: u64, namespace: &Namespace) -> Verdict {
+        self.audit.id(id)?;
+        let name = dotted(&namespace.levels, None);
+        ensure(namespace.id == id, || format!("namespace '{name}' is stored under id {id}"))?;
+        let above = self.levels(namespace.parent, namespace.warehouse)?.ok_or_else(|| {
+            format!("namespace '{name}' belongs to no catalog and no other namespace")
+        })?;
+        let matches = namespace.levels.split_last().is_some_and(|(_, own)| own == above);
+        ensure(matches, || format!("namespace '{name}' has other levels than its parent"))?;
+        let named = self.audit.read(&NAMESPACE_NAMES.stored_key(&namespace_key(namespace)))?;
+        ensure(named == Some(id), || format!("the index of names lacks namespace '{name}'"))?;
+        rules::switches(&namespace.properties, &format!("namespace '{name}'"))?;
+        let warehouse = WAREHOUSES.stored_key(&namespace.warehouse);
+        match self.audit.read::<Warehouse>(&warehouse)? {
+            Some(_) => self.owned(id, &name),
+            None => Ok(()),
+        }
+    }
+
+    fn namespace_name(&self, key: &(u64, u64, String), id: u64) -> Verdict {
+        let namespace: Option<Namespace> = self.audit.read(&NAMESPACES.stored_key(&id))?;
+        let matches = namespace.is_some_and(|found| namespace_key(&found) == *key);
+        ensure(matches, || format!("the index has '{}', but there is no such namespace", key.2))
+    }
+
+    fn object(&self, id: u64, object: &Object) -> Verdict {
+        self.audit.id(id)?;
+        let name = &object.name;
+        ensure(object.id == id, || format!("object '{name}' is stored under id {id}"))?;
+        let namespace: Option<Namespace> =
+            self.audit.read(&NAMESPACES.stored_key(&object.namespace))?;
+        ensure(namespace.is_some() || self.is_dropped(object.namespace)?, || {
+            format!("object '{name}' belongs to no namespace")
+        })?;
+        let entry = self.audit.read(&OBJECT_NAMES.stored_key(&name_key(object.namespace, name)))?;
+        ensure(entry == Some(Entry { id, kind: object.kind }), || {
+            format!("the index of names lacks object '{name}'")
+        })?;
+        let definition: Option<Definition> = self.audit.read(&DEFINITIONS.stored_key(&id))?;
+        ensure(definition.is_some(), || format!("object '{name}' has no definition"))?;
+        self.owned(id, name)
+    }
+
+    fn object_name(
+        &self,
+        (namespace, folded, name): (u64, String, String),
+        entry: Entry,
+    ) -> Verdict {
+        ensure(folded == fold(&name), || format!("name '{name}' is indexed as '{folded}'"))?;
+        let object: Option<Object> = self.audit.read(&OBJECTS.stored_key(&entry.id))?;
+        let matches = object.is_some_and(|object| {
+            object.name == name && object.namespace == namespace && object.kind == entry.kind
+        });
+        ensure(matches, || format!("the index has '{name}', but there is no such object"))
+    }
+
+    fn commit(&self, (history, number): (u64, u64), commit: &Commit) -> Verdict {
+        let id = commit.snapshot.id;
+        let indexed: Option<u64> = self.audit.read(&SNAPSHOTS.stored_key(&(history, id)))?;
+        ensure(indexed == Some(number), || format!("the index of snapshots lacks snapshot {id}"))
+    }
+
+    fn snapshot(&self, (history, id): (u64, i64), number: u64) -> Verdict {
+        let commit: Option<Commit> = self.audit.read(&HISTORY.stored_key(&(history, number)))?;
+        let matches = commit.is_some_and(|commit| commit.snapshot.id == id);
+        ensure(matches, || format!("the index has snapshot {id}, which is in no history"))
+    }
+
+    fn draft(&self, (number, id): (u64, u64), draft: &Stored) -> Verdict {
+        let restore: Option<Restore> = self.audit.read(&RESTORES.stored_key(&number))?;
+        let matches = restore.is_some() && draft.rewound.id == id;
+        ensure(matches, || format!("the draft for object {id} does not belong to restore {number}"))
+    }
+
+    /// Returns the levels of a warehouse, which has none, or of a namespace in it. `None` if there
+    /// is neither, not even a dropped one with content.
+    fn levels(&self, place: u64, warehouse: u64) -> Result<Option<Vec<String>>, String> {
+        let found = match place == warehouse {
+            true => {
+                self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&place))?.map(|_| Vec::new())
+            }
+            false => {
+                self.audit.read::<Namespace>(&NAMESPACES.stored_key(&place))?.map(|one| one.levels)
+            }
+        };
+        if found.is_some() {
+            return Ok(found);
+        }
+        let dropped: Option<DroppedPlace> = self.audit.read(&DROPPED_PLACES.stored_key(&place))?;
+        Ok(dropped.map(|dropped| dropped.levels))
+    }
+
+    /// Returns whether a warehouse or namespace was dropped and still has content.
+    fn is_dropped(&self, place: u64) -> Result<bool, String> {
+        let dropped: Option<DroppedPlace> = self.audit.read(&DROPPED_PLACES.stored_key(&place))?;
+        Ok(dropped.is_some())
+    }
+}
+
+fn dropped((.., name, id): &(u64, Levels, String, u64), dropped: &Dropped) -> Verdict {
+    let matches = dropped.object.id == *id && dropped.object.name == *name;
+    ensure(matches, || format!("dropped object '{name}' is stored under another name or id"))
+}

@@ -1,0 +1,41 @@
+//! Checks the rows of holds.
+
+use std::collections::BTreeMap;
+
+use super::Check;
+use crate::iceberg::state::holds::ledger::Ledger;
+use crate::iceberg::state::holds::retired::Retired;
+use crate::iceberg::state::holds::sharing::Sharing;
+use crate::iceberg::state::holds::{BackupHold, Estate};
+use crate::iceberg::state::keys::{OWNERS, SNAPSHOTS, WAREHOUSES};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::owners::Owner;
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::tag;
+
+impl Check<'_> {
+    /// Checks that a row decodes, and that its warehouse, owner or snapshot exists.
+    pub(super) fn row_of_holds(&self, tag: u8, key: &[u8], value: &[u8]) -> Verdict {
+        let has_owner = || {
+            let owner = self.audit.read::<Owner>(&OWNERS.stored_key(&decoded_key(key)?));
+            owner.map(|owner| owner.is_some())
+        };
+        let exists = match tag {
+            tag::BACKUPS => {
+                decoded_key::<u64>(key).and(decoded::<BackupHold>(value)).map(|_| true)?
+            }
+            tag::ESTATES => {
+                decoded::<Estate>(value)?;
+                self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
+            }
+            tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
+            tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,
+            tag::RETIRED => decoded::<Vec<Retired>>(value).and(has_owner())?,
+            _ => {
+                decoded::<u64>(value)?;
+                self.audit.read::<u64>(&SNAPSHOTS.stored_key(&decoded_key(key)?))?.is_some()
+            }
+        };
+        ensure(exists, || "a hold of something that does not exist".to_owned())
+    }
+}

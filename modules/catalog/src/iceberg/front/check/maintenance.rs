@@ -1,0 +1,79 @@
+//! Checks the rows of maintenance.
+
+use quorate_guest::Table;
+
+use super::Check;
+use crate::iceberg::state::keys::{OBJECTS, WAREHOUSES};
+use crate::iceberg::state::maintenance::model::{
+    CONTROL, Control, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
+};
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::tag;
+
+/// The tasks without their index, for look-ups that do not panic on damaged data.
+const TASKS: Table<u64, Task> = Table::new(tag::TASKS);
+
+impl Check<'_> {
+    /// Checks a row. `stored` is its key, which begins with `tag`.
+    pub(super) fn row_of_tasks(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
+        let key = &stored[1..];
+        match tag {
+            tag::MAINTENANCE => decoded_key::<u8>(key).and(decoded::<Control>(value)).map(drop),
+            tag::SWITCHES => {
+                decoded::<Switch>(value)?;
+                self.audit.id(decoded_key::<(u64, u64)>(key)?.1)
+            }
+            tag::PLANS => self.plan(decoded_key(key)?, &decoded(value)?),
+            tag::TASKS => self.task(decoded_key(key)?, &decoded(value)?),
+            tag::TASK_QUEUE => self.audit.index_key(&QUEUE, &TASKS, stored),
+            tag::ENDED_TASKS => {
+                let number = decoded_key::<(u8, u64)>(key).and(decoded(value))?;
+                let has_ended = self.find_task(number)?.is_some_and(|task| !task.is_open());
+                ensure(has_ended, || format!("task {number} is listed as ended, but is not"))
+            }
+            _ => self.tally(decoded_key(key)?, &decoded(value)?),
+        }
+    }
+
+    fn find_task(&self, number: u64) -> Result<Option<Task>, String> {
+        self.audit.read(&TASKS.stored_key(&number))
+    }
+
+    fn plan(&self, slot @ (warehouse, table, _): Slot, plan: &Plan) -> Verdict {
+        let exists = match table {
+            0 => self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&warehouse))?.is_some(),
+            _ => self.audit.read::<Object>(&OBJECTS.stored_key(&table))?.is_some(),
+        };
+        ensure(exists, || format!("maintenance is planned for {slot:?}, which does not exist"))?;
+        let Some(number) = plan.task else { return Ok(()) };
+        let fits = self.find_task(number)?.is_some_and(|one| one.is_open() && one.slot() == slot);
+        ensure(fits, || format!("a plan has task {number}, which is not its open one"))
+    }
+
+    fn task(&self, number: u64, task: &Task) -> Verdict {
+        let control: Option<Control> = self.audit.read(&CONTROL.stored_key(&0))?;
+        let is_given = control.is_some_and(|control| number <= control.last_task);
+        ensure(is_given, || format!("task {number} has a number that was never given"))?;
+        if task.is_open() && task.order.is_none() {
+            let plan: Option<Plan> = self.audit.read(&PLANS.stored_key(&task.slot()))?;
+            let is_planned = plan.is_some_and(|plan| plan.task == Some(number));
+            ensure(is_planned, || format!("task {number} belongs to no plan"))?;
+        }
+        if (task.work, task.state) == (Work::Clean, State::Running) {
+            let key = TALLIES.stored_key(&(task.warehouse, task.work as u8));
+            let is_alone =
+                self.audit.read::<Tally>(&key)?.is_none_or(|one| one.cleaning == Some(number));
+            ensure(is_alone, || format!("task {number} cleans beside another one"))?;
+        }
+        self.audit.indexed(&QUEUE, &number, task)
+    }
+
+    fn tally(&self, (warehouse, _): (u64, u8), tally: &Tally) -> Verdict {
+        let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&warehouse))?;
+        ensure(catalog.is_some(), || format!("tasks are counted for the unknown id {warehouse}"))?;
+        let Some(number) = tally.cleaning else { return Ok(()) };
+        let runs = self.find_task(number)?.is_some_and(|task| task.state == State::Running);
+        ensure(runs, || format!("task {number} counts as cleaning, but does not run"))
+    }
+}

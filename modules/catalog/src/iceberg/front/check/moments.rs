@@ -1,0 +1,102 @@
+//! Checks the rows of moments against each other.
+
+use super::Check;
+use crate::iceberg::format::metadata::{Heads, Refs, Values};
+use crate::iceberg::state::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::model::{Definition, Entry, Namespace, Object};
+use crate::iceberg::state::moments::{
+    Held, JOURNALS, Journal, TAG_ORDER, TAGS, Tag, UNDO, Undo, undo,
+};
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::{Tail, tag};
+
+impl Check<'_> {
+    /// Checks a row about moments. `stored` is its key with the tag.
+    pub(super) fn row_of_moments(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
+        let key = &stored[1..];
+        match tag {
+            tag::JOURNALS => {
+                let (id, journal): (u64, Journal) = (decoded_key(key)?, decoded(value)?);
+                let last = |lsn| TAG_ORDER.stored_key(&(id, lsn, BACKUP_MOMENT.to_owned()));
+                let backup = journal.last_tag.map(|lsn| self.audit.read::<u64>(&last(lsn)));
+                let has_moments = journal.tags > 0 || backup.transpose()?.flatten().is_some();
+                ensure(has_moments == journal.last_tag.is_some(), || {
+                    format!("the history of catalog {id} has a wrong number of tags")
+                })?;
+                ensure(journal.is_on() || journal.has_job, || {
+                    format!("no job removes the history of catalog {id}")
+                })
+            }
+            tag::TAGS => {
+                let ((id, name), tag): ((u64, String), Tag) = (decoded_key(key)?, decoded(value)?);
+                let indexed = TAG_ORDER.stored_key(&(id, tag.at.lsn, name.clone()));
+                let is_known = self.audit.read(&indexed)? == Some(tag.at.time_us)
+                    && self.journal(id)?.last_tag >= Some(tag.at.lsn);
+                ensure(is_known, || format!("the history lacks tag '{name}'"))
+            }
+            tag::TAG_ORDER => {
+                let (id, lsn, name): (u64, u64, String) = decoded_key(key)?;
+                if name == BACKUP_MOMENT {
+                    let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
+                    let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
+                    return ensure(is_known, || format!("no backup holds the moment {lsn}"));
+                }
+                let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
+                let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);
+                ensure(matches, || format!("the index has '{name}', but there is no such tag"))
+            }
+            tag::RESTORE_TAGS => {
+                let (id, user, name): (u64, String, String) = decoded_key(key)?;
+                let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
+                decoded::<bool>(value)?;
+                let matches = tag.is_some_and(|tag| tag.user == user);
+                ensure(matches, || format!("tag '{name}' counts for '{user}', who has no such tag"))
+            }
+            tag::UNDO => {
+                let (changed, _) = undo::split(stored).ok_or("an undo row without an LSN")?;
+                decoded::<Undo>(value)?.value.map_or(Ok(()), |value| earlier(changed, &value))
+            }
+            tag::UNDO_ORDER => {
+                let (id, lsn, Tail(changed)): (u64, u64, Tail) = decoded_key(key)?;
+                self.journal(id)?;
+                let row: Option<Undo> =
+                    self.audit.read(&UNDO.stored_key(&undo::key(&changed, lsn)))?;
+                ensure(row.map(|row| row.time_us) == Some(decoded(value)?), || {
+                    format!("the index has a change at LSN {lsn}, but there is no such undo row")
+                })
+            }
+            tag::HELD => {
+                let (key, held): ((u64, u64), Held) = (decoded_key(key)?, decoded(value)?);
+                self.journal(held.warehouse)?;
+                let live: Option<Object> = self.audit.read(&OBJECTS.stored_key(&key.0))?;
+                let fits = key == (held.object.id, Held::line(&held.object))
+                    && live.is_none_or(|live| Held::line(&live) != key.1);
+                ensure(fits, || format!("'{}' is held under a wrong key", held.object.name))
+            }
+            _ => {
+                decoded::<u64>(value).and(self.journal(decoded_key::<(u64, u64)>(key)?.0)).map(drop)
+            }
+        }
+    }
+
+    fn journal(&self, warehouse: u64) -> Result<Journal, String> {
+        let journal = self.audit.read(&JOURNALS.stored_key(&warehouse))?;
+        journal.ok_or_else(|| format!("a row of moments of catalog {warehouse}, which has none"))
+    }
+}
+
+/// Checks that an earlier value is one of its key.
+fn earlier(changed: &[u8], value: &[u8]) -> Verdict {
+    match changed {
+        [tag::NAMESPACES, ..] => decoded::<Namespace>(value).map(drop),
+        [tag::NAMESPACE_NAMES, ..] => decoded::<u64>(value).map(drop),
+        [tag::LAKE_OBJECTS, ..] => decoded::<Object>(value).map(drop),
+        [tag::LAKE_OBJECT_NAMES, ..] => decoded::<Entry>(value).map(drop),
+        [tag::DEFINITIONS, ..] => decoded::<Definition>(value).map(drop),
+        [tag::DOCUMENT_PARTS, .., 0] => decoded::<Heads>(value).map(drop),
+        [tag::DOCUMENT_PARTS, .., 1] => decoded::<Refs>(value).map(drop),
+        [tag::DOCUMENT_PARTS, .., 2] => decoded::<Values>(value).map(drop),
+        _ => Err("an undo row of a key that has none".to_owned()),
+    }
+}

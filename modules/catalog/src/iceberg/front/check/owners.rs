@@ -1,0 +1,99 @@
+//! Checks the index of folders against the owners, and the owners against their records.
+
+use super::Check;
+use crate::iceberg::state::keys::{
+    DROPPED, FOLDER_OWNERS, Levels, MIGRATION, NAMESPACES, OBJECTS, OWNERS, STAGED, WAREHOUSES,
+};
+use crate::iceberg::state::model::{Dropped, Namespace, Object, Warehouse};
+use crate::iceberg::state::owners::migration::Progress;
+use crate::iceberg::state::owners::{self, Folder, Holder, Owner, Role};
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::{Tail, tag};
+
+impl Check<'_> {
+    /// Checks a row about folders. `key` is without its tag.
+    pub(super) fn row_of_folders(&self, tag: u8, key: &[u8], value: &[u8]) -> Verdict {
+        match tag {
+            tag::OWNERS => self.owner(decoded_key(key)?, &decoded(value)?),
+            tag::FOLDER_OWNERS => {
+                let (key, id): (Tail, u64) = (decoded_key(key)?, decoded(value)?);
+                let has = |owner: Owner| owner.folders.iter().any(|one| owner.key(id, one) == key);
+                let name = String::from_utf8_lossy(&key.0);
+                ensure(self.find(id)?.is_some_and(has), || format!("folder {name:?} has no owner"))
+            }
+            tag::STAGED => {
+                let (namespace, name, user, id) = decoded_key::<(u64, String, u64, u64)>(key)?;
+                let matches = self.find(id)?.is_some_and(|owner| {
+                    matches!(owner.holder, Holder::Staged { namespace: at, name: own, user: by, .. }
+                        if (at, &own, by) == (namespace, &name, user))
+                });
+                ensure(matches, || format!("staged table '{name}' has no folders"))
+            }
+            tag::FOLDERS => {
+                let is_due = !self.is_migrated()? && self.find(decoded(value)?)?.is_none();
+                ensure(is_due, || "the migration has left a folder of schema 1".to_owned())
+            }
+            _ => decoded::<Progress>(value).map(drop),
+        }
+    }
+
+    /// Checks that a database, table or view has folders, unless the migration still runs.
+    pub(super) fn owned(&self, id: u64, name: &str) -> Verdict {
+        let has = self.find(id)?.is_some() || !self.is_migrated()?;
+        ensure(has, || format!("the index of folders lacks '{name}'"))
+    }
+
+    fn find(&self, id: u64) -> Result<Option<Owner>, String> {
+        self.audit.read(&OWNERS.stored_key(&id))
+    }
+
+    fn is_migrated(&self) -> Result<bool, String> {
+        let progress: Option<Progress> = self.audit.read(&MIGRATION.stored_key(&0))?;
+        Ok(progress.is_some_and(|progress| progress.is_done()))
+    }
+
+    fn owner(&self, id: u64, owner: &Owner) -> Verdict {
+        self.audit.id(id)?;
+        let location = owner.location();
+        let fits = |object: Object| {
+            let earlier = owner.folders.iter().filter(|one| one.role == Role::Earlier);
+            object.location == location && earlier.map(|one| &one.url).eq(&object.left)
+        };
+        let exists = match owner.holder.clone() {
+            Holder::Database => {
+                self.audit.read::<Namespace>(&NAMESPACES.stored_key(&id))?.is_some()
+            }
+            Holder::Live => self.audit.read(&OBJECTS.stored_key(&id))?.is_some_and(fits),
+            Holder::Dropped { levels, name } => {
+                let key = DROPPED.stored_key(&(owner.warehouse, Levels(levels), name, id));
+                self.audit.read::<Dropped>(&key)?.is_some_and(|dropped| fits(dropped.object))
+            }
+            Holder::Staged { namespace, name, user, .. } => {
+                self.audit.read(&STAGED.stored_key(&(namespace, name, user, id)))? == Some(id)
+            }
+        };
+        ensure(exists && !location.is_empty(), || {
+            format!("folder {location} belongs to no database, table or view")
+        })?;
+        owner.folders.iter().try_for_each(|folder| self.folder(id, owner, folder))
+    }
+
+    fn folder(&self, id: u64, owner: &Owner, folder: &Folder) -> Verdict {
+        let url = &folder.url;
+        let indexed = self.audit.read(&FOLDER_OWNERS.stored_key(&owner.key(id, folder)))?;
+        ensure(indexed == Some(id), || format!("the index of folders lacks {url}"))?;
+        // Paths may overlap, and so may folders of schema 1 and of a table that was created again.
+        if owner.holder == Holder::Database || folder.is_path() || !folder.is_checked {
+            return Ok(());
+        }
+        let (low, high) = owners::after(owner, id, folder);
+        let next: Option<u64> = self.audit.first(&low, &high).map(|id| decoded(&id)).transpose()?;
+        let Some(next) = next.filter(|next| *next != id) else { return Ok(()) };
+        let Some(other) = self.find(next)? else { return Ok(()) };
+        let mut are_live = true;
+        for warehouse in [owner.warehouse, other.warehouse] {
+            are_live &= self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&warehouse))?.is_some();
+        }
+        ensure(!are_live, || format!("folder {url} contains that of another table or view"))
+    }
+}

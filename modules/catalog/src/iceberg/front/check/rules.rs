@@ -1,0 +1,69 @@
+//! Checks the rows of commit rules.
+
+use quorate_guest::Table;
+
+use super::Check;
+use crate::iceberg::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::iceberg::state::model::{Definition, Namespace, Object, Properties, Warehouse};
+use crate::iceberg::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
+use crate::iceberg::state::rules::{self, guards};
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::tag;
+
+/// The bindings without their indexes, for look-ups that do not panic on damaged data.
+const BINDINGS: Table<String, Binding> = Table::new(tag::BINDINGS);
+
+impl Check<'_> {
+    /// Checks a row. `stored` is its key, which begins with `tag`.
+    pub(super) fn row_of_rules(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
+        match tag {
+            tag::BINDINGS => self.binding(&decoded_key(&stored[1..])?, &decoded(value)?),
+            tag::BINDING_PLACES => self.audit.index_key(&BY_PLACE, &BINDINGS, stored),
+            tag::BINDING_RULES => self.audit.index_key(&BY_RULE, &BINDINGS, stored),
+            _ => {
+                let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
+                let is_guarded = self.properties(id)?.is_some_and(|all| guards::is_guarded(&all));
+                ensure(is_guarded, || format!("id {id} is listed as kept by a rule, but is not"))
+            }
+        }
+    }
+
+    fn binding(&self, name: &String, binding: &Binding) -> Verdict {
+        let Binding { warehouse, place, .. } = binding;
+        let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
+        let exists =
+            catalog.is_some() && (place == warehouse || self.properties(*place)?.is_some());
+        ensure(exists, || format!("commit rule '{name}' is bound to the unknown id {place}"))?;
+        self.audit.indexed(&BY_PLACE, name, binding)?;
+        self.audit.indexed(&BY_RULE, name, binding)
+    }
+
+    /// Returns the properties of a namespace, table or view.
+    fn properties(&self, id: u64) -> Result<Option<Properties>, String> {
+        if let Some(namespace) = self.audit.read::<Namespace>(&NAMESPACES.stored_key(&id))? {
+            return Ok(Some(namespace.properties));
+        }
+        let definition: Option<Definition> = self.audit.read(&DEFINITIONS.stored_key(&id))?;
+        Ok(definition.map(|definition| definition.properties))
+    }
+
+    /// Checks the switches of a table or view, unless it is dropped.
+    pub(super) fn switches_of(&self, id: u64, properties: &Properties) -> Verdict {
+        if rules::unknown(properties).next().is_none() {
+            return Ok(());
+        }
+        let object: Option<Object> = self.audit.read(&OBJECTS.stored_key(&id))?;
+        object
+            .map_or(Ok(()), |it| switches(properties, &format!("{} '{}'", it.kind.name(), it.name)))
+    }
+}
+
+/// Checks that this catalog has the rules that the properties of an object switch on.
+pub(super) fn switches(properties: &Properties, object: &str) -> Verdict {
+    rules::unknown(properties).next().map_or(Ok(()), |(name, value)| {
+        Err(format!(
+            "{object} has '{name}' = '{value}', but this catalog lacks that commit rule; set the \
+             property to off, or use a catalog that has the rule"
+        ))
+    })
+}

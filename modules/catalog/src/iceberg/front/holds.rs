@@ -1,0 +1,4 @@
+//! The statements and relations of holds.
+
+pub mod relations;
+pub mod statements;

@@ -1,0 +1,190 @@
+//! The list of holds as two relations: `quorate.holds` for people, and `quorate.warehouse_holds`
+//! for a clean, which gets all rows or an error.
+
+use quorate_guest::ColumnType::{Int, Text, Timestamp};
+use quorate_guest::{
+    Codec, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage,
+    Value,
+};
+use quorate_sql::ObjectPrivilege;
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::state::holds::list::{self, Hold, Holding};
+use crate::iceberg::state::holds::sharing::Sharing;
+use crate::iceberg::state::owners::migration;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::{DATABASE, lower_bound};
+use crate::shared::draft::Draft;
+use crate::shared::grants::{Access, Securable};
+use crate::shared::refusal::invalid;
+
+/// The name of the relation for people.
+pub const FOR_PEOPLE: &str = "holds";
+/// The name of the relation for a clean.
+pub const FOR_CLEAN: &str = "warehouse_holds";
+/// The number of warehouses, tables and views that a page visits.
+const PAGE_IDS: usize = 64;
+/// The number of rows of a page.
+const PAGE_ROWS: usize = 500;
+/// The beginning of the year 10000, which SQL does not have.
+const LAST_SHOWN_US: u64 = 253_402_300_800_000_000;
+
+/// Returns the descriptions for the host.
+pub fn describe() -> [Relation; 2] {
+    let relation = |name: &str, groups: [(&str, ColumnType); 3]| {
+        let columns = groups.into_iter().flat_map(|(names, kind)| {
+            names.split(' ').map(move |name| RelationColumn::new(name, kind))
+        });
+        Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
+    };
+    let (names, times) = (("Catalog Database Table Kind Name", Text), ("Since Until", Timestamp));
+    [
+        relation(FOR_PEOPLE, [names, times, ("Reason", Text)]),
+        relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]),
+    ]
+}
+
+/// Returns one page of either relation. The rows are in the order of the ids.
+///
+/// # Errors
+/// Fails if the cursor is invalid, or if the caller may not clean.
+pub fn scan(
+    access: &Access<'_>,
+    name: &str,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let (mut store, mut first) = (Draft::new(access.store), 0);
+    if name == FOR_CLEAN {
+        check_worker(access)?;
+        migration::finish(&mut store)?;
+        first = lower_bound(constraints, 0);
+    }
+    // The first id of the page, and the number of its rows that earlier pages had.
+    let cursor = cursor.map_or(Ok((first, 0)), <(u64, u64)>::unpack);
+    let (from, sent) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
+    let (ids, mut rows) = (list::ids(&store, from, PAGE_IDS + 1), Vec::new());
+    for id in ids.iter().copied().take(PAGE_IDS) {
+        let Some(holding) = list::of(&store, access.time_us(), id) else { continue };
+        let all = if name == FOR_CLEAN { for_clean(id, holding) } else { shown(access, holding) };
+        for (number, row) in (0_u64..).zip(all).filter(|(number, _)| (id, *number) >= (from, sent))
+        {
+            if rows.len() == PAGE_ROWS {
+                return Ok(RelationPage { rows, next: Some((id, number).pack()) });
+            }
+            rows.push(row);
+        }
+    }
+    Ok(RelationPage { rows, next: ids.get(PAGE_IDS).map(|id| (*id, 0_u64).pack()) })
+}
+
+/// Moments need no row: their snapshots are in the documents of `quorate.warehouse_tables`.
+fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
+    let (name, location, uuid) = match object {
+        Some((levels, it)) => (
+            format!("{}.{}", warehouse.name, dotted(&levels, Some(&it.name))),
+            it.location,
+            it.uuid,
+        ),
+        None => (warehouse.name, warehouse.location, String::new()),
+    };
+    let row = |hold: Hold| {
+        let (here, none) = (location.clone(), String::new());
+        let (kind, location, detail, time_us) = match hold {
+            Hold::TakeOver { time_us } => ("TAKE-OVER", here, none, time_us),
+            Hold::Pause { since_us } => ("PAUSE", here, none, since_us),
+            Hold::Document(document) | Hold::Displaced(document) => ("DOCUMENT", document, none, 0),
+            Hold::Fork { base, first, time_us } => {
+                ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_us)
+            }
+            Hold::Registered(document) => ("REGISTERED", document, none, 0),
+            Hold::Retired { document, used_us, .. } => ("RETIRED", document, none, used_us),
+            Hold::Writer { name, pending_us, until_us } => {
+                (if until_us.is_some() { "WRITER" } else { "LAST-WRITER" }, here, name, pending_us)
+            }
+            Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
+            Hold::Folder { url, .. } => ("FOLDER", url, none, 0),
+            Hold::Tag { .. } | Hold::Retention { .. } | Hold::Backup { .. } | Hold::Gc => {
+                return None;
+            }
+        };
+        let (id, time_ms) = (id.cast_signed().into(), time_us.div_ceil(1000).cast_signed().into());
+        Some(vec![id, kind.into(), name.clone().into(), location.into(), detail.into(), time_ms])
+    };
+    holds.into_iter().filter_map(row).collect()
+}
+
+fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
+    // The names of folders and writers are a part of a table's metadata.
+    let is_seen = match &object {
+        Some((_, object)) => access.may(ObjectPrivilege::Select, object.securable(warehouse.id)),
+        None => access.sees(Securable::catalog(warehouse.id)),
+    };
+    if !is_seen && check_worker(access).is_err() {
+        return Vec::new();
+    }
+    let (database, table) = object.map(|(levels, it)| (dotted(&levels, None), it.name)).unzip();
+    let row = |Told { kind, name, times, reason }| {
+        let names = [Some(warehouse.name.clone()), database.clone(), table.clone()];
+        let times = times.map(|us| us.filter(|us| *us < LAST_SHOWN_US).map(timestamp_text));
+        let cells = names.into_iter().chain([Some(kind.to_owned()), name]).chain(times);
+        cells.map(Value::from).chain([reason.into()]).collect()
+    };
+    holds.into_iter().filter_map(|hold| told(hold, access.time_us())).map(row).collect()
+}
+
+/// A hold in words.
+struct Told {
+    kind: &'static str,
+    name: Option<String>,
+    /// The beginning and the end.
+    times: [Option<u64>; 2],
+    reason: &'static str,
+}
+
+const TAG: &str = "The tag keeps all tables as they were. DROP TAG ends that.";
+const RETENTION: &str = "history.retention keeps each state of all tables since this time.";
+const BACKUP: &str = "The backup with this LSN needs all tables as they were. The hold ends when \
+    the schedule deletes the backup, at its time, or with RELEASE BACKUP.";
+const TAKE_OVER: &str = "The catalog may lack commits from before the take-over, and keeps their \
+    files. Run quorate lake check, register what you want, and then run RELEASE WAREHOUSE.";
+const DISPLACED: &str = "This metadata file has commits from after the take-over, and register \
+    has replaced it. Copy the rows that you need before RELEASE WAREHOUSE.";
+const EXPIRED: &str = "Snapshots of this metadata file were removed. Their files stay for \
+    maintenance.min-file-age after their last use.";
+const WRITER: &str = "The streaming writer needs its last snapshot, and may still commit files \
+    that it wrote since this time. See maintenance.longest-pause.";
+const SHARED: &str = "Other programs may have files in the folder, so orphan files stay. If none \
+    has, an administrator can run ALTER TABLE .. EXECUTE own_folders().";
+const FOREIGN: &str = "The folder had files when a user without rights on all tables chose it, so \
+    all files stay. An administrator can run ALTER TABLE .. EXECUTE share_folders() or \
+    own_folders().";
+const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
+
+fn told(hold: Hold, now_us: u64) -> Option<Told> {
+    let (kind, name, times, reason) = match hold {
+        Hold::Tag { name, time_us } => ("TAG", Some(name), [Some(time_us), None], TAG),
+        Hold::Retention { since_us } => ("RETENTION", None, [Some(since_us), None], RETENTION),
+        Hold::Backup { lsn, time_us, until_us } => {
+            ("BACKUP", Some(lsn.to_string()), [Some(time_us), until_us], BACKUP)
+        }
+        Hold::TakeOver { time_us } => ("TAKE-OVER", None, [Some(time_us), None], TAKE_OVER),
+        Hold::Displaced(document) => ("TAKE-OVER", Some(document), [None; 2], DISPLACED),
+        Hold::Retired { document, used_us, until_us } if now_us < until_us => {
+            ("EXPIRED", Some(document), [Some(used_us), Some(until_us)], EXPIRED)
+        }
+        Hold::Writer { name, pending_us, until_us } => {
+            ("WRITER", Some(name), [Some(pending_us), until_us], WRITER)
+        }
+        Hold::Folder { url, sharing: Sharing::Shared } => ("FOLDER", Some(url), [None; 2], SHARED),
+        Hold::Folder { url, sharing: Sharing::Foreign } => {
+            ("FOLDER", Some(url), [None; 2], FOREIGN)
+        }
+        Hold::Gc => ("GC", None, [None; 2], GC),
+        // These keep nothing, or are parts of a hold of the whole catalog.
+        Hold::Pause { .. } | Hold::Document(_) | Hold::Fork { .. } => return None,
+        Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
+    };
+    Some(Told { kind, name, times, reason })
+}

@@ -1,0 +1,139 @@
+//! The statements that begin and end holds. The host sends those about backups, and
+//! `HOLD WAREHOUSE` before a take-over.
+
+use quorate_guest::requests::continue_with;
+use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
+use quorate_sql::ObjectName;
+
+use crate::iceberg::apply::holds::{apply, check_backups};
+use crate::iceberg::format::folders;
+use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::front::sql::Lake;
+use crate::iceberg::state::holds::sharing::Sharing;
+use crate::iceberg::state::holds::{BACKUPS, Care};
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::maintenance::settings::time_us;
+use crate::shared::draft::Draft;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+
+/// The forms, for the description of the module.
+pub const FORMS: [&str; 5] = [
+    "HOLD BACKUP ..",
+    "RELEASE BACKUP number",
+    "RELEASE BACKUPS BEFORE number",
+    "HOLD WAREHOUSE url",
+    "RELEASE WAREHOUSE url",
+];
+/// The number of backups that one command releases.
+const RELEASED_MAX: usize = 16;
+
+/// Evaluates a statement about holds. Returns `None` for any other.
+///
+/// # Errors
+/// Fails if the statement is invalid, or if the caller lacks a privilege.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+    let tokens = &mut Tokens::new(text);
+    let care = if tokens.accept("HOLD") {
+        hold(scope, tokens)?
+    } else if tokens.accept("RELEASE") {
+        Some(release(scope, tokens)?)
+    } else if let Some(procedure) = Procedure::parse(tokens) {
+        Some(procedure.care(scope)?)
+    } else {
+        return Ok(None);
+    };
+    tokens.end()?;
+    let Some(care) = care else { return Ok(Some(Evaluation::Reply(Reply::done()))) };
+    // The command gets a later LSN than that of the state.
+    let (mut context, mut draft) = (scope.context.clone(), Draft::new(scope.store));
+    context.lsn += 1;
+    let reply = apply(&context, &mut draft, care.clone())?;
+    Ok(Some(if draft.is_unchanged() {
+        Evaluation::Reply(reply)
+    } else {
+        Evaluation::Command(care)
+    }))
+}
+
+/// Returns `None` for a folder that is no warehouse: the host takes over any folder.
+fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<Care>, Failure> {
+    if tokens.accept("WAREHOUSE") {
+        let warehouse = warehouse_at(scope, &tokens.string()?)?;
+        return Ok(warehouse.map(|warehouse| Care::HoldWarehouse { warehouse, is_held: true }));
+    }
+    tokens.expect("BACKUP")?;
+    let wrong =
+        || invalid("Invalid time after FOR. Use a whole number with s, m, h, d or w: '30d'");
+    let for_us = tokens.accept("FOR").then(|| time_us(&tokens.string()?).ok_or_else(wrong));
+    Ok(Some(Care::HoldBackup { for_us: for_us.transpose()? }))
+}
+
+fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Care, Failure> {
+    let missing = |message: String| Failure::of(errors::NOT_FOUND, message);
+    if tokens.accept("WAREHOUSE") {
+        let unknown = "No catalog has this folder. quorate.warehouses lists the folders";
+        let warehouse = warehouse_at(scope, &tokens.string()?)?;
+        let warehouse = warehouse.ok_or_else(|| missing(unknown.to_owned()))?;
+        return Ok(Care::HoldWarehouse { warehouse, is_held: false });
+    }
+    if tokens.accept("BACKUP") {
+        let lsn = tokens.number()?;
+        check_backups(&scope.access())?;
+        return match BACKUPS.contains(scope.store, &lsn) {
+            true => Ok(Care::ReleaseBackups { lsns: vec![lsn] }),
+            false => Err(missing(format!("No backup is held at LSN {lsn}. See quorate.holds"))),
+        };
+    }
+    tokens.expect("BACKUPS BEFORE")?;
+    let end: u64 = tokens.number()?;
+    let older = BACKUPS.iter(scope.store).take_while(|(lsn, _)| *lsn < end);
+    let mut older = older.filter(|(_, backup)| backup.until_us.is_none()).map(|(lsn, _)| lsn);
+    let lsns = older.by_ref().take(RELEASED_MAX).collect();
+    if older.next().is_some() {
+        continue_with(scope.store, &format!("RELEASE BACKUPS BEFORE {end}"));
+    }
+    Ok(Care::ReleaseBackups { lsns })
+}
+
+fn warehouse_at(scope: &Scope<'_>, url: &str) -> Result<Option<u64>, Failure> {
+    check_worker(&scope.access())?;
+    let url = folders::resolve(url)?;
+    Ok(WAREHOUSES.iter(scope.store).find(|(_, one)| one.location == url).map(|(id, _)| id))
+}
+
+/// `ALTER {TABLE | CATALOG} name EXECUTE {own_folders | share_folders}()`.
+struct Procedure {
+    is_catalog: bool,
+    /// The parts of the name.
+    parts: Vec<String>,
+    sharing: Sharing,
+}
+
+impl Procedure {
+    fn parse(tokens: &mut Tokens<'_>) -> Option<Self> {
+        let is_catalog = tokens.accept("ALTER CATALOG");
+        (is_catalog || tokens.accept("ALTER TABLE")).then_some(())?;
+        let mut parts = vec![tokens.name().ok()?];
+        while !is_catalog && parts.len() < 3 && tokens.accept(".") {
+            parts.push(tokens.name().ok()?);
+        }
+        let sharing = match tokens.accept("EXECUTE own_folders ( )") {
+            true => Sharing::Own,
+            false => tokens.accept("EXECUTE share_folders ( )").then_some(Sharing::Shared)?,
+        };
+        Some(Self { is_catalog, parts, sharing })
+    }
+
+    fn care(self, scope: &Scope<'_>) -> Result<Care, Failure> {
+        let Self { is_catalog, mut parts, sharing } = self;
+        let name = parts.pop().expect("a name has a part");
+        if is_catalog {
+            let warehouse = Lake::open(scope, &name)?.warehouse.id;
+            return Ok(Care::TrustNames { warehouse, trusts: sharing == Sharing::Own });
+        }
+        let name = ObjectName { name, database: parts.pop(), catalog: parts.pop() };
+        let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+        Ok(Care::Share { object: Lake::open(scope, catalog)?.find(&name)?.object.id, sharing })
+    }
+}

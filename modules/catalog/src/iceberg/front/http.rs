@@ -1,0 +1,214 @@
+//! Answers HTTP requests as Iceberg's REST specification wants it.
+//!
+//! [`routes`] finds the operation. Reads are answered from the state; metadata documents are
+//! inserted by the host and never enter the module. Writes become documents and commands with the
+//! functions of [`prepare`](crate::iceberg::prepare).
+//!
+//! Clients delete their data files after an answer with a status from 400 to 499, and ask again
+//! after 503 with `Retry-After`. So both mean that surely nothing was changed: see [`failure`].
+
+use quorate_guest::{
+    Context, Document, Evaluation, Failure, HttpAnswer, HttpRequest, ReadStore, Reply, errors,
+};
+use quorate_sql::ObjectPrivilege;
+
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::state::answer;
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::delegation::{self, Keys};
+use crate::iceberg::state::keys::{OBJECTS, live_namespace};
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::moments::shown::Shown;
+use crate::iceberg::state::outcome::Outcome;
+use crate::shared::grants::{Access, Securable};
+
+mod batch;
+mod config;
+mod moments;
+mod namespaces;
+mod objects;
+mod pages;
+pub mod path;
+mod repeats;
+mod routes;
+mod spelling;
+
+use repeats::Key;
+use routes::Operation;
+
+type Evaluated = Result<Evaluation<Command>, Refusal>;
+
+/// A request whose operation is known.
+struct Call<'a> {
+    scope: Scope<'a>,
+    request: &'a HttpRequest,
+    /// The warehouse, the namespace and the name that path and query mean.
+    variables: Vec<String>,
+    client: Client,
+    /// The moment that the prefix names. The store of the scope is then this one.
+    moment: Option<&'a Shown<'a>>,
+}
+
+/// Answers a request or turns it into a command.
+pub fn evaluate(
+    context: &Context,
+    store: &dyn ReadStore,
+    request: &HttpRequest,
+    documents: &[Document],
+) -> Evaluation<Command> {
+    let scope = Scope { context, store, documents };
+    answered(scope, request).unwrap_or_else(|refusal| reply(answer::refused(&refusal)))
+}
+
+fn answered(scope: Scope<'_>, request: &HttpRequest) -> Evaluated {
+    let operation = routes::find(request)?;
+    let key = Key::of(&scope, request)?;
+    if let Some(key) = key
+        && let Some(outcome) = key.outcome(&scope)?
+    {
+        return Ok(reply(recorded(scope.context, scope.store, request, outcome)));
+    }
+    let key = key.map(|key| key.stored);
+    let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
+    let client = match creates && delegation::is_wanted(request) {
+        true => Client::Engine { key },
+        false => Client::Http { key },
+    };
+    let mut call = Call { scope, request, variables: Vec::new(), client, moment: None };
+    call.variables = call.names(operation)?;
+    if operation != Operation::Config
+        && let Some(evaluated) = call.at_moment(operation)?
+    {
+        return evaluated;
+    }
+    let refusal = match call.run(operation) {
+        Ok(evaluation) => return Ok(evaluation),
+        Err(refusal) => refusal,
+    };
+    // A later request with the same key must be refused as well, even if it could succeed by then.
+    // The refusals of clients without any privilege in the warehouse are not recorded, because such
+    // clients could fill the log.
+    let is_final = key.is_some() && refusal.is_final() && call.sees_warehouse();
+    let recorded =
+        is_final.then(|| call.scope.log(call.client, Action::Refuse(refusal.clone()), Vec::new()));
+    recorded.and_then(Result::ok).ok_or(refusal)
+}
+
+fn reply(answer: HttpAnswer) -> Evaluation<Command> {
+    Evaluation::Reply(Reply::http(answer))
+}
+
+/// Returns the answer to an earlier request with the same key. A table or view in it is shown as it
+/// is now, if the caller may load it.
+fn recorded(
+    context: &Context,
+    store: &dyn ReadStore,
+    request: &HttpRequest,
+    outcome: Outcome,
+) -> HttpAnswer {
+    let access = Access::new(context, store);
+    let may_load = |object: &Object| {
+        let namespace = live_namespace(store, object.namespace);
+        let on = namespace.map(|namespace| object.securable(namespace.warehouse));
+        on.is_some_and(|on| access.may(ObjectPrivilege::Select, on))
+    };
+    let object = outcome.object.and_then(|id| OBJECTS.get(store, &id)).filter(may_load);
+    match object {
+        Some(object) => answer::loaded(&object, Keys::wanted(request, &access, &object).as_ref()),
+        None => outcome.answer,
+    }
+}
+
+impl Call<'_> {
+    fn run(&self, operation: Operation) -> Evaluated {
+        use crate::iceberg::state::model::Kind::{Table, View};
+        match operation {
+            Operation::Config => self.config(),
+            Operation::ListNamespaces => self.list_namespaces(),
+            Operation::CreateNamespace => self.create_namespace(),
+            Operation::LoadNamespace => self.load_namespace(),
+            Operation::NamespaceExists => self.namespace_exists(),
+            Operation::DropNamespace => self.drop_namespace(),
+            Operation::SetProperties => self.set_properties(),
+            Operation::ListTables => self.list(Table),
+            Operation::CreateTable => self.create_table(),
+            Operation::LoadTable => self.load(Table),
+            Operation::LoadCredentials => self.load_credentials(),
+            Operation::TableExists => self.exists(Table),
+            Operation::CommitTable => self.commit(Table),
+            Operation::DropTable => self.drop(Table),
+            Operation::RegisterTable => self.register(Table),
+            Operation::RenameTable => self.rename(Table),
+            Operation::ReportMetrics => self.report_metrics(),
+            Operation::CommitTransaction => self.commit_transaction(),
+            Operation::ListViews => self.list(View),
+            Operation::CreateView => self.create_view(),
+            Operation::LoadView => self.load(View),
+            Operation::ViewExists => self.exists(View),
+            Operation::CommitView => self.commit(View),
+            Operation::DropView => self.drop(View),
+            Operation::RegisterView => self.register(View),
+            Operation::RenameView => self.rename(View),
+        }
+    }
+
+    /// Returns the name of the warehouse: the prefix, or the parameter of `/v1/config`.
+    fn warehouse(&self) -> &str {
+        self.variables.first().map_or("", String::as_str)
+    }
+
+    /// Returns whether the caller has a privilege in the warehouse of the path.
+    fn sees_warehouse(&self) -> bool {
+        let access = self.scope.access();
+        let id = self.warehouse_id().ok();
+        access.is_full() || id.is_some_and(|id| access.sees(Securable::catalog(id)))
+    }
+
+    /// Returns the levels of the namespace in the path.
+    fn levels(&self) -> Vec<String> {
+        path::levels(self.variables.get(1).map_or("", String::as_str))
+    }
+
+    /// Returns the name of the table or view in the path.
+    fn name(&self) -> &str {
+        self.variables.get(2).map_or("", String::as_str)
+    }
+
+    /// Logs a change that writes no documents.
+    fn log(&self, action: Action) -> Evaluated {
+        self.scope.log(self.client, action, Vec::new())
+    }
+}
+
+/// Returns the answer to a failure: an error of the host, or a refusal of `apply`.
+pub fn failure(failure: &Failure) -> HttpAnswer {
+    let is = |codes: &[errors::ErrorCode]| codes.iter().any(|code| code.is(failure));
+    let message = &failure.message;
+    // Nothing was changed, and the same request may succeed soon.
+    let temporary = [
+        errors::BUSY,
+        errors::SHUTTING_DOWN,
+        errors::NO_LEADER,
+        errors::LAGGING,
+        errors::DISK_FULL,
+        errors::OUT_OF_MEMORY,
+        errors::STORAGE_UNREACHABLE,
+    ];
+    if is(&temporary) {
+        let answer = answer::error(503, "ServiceUnavailableException", message);
+        return answer.with_header("retry-after", "1");
+    }
+    let mut refusals = Reason::ALL.iter().map(|reason| reason.forms());
+    let (status, exception) = match refusals.find(|(.., code)| code.is(failure)) {
+        Some((status, exception, _)) => (status, exception),
+        // Clients get a new token and repeat the request.
+        None if is(&[errors::ACCESS_DENIED]) => (401, "NotAuthorizedException"),
+        None if is(&[errors::OTHER_OWNER]) => (403, "ForbiddenException"),
+        None if is(&[errors::MEMORY_LIMIT]) => (413, "RequestTooLargeException"),
+        None if is(&[errors::MALFORMED, errors::INVALID_ARGUMENT]) => (400, "BadRequestException"),
+        // Everything else may have taken effect. Clients then keep their files.
+        None => (500, "CommitStateUnknownException"),
+    };
+    answer::error(status, exception, message)
+}

@@ -1,0 +1,66 @@
+//! Lets one commit also answer the appends that wait for the same table.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::{Evaluation, HttpRequest, Then, turns};
+
+use super::{Call, Evaluated, Key};
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::prepare::appends::{Company, Waiting};
+use crate::iceberg::state::appends::Further;
+use crate::iceberg::state::command::Client;
+
+/// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
+pub(super) const SHORT_BYTES_MAX: usize = 64 << 10;
+
+impl Call<'_> {
+    /// Evaluates a commit to one table with `run`. `parse` reads a waiting request with the same
+    /// path, if it is for the same table. A refusal may be due to another request, so the commit is
+    /// then evaluated alone.
+    pub(super) fn with_waiting(
+        &self,
+        parse: impl Fn(&[u8]) -> Option<Commit<'_>>,
+        run: impl Fn(&Company<'_>) -> Evaluated,
+    ) -> Evaluated {
+        let store = self.scope.store;
+        let requests = turns::waiting(store);
+        let mut keys = BTreeSet::new();
+        if let Client::Http { key: Some(own) } = self.client {
+            keys.insert(own.0);
+        }
+        let mut waiting = Vec::new();
+        for (index, request) in requests.iter().enumerate().filter(|(_, one)| self.is_like(one)) {
+            let Ok(key) = Key::of(&self.scope, request) else {
+                continue;
+            };
+            // A request with a key that is taken is answered when its turn comes.
+            let is_free = |key: Key| matches!(key.outcome(&self.scope), Ok(None));
+            if key.is_none_or(|key| is_free(key) && keys.insert(key.stored.0))
+                && let Some(commit) = parse(&request.body)
+            {
+                let request = commit.fingerprint(self.scope.context.caller.id);
+                let key = key.map(|key| key.stored);
+                waiting.push(Waiting { index, commit, further: Further { request, key } });
+            }
+        }
+        if waiting.is_empty() {
+            return run(&Company::of(1));
+        }
+        let evaluation = run(&Company::with(&waiting)).or_else(|_| run(&Company::with(&[])))?;
+        if let Evaluation::Write(writing) = &evaluation
+            && let Then::Command(command) = &writing.then
+        {
+            let served = command.action.further();
+            let served = waiting.iter().filter(|one| served.contains(&one.further));
+            served.for_each(|one| turns::serve(store, one.index));
+        }
+        Ok(evaluation)
+    }
+
+    /// Returns whether the answer to this request also fits another one.
+    fn is_like(&self, other: &HttpRequest) -> bool {
+        let HttpRequest { method, path, query, .. } = self.request;
+        (method, path, query) == (&other.method, &other.path, &other.query)
+            && other.body.len() <= SHORT_BYTES_MAX
+    }
+}

@@ -1,0 +1,102 @@
+//! `GET /v1/config`, the first request of each client.
+
+use quorate_guest::{HttpAnswer, percent_encode};
+
+use super::{Call, Evaluated, reply, routes};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
+use crate::iceberg::state::keys::{self, WAREHOUSES};
+use crate::iceberg::state::model::{Properties, Warehouse};
+use crate::iceberg::state::moments::shown::Shown;
+use crate::iceberg::state::outcome;
+use crate::shared::grants::Securable;
+
+/// Warehouse properties of StarRocks that say where the storage is, and their names in Iceberg.
+/// None is secret.
+const STORAGE: [(&str, &str); 3] = [
+    ("aws.s3.region", "client.region"),
+    ("aws.s3.endpoint", "s3.endpoint"),
+    ("aws.s3.enable_path_style_access", "s3.path-style-access"),
+];
+/// The number of warehouses that a message names.
+const NAMES_MAX: usize = 20;
+
+impl Call<'_> {
+    pub(super) fn config(&self) -> Evaluated {
+        let wanted = self.warehouse();
+        let (context, store) = (self.scope.context, self.scope.store);
+        if let Some(shown) = Shown::open(context, store, wanted)? {
+            return Ok(reply(config(&shown.warehouse, Some(shown.prefix()))));
+        }
+        let warehouse = match wanted {
+            "" => self.only_warehouse()?,
+            name => self.find_warehouse(name)?,
+        };
+        Ok(reply(config(&warehouse, None)))
+    }
+
+    /// Returns the warehouse with this name or URL. A URL leads only to one that the caller sees,
+    /// so that nobody can try out URLs to learn the folder and the name of a warehouse.
+    pub(super) fn find_warehouse(&self, name: &str) -> Result<Warehouse, Refusal> {
+        let store = self.scope.store;
+        let by_url = || {
+            let url = folders::resolve(name).ok()?;
+            let found = WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url);
+            found.filter(|one| self.scope.access().sees(Securable::catalog(one.id)))
+        };
+        let found = keys::warehouse(store, name).or_else(by_url);
+        let found = found.ok_or_else(|| Refusal::no_warehouse(name))?;
+        self.scope.access().check_seen(Securable::catalog(found.id), &found.name)?;
+        Ok(found)
+    }
+
+    fn only_warehouse(&self) -> Result<Warehouse, Refusal> {
+        let access = self.scope.access();
+        let all = WAREHOUSES.iter(self.scope.store);
+        let seen = all.filter(|(id, _)| access.sees(Securable::catalog(*id)));
+        let mut warehouses: Vec<_> = seen.map(|(_, one)| one).take(NAMES_MAX).collect();
+        if warehouses.len() == 1
+            && let Some(only) = warehouses.pop()
+        {
+            return Ok(only);
+        }
+        if warehouses.is_empty() {
+            let message = "There is no warehouse for you. Create one with CREATE EXTERNAL CATALOG, or \
+                           ask for privileges on one";
+            return Err(Refusal::new(Reason::NoWarehouse, message));
+        }
+        let names: Vec<_> = warehouses.iter().map(|one| one.name.as_str()).collect();
+        let message = format!("Set the property warehouse to one of: {}", names.join(", "));
+        Err(Refusal::new(Reason::Invalid, message))
+    }
+}
+
+/// Returns the configuration of a warehouse, or of the moment with the prefix `moment`.
+fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
+    let named = |start: &str, given: Properties| -> Properties {
+        given.into_iter().map(|(name, value)| (format!("{start}{name}"), value)).collect()
+    };
+    let [defaults, overrides] = given(warehouse);
+    let mut defaults = named(TABLE_DEFAULT, defaults);
+    for (own, name) in STORAGE {
+        if let Some(value) = warehouse.properties.get(own) {
+            defaults.insert(name.to_owned(), value.clone());
+        }
+    }
+    let mut overrides = named(TABLE_OVERRIDE, overrides);
+    let prefix = moment.as_ref().unwrap_or(&warehouse.name);
+    overrides.insert("prefix".to_owned(), percent_encode(prefix.as_bytes()));
+
+    let mut out = Output::default();
+    out.open('{');
+    out.field("defaults").map(&defaults);
+    out.field("overrides").map(&overrides);
+    out.field("endpoints").open('[');
+    routes::endpoints(moment.is_some()).for_each(|endpoint| out.string(&endpoint));
+    out.close(']');
+    out.field("idempotency-key-lifetime").string(outcome::LIFETIME);
+    out.close('}');
+    HttpAnswer::json(200, out.into_bytes())
+}

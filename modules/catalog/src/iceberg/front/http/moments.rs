@@ -1,0 +1,79 @@
+//! Requests for a moment. Most are answered as for the present, from another store.
+
+use quorate_guest::{Evaluation, HttpAnswer};
+
+use super::routes::Operation;
+use super::{Call, Evaluated, reply};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{Found, SHOWN_BYTES_MAX, Scope};
+use crate::iceberg::state::answer;
+use crate::iceberg::state::delegation::{self, Keys};
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::moments::shown::{Shown, fence, read_only};
+use crate::shared::digest;
+
+impl Call<'_> {
+    /// Answers a request whose prefix names a moment. Returns `None` for any other.
+    pub(super) fn at_moment(&self, operation: Operation) -> Result<Option<Evaluated>, Refusal> {
+        let Scope { context, store, .. } = self.scope;
+        let Some(shown) = Shown::open(context, store, self.warehouse())? else { return Ok(None) };
+        if !operation.reads() {
+            return Ok(read_only(store, self.warehouse()).map(Err));
+        }
+        let (scope, variables) = (Scope { store: &shown, ..self.scope }, self.variables.clone());
+        let call = Call { scope, variables, moment: Some(&shown), ..*self };
+        Ok(Some(call.run(operation)))
+    }
+
+    /// Returns the keys for a table if the caller gets any. Those for a moment only read.
+    pub(super) fn keys(&self, object: &Object) -> Option<Keys> {
+        let access = self.scope.access();
+        let keys = Keys::of(&access, object)?;
+        match self.moment {
+            Some(shown) => keys.for_moment(&access, shown.warehouse.id, object),
+            None => Some(keys),
+        }
+    }
+
+    /// Answers with a table of a moment. With `is_partial`, it has only the snapshots of its
+    /// branches and tags.
+    pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
+        let source = shown.source(then);
+        let unreadable = |why: Refusal| {
+            let message = format!("{} cannot be read at this moment. {}", then.name, why.message);
+            Refusal::new(why.reason, message)
+        };
+        let Found::Content(document) = self.scope.metadata(&source).map_err(unreadable)? else {
+            return Ok(Evaluation::Read(vec![source.location]));
+        };
+        let mut table = shown.table(then, &document)?;
+        fence(&mut table);
+        // Java's library asks the store for the length of this file, and some engines read it. The
+        // newest document has other rows. That of the moment may be gone, and a table that is
+        // registered from it takes all later files for orphans. But the manifest list stays as long
+        // as the moment, and no engine can read it as metadata.
+        let list = table.current_snapshot_id.filter(|_| source != then.metadata);
+        let list = list.and_then(|id| table.list_of(id));
+        let location = list.unwrap_or_else(|| then.metadata.location.clone());
+        let whole = (!is_partial).then(|| table.to_json()).transpose()?;
+        // An unchanged table can be read at any size, as in the present.
+        let whole = whole.filter(|json| json.len() <= SHOWN_BYTES_MAX || source != then.metadata);
+        let json = whole.map_or_else(|| table.without_history().to_json(), Ok)?;
+        if json.len() > SHOWN_BYTES_MAX {
+            let message = format!(
+                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this moment. Let the \
+                 engine ask for snapshots=refs",
+                then.name
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        let mark = digest::text(&digest::digest(&json));
+        let (etag, wants_keys) = (format!("\"{mark}\""), delegation::is_wanted(self.request));
+        let keys = wants_keys.then(|| self.keys(then)).flatten();
+        if keys.is_none() && self.knows(&etag) {
+            return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
+        }
+        let json = String::from_utf8(json).unwrap_or_default();
+        Ok(reply(answer::of_moment(&location, &json, etag, keys.as_ref())))
+    }
+}

@@ -1,0 +1,223 @@
+//! Operations on tables and views.
+
+use quorate_guest::{Evaluation, HttpAnswer, Reply};
+use quorate_sql::ObjectPrivilege;
+
+use super::batch::SHORT_BYTES_MAX;
+use super::pages::Page;
+use super::path::parameter;
+use super::{Call, Evaluated, reply};
+use crate::iceberg::format::metadata::json::{Object as Json, request};
+use crate::iceberg::format::metadata::{Commit, Identifier, NewTable, NewView};
+use crate::iceberg::format::names::is_possible;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::appends::Company;
+use crate::iceberg::prepare::{Place, Prepared};
+use crate::iceberg::state::command::{Action, Named};
+use crate::iceberg::state::delegation::{self, Keys};
+use crate::iceberg::state::model::{Kind, Object};
+use crate::iceberg::state::{answer, keys};
+use crate::shared::grants::Securable;
+use crate::shared::names::Name;
+
+impl Call<'_> {
+    pub(super) fn list(&self, kind: Kind) -> Evaluated {
+        let (namespace, levels) = (self.listed_namespace(&self.levels())?, self.levels());
+        let page = Page::of(self.request)?;
+        let (access, from) = (self.scope.access(), page.after.clone().unwrap_or_default());
+        let visible = access.visible(self.warehouse_id()?, namespace);
+        let found = keys::entries(access.store, &visible, namespace, &Name::Any, from);
+        let found = found.filter(|(_, one)| one.kind == kind && visible.has(one.kind, one.id));
+        let names = found.map(|(name, _)| name);
+        let names = names.skip_while(|name| Some(name) == page.after.as_ref());
+        let answer = page.answer("identifiers", names, |out, name| {
+            out.open('{');
+            answer::levels(out.field("namespace"), &levels);
+            out.field("name").string(name);
+            out.close('}');
+        });
+        answer.map(reply)
+    }
+
+    pub(super) fn load(&self, kind: Kind) -> Evaluated {
+        let object = self.object(kind)?;
+        let on = object.securable(self.warehouse_id()?);
+        self.scope.access().check(ObjectPrivilege::Select, on, &object.name)?;
+        let wanted = parameter(self.request, "snapshots")?.map(|text| text.to_ascii_lowercase());
+        let is_partial = match wanted.as_deref() {
+            None | Some("all") => false,
+            Some("refs") => kind == Kind::Table,
+            Some(_) => {
+                let message = "Invalid value for snapshots: use all or refs";
+                return Err(Refusal::new(Reason::Invalid, message));
+            }
+        };
+        if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
+            return self.load_at(shown, &object, is_partial);
+        }
+        let keys = delegation::is_wanted(self.request).then(|| self.keys(&object)).flatten();
+        let etag = answer::etag(&object, is_partial);
+        // The keys that the client knows may have expired, although the metadata is the same.
+        if keys.is_none() && self.knows(&etag) {
+            return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
+        }
+        match is_partial {
+            true => self.scope.without_history(&object, keys.as_ref()),
+            false => Ok(reply(answer::loaded(&object, keys.as_ref()))),
+        }
+    }
+
+    /// Returns whether the client has the metadata with this `ETag` already.
+    pub(super) fn knows(&self, etag: &str) -> bool {
+        let known = self.request.header("if-none-match").unwrap_or_default();
+        known
+            .split(',')
+            .map(str::trim)
+            .any(|tag| tag == "*" || tag.trim_start_matches("W/") == etag)
+    }
+
+    /// Answers with new keys of the storage for a table, or for one that the caller has staged.
+    pub(super) fn load_credentials(&self) -> Evaluated {
+        let access = self.scope.access();
+        let object = match self.object(Kind::Table) {
+            Ok(object) => object,
+            Err(why) if self.moment.is_some() => return Err(why),
+            Err(why) => {
+                let (name, user) = (self.name(), self.scope.context.caller.id);
+                let place =
+                    self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
+                let keys = place.and_then(|place| Keys::of_stagings(&access, &place, name, user));
+                return keys.map(|keys| reply(answer::credentials(&keys))).ok_or(why);
+            }
+        };
+        let on = object.securable(self.warehouse_id()?);
+        access.check(ObjectPrivilege::Select, on, &object.name)?;
+        match self.keys(&object) {
+            Some(keys) => Ok(reply(answer::credentials(&keys))),
+            None => {
+                let message = format!(
+                    "The catalog {} gives no keys of the storage to engines: its property '{}' is \
+                     not true, or its warehouse is a folder on a disk",
+                    self.warehouse(),
+                    delegation::PROPERTY
+                );
+                Err(Refusal::new(Reason::Unsupported, message))
+            }
+        }
+    }
+
+    pub(super) fn exists(&self, kind: Kind) -> Evaluated {
+        self.object(kind).map(|_| reply(HttpAnswer::new(204)))
+    }
+
+    pub(super) fn create_table(&self) -> Evaluated {
+        let place = self.place_to_create(Kind::Table)?;
+        self.proceed(self.scope.create_table(&place, NewTable::parse(&self.request.body)?)?)
+    }
+
+    pub(super) fn create_view(&self) -> Evaluated {
+        let place = self.place_to_create(Kind::View)?;
+        self.proceed(self.scope.create_view(&place, NewView::parse(&self.request.body)?)?)
+    }
+
+    /// Returns the namespace in the path, if the caller may create a table or view there.
+    fn place_to_create(&self, kind: Kind) -> Result<Place, Refusal> {
+        self.scope.place_for(Some(kind.creation()), self.warehouse(), &self.levels())
+    }
+
+    pub(super) fn commit(&self, kind: Kind) -> Evaluated {
+        // The host evaluates the request again with the document. Parses a long body only then.
+        if self.scope.documents.is_empty() {
+            let is_long = self.request.body.len() > SHORT_BYTES_MAX;
+            match self.object(kind) {
+                Ok(object)
+                    if is_long && self.scope.may_write(object.securable(self.warehouse_id()?)) =>
+                {
+                    return Ok(Evaluation::Read(vec![self.scope.to_read(&object)]));
+                }
+                Err(why) if why.reason == Reason::Denied && self.place_to_create(kind).is_err() => {
+                    return Err(why);
+                }
+                _ => {}
+            }
+        }
+        let commit = Commit::parse(&self.request.body)?;
+        let object = (self.warehouse(), &self.levels()[..], self.name());
+        self.with_waiting(
+            |body| Commit::parse(body).ok(),
+            |company| self.proceed(self.scope.commit(kind, object, &commit, company)?),
+        )
+    }
+
+    pub(super) fn commit_transaction(&self) -> Evaluated {
+        let on = Securable::catalog(self.warehouse_id()?);
+        self.scope.access().check_seen(on, self.warehouse())?;
+        let commits = Commit::parse_transaction(&self.request.body)?;
+        let run = |company: &Company<'_>| {
+            let prepared = self.scope.transaction(self.warehouse(), &commits, company)?;
+            prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
+        };
+        // DuckDB sends each commit as a transaction.
+        let [(table, _)] = &commits[..] else { return run(&Company::of(commits.len())) };
+        self.with_waiting(
+            |body| {
+                let mut all = Commit::parse_transaction(body).ok()?;
+                let (other, commit) = all.pop()?;
+                (all.is_empty() && other == *table).then_some(commit)
+            },
+            run,
+        )
+    }
+
+    pub(super) fn register(&self, kind: Kind) -> Evaluated {
+        let place = self.place_to_create(kind)?;
+        let body = Json::parse(request(&self.request.body)?)?;
+        let (name, location) = (body.need("name")?, body.need::<String>("metadata-location")?);
+        let overwrite = body.get("overwrite")?.unwrap_or(false);
+        self.proceed(self.scope.register(kind, &place, name, &location, overwrite)?)
+    }
+
+    pub(super) fn drop(&self, kind: Kind) -> Evaluated {
+        let object = self.object(kind)?;
+        let purge = parameter(self.request, "purgeRequested")?;
+        // PyIceberg writes `True`.
+        let purge = purge.is_some_and(|purge| purge.eq_ignore_ascii_case("true"));
+        self.log(Action::Drop { object: named(object), purge })
+    }
+
+    pub(super) fn rename(&self, kind: Kind) -> Evaluated {
+        let body = Json::parse(request(&self.request.body)?)?;
+        let from = Identifier::parse(body.need_raw("source")?)?;
+        let to = Identifier::parse(body.need_raw("destination")?)?;
+        let object = self.scope.object(kind, self.warehouse(), &from.namespace, &from.name)?;
+        let place = self.scope.place(self.warehouse(), &to.namespace)?;
+        let (object, namespace, name) = (named(object), place.namespace.id, to.name);
+        self.log(Action::Rename { object, namespace, name })
+    }
+
+    /// Accepts a report about a scan or a commit. The catalog does not use it.
+    pub(super) fn report_metrics(&self) -> Evaluated {
+        let answer = self.exists(Kind::Table)?;
+        let body = Json::parse(request(&self.request.body)?)?;
+        let kind: String = body.need("report-type")?;
+        if !["scan-report", "commit-report"].contains(&kind.as_str()) {
+            return Err(Refusal::new(Reason::Invalid, "Cannot parse field report-type"));
+        }
+        body.need::<String>("table-name")?;
+        Ok(answer)
+    }
+
+    /// Returns the table or view in the path.
+    fn object(&self, kind: Kind) -> Result<Object, Refusal> {
+        self.scope.object(kind, self.warehouse(), &self.levels(), self.name())
+    }
+
+    fn proceed(&self, prepared: Prepared) -> Evaluated {
+        let unchanged = |object: &Object| Reply::http(answer::loaded(object, None));
+        self.scope.proceed(self.client, prepared, unchanged)
+    }
+}
+
+fn named(object: Object) -> Named {
+    Named { id: object.id, namespace: object.namespace, name: object.name }
+}

@@ -1,0 +1,76 @@
+//! Ties an `Idempotency-Key` to one request.
+//!
+//! An answer is recorded under two digests: that of the key, and that of the request with its user.
+//! So no other request can find it, and the first digest shows that the key is taken.
+
+use quorate_guest::{Codec, HttpRequest};
+use serde_json::Value;
+
+use super::batch::SHORT_BYTES_MAX;
+use crate::iceberg::format::random::parse_uuid;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::state::keys::OUTCOMES;
+use crate::iceberg::state::outcome::{LIFETIME_US, Outcome};
+use crate::shared::digest::digest;
+
+/// The key of a request.
+#[derive(Clone, Copy)]
+pub(super) struct Key {
+    /// The UUID. Schemas before 6 have recorded answers under it.
+    sent: (u64, u64),
+    /// The two digests.
+    pub stored: (u64, u64),
+}
+
+impl Key {
+    /// Returns the key of a request, if it has one. A read has no effect that could be repeated.
+    pub fn of(scope: &Scope<'_>, request: &HttpRequest) -> Result<Option<Self>, Refusal> {
+        let HttpRequest { method, path, query, body, .. } = request;
+        let reads = ["GET", "HEAD"].contains(&method.as_str());
+        let Some(text) = request.header("idempotency-key").filter(|_| !reads) else {
+            return Ok(None);
+        };
+        let invalid =
+            || Refusal::new(Reason::Invalid, "Invalid Idempotency-Key: it must be a UUID");
+        let sent = parse_uuid(text).ok_or_else(invalid)?;
+        let (user, body) = (scope.context.caller.id, content(body));
+        let whole = [user.pack(), method.pack(), path.pack(), query.pack(), body.pack()].concat();
+        Ok(Some(Self { sent, stored: (half(&sent.pack()), half(&whole)) }))
+    }
+
+    /// Returns the recorded answer to the same request. Fails if another request has the key.
+    pub fn outcome(self, scope: &Scope<'_>) -> Result<Option<Outcome>, Refusal> {
+        let Scope { context, store, .. } = *scope;
+        if let Some(outcome) = OUTCOMES.get(store, &self.stored) {
+            return Ok(Some(outcome));
+        }
+        let counts = |one: &Outcome| one.time_us.saturating_add(LIFETIME_US) >= context.time_us;
+        let mut others = OUTCOMES.scan_prefix(store, &self.stored.0);
+        match OUTCOMES.get(store, &self.sent).filter(counts) {
+            Some(outcome) if outcome.caller == context.caller.id => Ok(Some(outcome)),
+            None if !others.any(|(_, outcome)| counts(&outcome)) => Ok(None),
+            _ => {
+                let message = "The Idempotency-Key belongs to a request with another method, path, \
+                               body or user. Send a new key with each new request";
+                Err(Refusal::new(Reason::Invalid, message))
+            }
+        }
+    }
+}
+
+/// Returns the digest of a body. A client that writes its JSON again may choose another order, and
+/// would delete the files of its commit after a refusal.
+fn content(body: &[u8]) -> u64 {
+    match (body.len() <= SHORT_BYTES_MAX).then(|| serde_json::from_slice::<Value>(body)) {
+        Some(Ok(mut json)) => {
+            json.sort_all_objects();
+            half(json.to_string().as_bytes())
+        }
+        _ => half(body),
+    }
+}
+
+fn half(bytes: &[u8]) -> u64 {
+    digest(bytes).first_chunk().map_or(0, |half| u64::from_be_bytes(*half))
+}

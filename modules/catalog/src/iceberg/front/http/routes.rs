@@ -1,0 +1,158 @@
+//! The operations of Iceberg's REST specification, by method and path.
+
+use quorate_guest::HttpRequest;
+
+use crate::iceberg::format::refusal::{Reason, Refusal};
+
+/// An operation that the catalog offers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operation {
+    Config,
+    ListNamespaces,
+    CreateNamespace,
+    LoadNamespace,
+    NamespaceExists,
+    DropNamespace,
+    SetProperties,
+    ListTables,
+    CreateTable,
+    LoadTable,
+    LoadCredentials,
+    TableExists,
+    CommitTable,
+    DropTable,
+    RegisterTable,
+    RenameTable,
+    ReportMetrics,
+    CommitTransaction,
+    ListViews,
+    CreateView,
+    LoadView,
+    ViewExists,
+    CommitView,
+    DropView,
+    RegisterView,
+    RenameView,
+}
+
+impl Operation {
+    /// Returns whether the operation changes nothing.
+    pub fn reads(self) -> bool {
+        let is_own = |(method, _, operation): &Route| {
+            *operation == Some(self) && ["GET", "HEAD"].contains(method)
+        };
+        self == Self::ReportMetrics || ROUTES.iter().any(is_own)
+    }
+}
+
+/// A method and a path, as the specification writes them. An operation that is not offered has
+/// none.
+type Route = (&'static str, &'static str, Option<Operation>);
+
+const ROUTES: [Route; 36] = [
+    ("GET", "/v1/config", Some(Operation::Config)),
+    ("POST", "/v1/oauth/tokens", None),
+    ("GET", "/v1/{prefix}/namespaces", Some(Operation::ListNamespaces)),
+    ("POST", "/v1/{prefix}/namespaces", Some(Operation::CreateNamespace)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}", Some(Operation::LoadNamespace)),
+    ("HEAD", "/v1/{prefix}/namespaces/{namespace}", Some(Operation::NamespaceExists)),
+    ("DELETE", "/v1/{prefix}/namespaces/{namespace}", Some(Operation::DropNamespace)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/properties", Some(Operation::SetProperties)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/tables", Some(Operation::ListTables)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables", Some(Operation::CreateTable)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Some(Operation::LoadTable)),
+    ("HEAD", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Some(Operation::TableExists)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Some(Operation::CommitTable)),
+    ("DELETE", "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Some(Operation::DropTable)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/register", Some(Operation::RegisterTable)),
+    ("POST", "/v1/{prefix}/tables/rename", Some(Operation::RenameTable)),
+    (
+        "POST",
+        "/v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics",
+        Some(Operation::ReportMetrics),
+    ),
+    ("POST", "/v1/{prefix}/transactions/commit", Some(Operation::CommitTransaction)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/views", Some(Operation::ListViews)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/views", Some(Operation::CreateView)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/views/{view}", Some(Operation::LoadView)),
+    ("HEAD", "/v1/{prefix}/namespaces/{namespace}/views/{view}", Some(Operation::ViewExists)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/views/{view}", Some(Operation::CommitView)),
+    ("DELETE", "/v1/{prefix}/namespaces/{namespace}/views/{view}", Some(Operation::DropView)),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/register-view", Some(Operation::RegisterView)),
+    ("POST", "/v1/{prefix}/views/rename", Some(Operation::RenameView)),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/functions", None),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/functions/{function}", None),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan", None),
+    ("GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", None),
+    ("DELETE", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", None),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks", None),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister", None),
+    (
+        "GET",
+        "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",
+        Some(Operation::LoadCredentials),
+    ),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", None),
+    ("POST", "/v1/{prefix}/aws/s3/sign", None),
+];
+
+/// The operation that the host answers itself, because it knows the users. Requests for it only
+/// come here from a host of an older version.
+const OF_HOST: &str = "POST /v1/oauth/tokens";
+
+/// The maximum number of characters of a path in a message.
+const SHOWN_CHARS_MAX: usize = 200;
+
+/// Returns the operation of a request.
+///
+/// # Errors
+/// Fails if there is no such path, if it does not have the method, or if the operation is not
+/// offered.
+pub fn find(request: &HttpRequest) -> Result<Operation, Refusal> {
+    let (method, parts) = (request.method.as_str(), request.path.split('/').collect::<Vec<_>>());
+    let has_path = |(_, template, _): &Route| fits(template, &parts);
+    let found = ROUTES.iter().find(|route| route.0 == method && has_path(route));
+    let Some((_, template, operation)) = found else {
+        let shown: String = request.path.chars().take(SHOWN_CHARS_MAX).collect();
+        return Err(match ROUTES.iter().any(has_path) {
+            true => Refusal::new(Reason::Method, format!("{shown} has no method {method}")),
+            false => {
+                Refusal::new(Reason::NoRoute, format!("No route for request: {method} {shown}"))
+            }
+        });
+    };
+    let Some(operation) = operation else {
+        let message = format!("This catalog does not offer {method} {template}");
+        return Err(Refusal::new(Reason::Unsupported, message));
+    };
+    Ok(*operation)
+}
+
+/// Returns the variables in the path of a request, as the client has written them.
+pub fn variables(request: &HttpRequest) -> Vec<&str> {
+    let parts: Vec<_> = request.path.split('/').collect();
+    let route = ROUTES.iter().find(|route| route.0 == request.method && fits(route.1, &parts));
+    let parts = route.map_or("", |route| route.1).split('/').zip(parts);
+    parts.filter(|(name, _)| is_variable(name)).map(|(_, part)| part).collect()
+}
+
+/// Returns whether the parts of a path fit a template.
+fn fits(template: &str, parts: &[&str]) -> bool {
+    let mut wanted = template.split('/');
+    let fit = |part: &&str| wanted.next().is_some_and(|one| is_variable(one) || one == *part);
+    parts.iter().all(fit) && wanted.next().is_none()
+}
+
+fn is_variable(part: &str) -> bool {
+    part.starts_with('{')
+}
+
+/// Returns the offered operations as clients compare them, for example
+/// `GET /v1/{prefix}/namespaces`. A moment offers only those that read.
+pub fn endpoints(is_moment: bool) -> impl Iterator<Item = String> {
+    let offered = ROUTES.iter().filter(move |(.., operation)| {
+        operation.is_some_and(|one| one != Operation::Config && (!is_moment || one.reads()))
+    });
+    let own = offered.map(|(method, template, _)| format!("{method} {template}"));
+    own.chain([OF_HOST.to_owned()])
+}

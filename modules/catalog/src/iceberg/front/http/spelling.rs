@@ -1,0 +1,127 @@
+//! Finds the names that a client means by its path and its query.
+//!
+//! Clients write a blank as `+` or `%20`, proxies turn `%2B` into `+`, and some clients encode a
+//! name twice. Of the readings that the client may mean, the one whose names exist counts. A change
+//! is refused if two readings lead to different things that exist.
+
+use quorate_guest::{HttpRequest, ReadStore};
+
+use super::routes::{self, Operation};
+use super::{Call, path};
+use crate::iceberg::format::names::is_possible;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{self, STAGED};
+use crate::iceberg::state::model::Kind;
+use crate::iceberg::state::moments::shown::Shown;
+
+/// A way to decode a name.
+#[derive(Clone, Copy)]
+enum Reading {
+    /// `+` is a blank.
+    Blank,
+    /// `+` is itself.
+    Plus,
+    /// The name was encoded twice.
+    Twice,
+}
+use Reading::{Blank, Plus, Twice};
+
+impl Reading {
+    fn of(self, text: &str) -> Result<String, Refusal> {
+        match self {
+            Blank => path::decode(text),
+            Plus => path::unescape(text),
+            Twice => path::decode(text).map(|once| path::unescape(&once).unwrap_or(once)),
+        }
+    }
+}
+
+/// Returns the readings that a client may mean in the path and in `parent`, the likeliest first.
+fn readings(request: &HttpRequest, reads: bool) -> (&'static [Reading], &'static [Reading]) {
+    let agent = request.header("user-agent").unwrap_or_default().to_ascii_lowercase();
+    let version = request.header("x-client-version").unwrap_or_default();
+    let any = &[Blank, Plus, Twice];
+    if version.starts_with("Apache Iceberg") {
+        (&[Blank], &[Blank, Twice])
+    } else if version.starts_with("PyIceberg") {
+        (&[Plus], &[Twice, Blank, Plus])
+    } else if ["pyiceberg", "duckdb", "iceberg-rs"].iter().any(|name| agent.starts_with(name)) {
+        (&[Plus], any)
+    } else if reads {
+        (any, any)
+    } else {
+        // A correct client that drops a missing `a%20b` must not hit `a b`.
+        (&[Blank, Plus], any)
+    }
+}
+
+impl Call<'_> {
+    /// Returns the warehouse, the namespace and the name of the request, as far as it has them.
+    pub(super) fn names(&self, operation: Operation) -> Result<Vec<String>, Refusal> {
+        let parameter = |name| path::raw_parameter(self.request, name).unwrap_or_default();
+        let (in_path, in_parent) = readings(self.request, operation.reads());
+        let variables = routes::variables(self.request);
+        let (warehouse, rest, ways) = match (operation, variables.split_first()) {
+            (_, None) => (parameter("warehouse"), Vec::new(), in_path),
+            (Operation::ListNamespaces, Some((first, _))) => {
+                (*first, vec![parameter("parent")], in_parent)
+            }
+            (_, Some((first, rest))) => (*first, rest.to_vec(), in_path),
+        };
+        // A prefix comes from this catalog, which writes no `+` for a blank.
+        let is_prefix = !variables.is_empty();
+        let order = if is_prefix { [Plus, Blank, Twice] } else { [Blank, Plus, Twice] };
+        let may_guess = operation.reads() || !warehouse.contains('+');
+        let mut names = best(&order, &[warehouse], may_guess, |names| {
+            let Self { scope, .. } = self;
+            let is_moment =
+                || matches!(Shown::open(scope.context, scope.store, &names[0]), Ok(Some(_)));
+            let is_url = || !is_prefix && self.find_warehouse(&names[0]).is_ok();
+            let exists = keys::warehouse_id(scope.store, &names[0]).is_some();
+            usize::from(exists || is_moment() || is_url())
+        })?;
+        let rest = best(ways, &rest, operation.reads(), |rest| self.existing(&names[0], rest))?;
+        names.extend(rest);
+        Ok(names)
+    }
+
+    /// Returns how many of a namespace and a name in it exist. A stranger learns nothing by it.
+    fn existing(&self, warehouse: &str, names: &[String]) -> usize {
+        let context = self.scope.context;
+        let shown = Shown::open(context, self.scope.store, warehouse).ok().flatten();
+        let store = shown.as_ref().map_or(self.scope.store, |shown| shown as &dyn ReadStore);
+        let id = keys::warehouse_id(store, warehouse).filter(|id| !self.scope.is_stranger(*id));
+        let id = id.and_then(|id| keys::namespace_id(store, id, &path::levels(&names[0])));
+        let Some(namespace) = id else { return 0 };
+        let Some(name) = names.get(1).filter(|name| is_possible(&[], name)) else { return 1 };
+        let is_view = self.request.path.split('/').nth(5) == Some("views");
+        let kind = if is_view { Kind::View } else { Kind::Table };
+        let staging = (namespace, name.clone(), context.caller.id);
+        let exists = keys::entry(store, namespace, name).is_some_and(|entry| entry.kind == kind)
+            || !is_view && shown.is_none() && STAGED.scan_prefix(store, &staging).next().is_some();
+        1 + usize::from(exists)
+    }
+}
+
+/// Returns the first reading of `texts` of which most names exist. Unless `may_guess`, fails if
+/// another one is as good. Most requests have one reading, and need no look-up.
+fn best(
+    ways: &[Reading],
+    texts: &[&str],
+    may_guess: bool,
+    existing: impl Fn(&[String]) -> usize,
+) -> Result<Vec<String>, Refusal> {
+    let read = |way: &Reading| texts.iter().map(|text| way.of(text)).collect();
+    let mut all: Vec<Vec<String>> = ways.iter().map(read).collect::<Result<_, Refusal>>()?;
+    all.dedup();
+    if all.len() > 1 {
+        let most = all.iter().map(|names| existing(names)).max().unwrap_or(0);
+        all.retain(|names| existing(names) == most);
+        if !may_guess && all.iter().any(|names| names[..most] != all[0][..most]) {
+            let message = "The + in the path can mean a blank or a plus, and both names exist. \
+                           Write %20 or %2B, and let proxies pass on the path unchanged";
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
+    }
+    Ok(all.swap_remove(0))
+}

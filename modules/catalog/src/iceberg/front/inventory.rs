@@ -1,0 +1,266 @@
+//! The relations of the database `quorate` that tell about warehouses, for `SELECT` and for
+//! `quorate lake`.
+//!
+//! `quorate lake clean` deletes the files that belong to none of the tables here. So a caller gets
+//! either all rows or an error, and never only the tables that it may see.
+
+use quorate_guest::{
+    ColumnType, Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Value,
+    errors,
+};
+use quorate_sql::SystemPrivilege;
+
+use super::maintenance::relations::cleaned;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::holds::sharing;
+use crate::iceberg::state::keys::{
+    DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
+    is_attached,
+};
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::moments::{HELD, Held};
+use crate::iceberg::state::owners::{Folder, Holder, Owner, Role, migration};
+use crate::iceberg::state::removal;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::draft::Draft;
+use crate::shared::grants::Access;
+
+/// The number of rows of a page.
+const PAGE_ROWS: u32 = 500;
+/// The number of owners of a page. Each can have hundreds of folders.
+const PAGE_OWNERS: u32 = 50;
+/// The relation with the index of folders.
+const FOLDERS: &str = "warehouse_folders";
+
+/// Reads one page after a cursor.
+type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
+
+/// Names and types of columns.
+type Columns = &'static [(&'static str, ColumnType)];
+
+/// Names, columns and pages of the relations.
+const RELATIONS: [(&str, Columns, ReadPage); 3] = [
+    (
+        FOLDERS,
+        &[
+            ("Catalog", ColumnType::Text),
+            ("Name", ColumnType::Text),
+            ("Type", ColumnType::Text),
+            ("State", ColumnType::Text),
+            ("Role", ColumnType::Text),
+            ("Location", ColumnType::Text),
+            ("ChosenMs", ColumnType::Int),
+            ("Cleaned", ColumnType::Int),
+            ("Sharing", ColumnType::Text),
+        ],
+        folders,
+    ),
+    (
+        "warehouse_tables",
+        &[
+            ("Catalog", ColumnType::Text),
+            ("Name", ColumnType::Text),
+            ("Type", ColumnType::Text),
+            ("State", ColumnType::Text),
+            ("Location", ColumnType::Text),
+            ("MetadataLocation", ColumnType::Text),
+        ],
+        tables,
+    ),
+    (
+        "warehouses",
+        &[
+            ("Name", ColumnType::Text),
+            ("Location", ColumnType::Text),
+            ("CreateTime", ColumnType::Timestamp),
+        ],
+        warehouses,
+    ),
+];
+
+/// Returns the descriptions for the host.
+pub fn describe() -> impl Iterator<Item = Relation> {
+    RELATIONS.iter().map(|(name, columns, _)| {
+        let columns = columns.iter().map(|(name, kind)| RelationColumn::new(name, *kind));
+        Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
+    })
+}
+
+/// Returns one page of a relation.
+///
+/// # Errors
+/// Fails if there is no such relation, or if the caller neither may do everything with the objects
+/// of the catalog nor has the privilege `OPERATE`. Fails while the index of folders is built.
+pub fn scan(
+    access: &Access<'_>,
+    name: &str,
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let found = RELATIONS.iter().find(|(known, ..)| *known == name);
+    let unknown =
+        || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{DATABASE}.{name}'"));
+    let (.., page) = found.ok_or_else(unknown)?;
+    if !access.is_full() {
+        access.check_system(SystemPrivilege::Operate)?;
+    }
+    let mut store = Draft::new(access.store);
+    if name == FOLDERS {
+        migration::finish(&mut store)?;
+    }
+    Ok(page(&store, cursor))
+}
+
+/// Returns the folders of all owners. An owner keeps its id in each state, so a change between two
+/// pages hides none.
+fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
+    let page = OWNERS.page(store, cursor, PAGE_OWNERS);
+    let mut rows = Vec::new();
+    for (id, owner) in page.entries {
+        let Some(warehouse) = WAREHOUSES.get(store, &owner.warehouse) else { continue };
+        let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, &owner)), warehouse.name);
+        let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
+        let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
+        for (folder @ Folder { url, role, chosen_us, .. }, sharing) in
+            sharing::of(store, id, &owner)
+        {
+            let role = match role {
+                Role::Location => "LOCATION",
+                Role::Data => "DATA",
+                Role::Metadata => "METADATA",
+                Role::Earlier | Role::EarlierPath => "EARLIER",
+            };
+            let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
+            let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
+            let cells = cells.into_iter().map(|text| text.to_owned().into());
+            let sharing = (owner.holder != Holder::Database).then(|| sharing.name().to_owned());
+            rows.push(
+                cells
+                    .chain([chosen, Value::Int(is_cleaned(folder).into()), sharing.into()])
+                    .collect(),
+            );
+        }
+    }
+    RelationPage { rows, next: page.next }
+}
+
+/// Returns name, type and state of an owner.
+fn describe_owner(
+    store: &dyn ReadStore,
+    id: u64,
+    owner: &Owner,
+) -> Option<(String, &'static str, &'static str)> {
+    Some(match &owner.holder {
+        Holder::Database => {
+            let (_, levels, state) = place(store, id)?;
+            (dotted(&levels, None), "database", state)
+        }
+        Holder::Live => {
+            let object = OBJECTS.get(store, &id)?;
+            let (_, levels, state) = place(store, object.namespace)?;
+            (dotted(&levels, Some(&object.name)), object.kind.name(), state)
+        }
+        Holder::Dropped { levels, name } => {
+            let key = (owner.warehouse, Levels(levels.clone()), name.clone(), id);
+            let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
+            (dotted(levels, Some(name)), DROPPED.get(store, &key)?.object.kind.name(), state)
+        }
+        Holder::Staged { namespace, name, .. } => {
+            let levels = place(store, *namespace).map(|(_, levels, _)| levels).unwrap_or_default();
+            (dotted(&levels, Some(name)), "table", "STAGED")
+        }
+    })
+}
+
+fn warehouses(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
+    let page = WAREHOUSES.page(store, cursor, PAGE_ROWS);
+    let row = |(_, warehouse): (u64, Warehouse)| {
+        let created = timestamp_text(warehouse.created.time_us);
+        vec![warehouse.name.into(), warehouse.location.into(), created.into()]
+    };
+    RelationPage { rows: page.entries.into_iter().map(row).collect(), next: page.next }
+}
+
+/// Returns live tables and views first, then dropped ones, then those that only moments need. The
+/// first byte of a cursor is the tag of the rows at which the page begins.
+fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
+    let mut page = RelationPage::default();
+    if cursor.is_some_and(|key| key >= &HELD_TAG[..]) {
+        return held(store, cursor, page);
+    }
+    let mut from = cursor;
+    if from.is_none_or(|key| key < &DROPPED_TAG[..]) {
+        let objects = OBJECTS.page(store, from, PAGE_ROWS);
+        let rows = objects.entries.into_iter().filter_map(|(_, object)| {
+            let (warehouse, levels, state) = place(store, object.namespace)?;
+            row(store, warehouse, &dotted(&levels, Some(&object.name)), state, object)
+        });
+        page.rows.extend(rows);
+        if objects.next.is_some() {
+            page.next = objects.next;
+            return page;
+        }
+        from = None;
+    }
+    let dropped = DROPPED.page(store, from, PAGE_ROWS);
+    let rows =
+        dropped.entries.into_iter().filter_map(|((warehouse, levels, name, id), dropped)| {
+            // The definition is removed when the time for recovery is over.
+            let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
+            row(store, warehouse, &dotted(&levels.0, Some(&name)), state, dropped.object)
+        });
+    page.rows.extend(rows);
+    page.next = dropped.next;
+    if page.next.is_some() { page } else { held(store, None, page) }
+}
+
+/// Adds the documents that moments need, as dropped tables and views: their files must stay.
+fn held(store: &dyn ReadStore, cursor: Option<&[u8]>, mut page: RelationPage) -> RelationPage {
+    let held = HELD.page(store, cursor, PAGE_ROWS);
+    for (_, Held { warehouse, levels, object }) in held.entries {
+        let is_listed = DEFINITIONS.contains(store, &object.id)
+            && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
+        let name = dotted(&levels, Some(&object.name));
+        page.rows.extend(row(store, warehouse, &name, "DROPPED", object).filter(|_| !is_listed));
+    }
+    RelationPage { next: held.next, ..page }
+}
+
+/// Returns the warehouse and the levels of a namespace, and the state of the tables in it. Those of
+/// a dropped namespace are still there until a job drops them.
+fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static str)> {
+    match NAMESPACES.get(store, &id) {
+        Some(namespace) => {
+            let state = if is_attached(store, &namespace) { "LIVE" } else { "DROPPED" };
+            Some((namespace.warehouse, namespace.levels, state))
+        }
+        None => {
+            let dropped = DROPPED_PLACES.get(store, &id)?;
+            Some((dropped.warehouse, dropped.levels, "DROPPED"))
+        }
+    }
+}
+
+const DROPPED_TAG: [u8; 1] = [crate::shared::keys::tag::DROPPED];
+const HELD_TAG: [u8; 1] = [crate::shared::keys::tag::HELD];
+
+fn row(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    name: &str,
+    state: &str,
+    object: Object,
+) -> Option<Vec<Value>> {
+    let catalog = WAREHOUSES.get(store, &warehouse)?.name;
+    let name = format!("{catalog}.{name}");
+    let (kind, location) = (object.kind.name().to_uppercase(), object.location);
+    let metadata = object.metadata.normal();
+    Some(vec![
+        catalog.into(),
+        name.into(),
+        kind.into(),
+        state.into(),
+        location.into(),
+        metadata.into(),
+    ])
+}

@@ -1,0 +1,193 @@
+//! `ALTER TABLE .. EXECUTE`, and `WAIT FOR TASK`, with which it continues.
+
+use quorate_guest::requests::continue_with;
+use quorate_guest::{Evaluation, Failure, Reply, errors};
+use quorate_sql::{Cutoff, ObjectName, ObjectPrivilege, Procedure, TaskStatement};
+use serde_json::json;
+
+use super::relations::{int, sees};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::front::sql::{Found, Lake};
+use crate::iceberg::prepare::{self, Place};
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::maintenance::model::{
+    Lease, Order, Round, State, Step, TASKS, Task, Work,
+};
+use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::iceberg::state::maintenance::{SECOND_US, leases, queue};
+use crate::iceberg::state::model::{Kind, Object};
+use crate::shared::calendar::{parse_datetime, timestamp_text};
+use crate::shared::refusal::{self, invalid};
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+
+/// The size of the arguments of a merge, in bytes.
+const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
+
+type Evaluated = Result<Evaluation<Command>, Failure>;
+
+/// Evaluates `ALTER TABLE .. EXECUTE`.
+///
+/// # Errors
+/// Fails if the caller lacks `ALTER`, if an argument is invalid, or if maintenance is paused.
+pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Evaluated {
+    let (scope, warehouse) = (lake.scope, lake.warehouse.clone());
+    let Found { object, definition } = lake.find(name)?;
+    if object.kind != Kind::Table {
+        return Err(refusal::wrong_object(&name.to_string(), "BASE TABLE"));
+    }
+    scope.access().check(ObjectPrivilege::Alter, object.securable(warehouse.id), &object.name)?;
+    let control = queue::control(scope.store);
+    if control.is_paused {
+        return Err(leases::paused().into());
+    }
+    let place = Place { warehouse, namespace: lake.namespace(name.database.as_deref())? };
+    let (work, order) = order(scope, &place, &object, procedure)?;
+    if work != Work::Merge && !may_delete_files(&definition.properties) {
+        return Err(invalid(format!(
+            "gc.enabled of {} is false: other tables may need its files. Set it to true first",
+            object.name
+        )));
+    }
+    // The follow-up needs the number now. A random gap keeps it free while other tasks get theirs.
+    let number = control.last_task + 1 + u64::from(scope.context.seed()[0]);
+    let (table, wishes) = (object.id, order.clone());
+    let step = |round| Step::Order { number, table, work, order, round };
+    continue_with(scope.store, &TaskStatement::Wait(number).to_string());
+    match work {
+        Work::Expire => expire(scope, (&place, &object), &wishes, |round| step(Some(round))),
+        _ => log(scope, step(None), Vec::new()),
+    }
+}
+
+/// Checks the arguments.
+fn order(
+    scope: &Scope<'_>,
+    place: &Place,
+    object: &Object,
+    procedure: Procedure,
+) -> Result<(Work, Order), Failure> {
+    let now_us = scope.context.time_us;
+    let order = Order { user: scope.context.caller.id, ..Order::default() };
+    let time_us = |cutoff: Option<Cutoff>| cutoff.map(|one| cutoff_us(&one, now_us)).transpose();
+    Ok(match procedure {
+        Procedure::ExpireSnapshots { older_than, retain_last } => {
+            (Work::Expire, Order { before_us: time_us(older_than)?, keep: retain_last, ..order })
+        }
+        Procedure::RemoveOrphanFiles { older_than, location } => {
+            if location.is_some_and(|url| folders::resolve(&url).as_ref() != Ok(&object.location)) {
+                let message = "remove_orphan_files cleans all folders of the table, and no other. \
+                               Leave out location";
+                return Err(Failure::of(errors::UNSUPPORTED, message));
+            }
+            let write_us = Settings::of_catalog(&place.warehouse).longest_write_us();
+            let (before_us, latest_us) = (time_us(older_than)?, now_us.saturating_sub(write_us));
+            if before_us.is_some_and(|before_us| before_us > latest_us) {
+                return Err(invalid(format!(
+                    "older_than must be {} UTC or earlier, or files of running writers could be \
+                     deleted. If no writer takes that long, lower {LONGEST_WRITE} of the catalog",
+                    timestamp_text(latest_us)
+                )));
+            }
+            (Work::Clean, Order { before_us, ..order })
+        }
+        Procedure::RewriteDataFiles {
+            rewrite_all,
+            min_file_size_bytes,
+            batch_size,
+            batch_parallelism,
+            filter,
+        } => {
+            let mut given = json!({
+                "rewrite_all": rewrite_all,
+                "min_file_size_bytes": min_file_size_bytes,
+                "batch_size": batch_size,
+                "batch_parallelism": batch_parallelism,
+                "where": filter.map(|filter| filter.to_string()),
+            });
+            given.as_object_mut().into_iter().for_each(|all| all.retain(|_, one| !one.is_null()));
+            let arguments = given.to_string();
+            if arguments.len() > ARGUMENTS_BYTES_MAX {
+                let message = format!("WHERE has more than {ARGUMENTS_BYTES_MAX} bytes. Split it");
+                return Err(invalid(message));
+            }
+            (Work::Merge, Order { arguments: Some(arguments), ..order })
+        }
+    })
+}
+
+fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
+    let text = match cutoff {
+        Cutoff::SecondsAgo(ago) => return Ok(now_us.saturating_sub(ago.saturating_mul(SECOND_US))),
+        Cutoff::Time(text) => text,
+    };
+    let plain = text.strip_suffix('Z').unwrap_or(text);
+    let (whole, fraction) = plain.split_once('.').unwrap_or((plain, ""));
+    let is_fraction = fraction.len() <= 6 && fraction.bytes().all(|byte| byte.is_ascii_digit());
+    let micros = format!("{fraction:0<6}").parse::<u64>().ok().filter(|_| is_fraction);
+    let (seconds, micros) = parse_datetime(whole).zip(micros).ok_or_else(|| {
+        let shown: String = text.chars().take(100).collect();
+        invalid(format!("older_than '{shown}' is no time. Write '2026-12-01 08:00:00', in UTC"))
+    })?;
+    Ok(seconds.max(0).unsigned_abs() * SECOND_US + micros)
+}
+
+/// Evaluates the next round of a running expiry.
+pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> Evaluated {
+    let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
+    let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
+    if task.order.is_some() {
+        let on = object.securable(warehouse.id);
+        scope.access().check(ObjectPrivilege::Alter, on, &object.name)?;
+    }
+    let order = task.order.clone().unwrap_or_default();
+    let place = Place { warehouse, namespace };
+    expire(scope, (&place, &object), &order, |round| Step::Expire(lease, round))
+}
+
+fn expire(
+    scope: &Scope<'_>,
+    (place, object): (&Place, &Object),
+    order: &Order,
+    step: impl FnOnce(Round) -> Step,
+) -> Evaluated {
+    let prepare = prepare::Scope::of(scope);
+    match prepare.expire(place, object, order)? {
+        None => Ok(Evaluation::Read(vec![prepare.to_read(object)])),
+        Some((round, documents)) => log(scope, step(round), documents),
+    }
+}
+
+fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Evaluated {
+    Ok(prepare::Scope::of(scope).log(Client::Sql, Action::Maintain(Box::new(step)), documents)?)
+}
+
+/// Evaluates `WAIT FOR TASK`.
+pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
+    let (store, caller) = (scope.store, scope.context.caller.id);
+    let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
+    let task = TASKS.get(store, &number).filter(|task| is_own(task) || sees(&scope.access(), task));
+    let Some(task) = task else {
+        let message = format!("There is no task {number}. quorate.maintenance lists the last ones");
+        return Err(Failure::of(errors::NOT_FOUND, message));
+    };
+    if task.state == State::Done {
+        let columns = Columns::new(["Task", "Snapshots", "Files", "Bytes", "Message"]);
+        let columns = columns.integers(&["Task", "Snapshots", "Files", "Bytes"]);
+        let numbers = [number, task.snapshots, task.files, task.bytes].map(int);
+        let row = numbers.into_iter().chain([task.message.into()]).collect();
+        return Ok(Evaluation::Reply(Reply::rows(columns.0, vec![row])));
+    }
+    let has_failed = task.state == State::Waiting && task.order.is_none() && task.failures > 0;
+    if task.state == State::Failed || has_failed {
+        let message = format!("Task {number} has failed: {}", task.message);
+        return Err(Failure::of(errors::OTHER, message));
+    }
+    leases::going_on(store, &task)?;
+    continue_with(store, &TaskStatement::Wait(number).to_string());
+    match task.work == Work::Expire && is_own(&task) {
+        true => go_on(scope, Lease { task: number, lease: task.lease }, &task),
+        false => Ok(Evaluation::Reply(Reply::done())),
+    }
+}

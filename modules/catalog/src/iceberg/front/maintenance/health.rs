@@ -1,0 +1,114 @@
+//! `quorate.table_health`: the size of each table, and advice. It reads no document.
+
+use quorate_guest::{ReadStore, RelationPage, Value};
+
+use super::relations::{PAGE_ROWS, int};
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::prepare::appends::is_merging;
+use crate::iceberg::state::appends::COUNTS;
+use crate::iceberg::state::history;
+use crate::iceberg::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
+use crate::iceberg::state::maintenance::due;
+use crate::iceberg::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
+use crate::iceberg::state::maintenance::queue::{FAILING, control};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::{Kind, Object};
+use crate::shared::grants::Access;
+
+/// The number of snapshots, and the size of the metadata in bytes, from which commits are slow.
+const SNAPSHOTS_MANY: u64 = 1000;
+const METADATA_LARGE: u64 = 8 << 20;
+
+/// Returns one page.
+pub(super) fn page(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let page = OBJECTS.page(access.store, cursor, PAGE_ROWS);
+    let tables = page.entries.iter().filter(|(_, object)| object.kind == Kind::Table);
+    RelationPage { rows: tables.filter_map(|(_, one)| row(access, one)).collect(), next: page.next }
+}
+
+fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
+    let store = access.store;
+    let namespace = live_namespace(store, object.namespace)?;
+    if !access.sees(object.securable(namespace.warehouse)) {
+        return None;
+    }
+    let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
+    let around = Settings::of(store, &warehouse, &namespace);
+    let settings = around.table(store, object.id);
+    let recent = RECENT.get(store, &object.id);
+    let snapshots = recent.as_ref().map(|recent| recent.snapshots);
+    let snapshots = snapshots.or((object.history.1 == 0).then_some(0));
+    let size = recent.and_then(|recent| recent.size);
+    let (files, bytes, deletes) = match object.current {
+        None => (Some(0), None, Some(0)),
+        Some(id) => {
+            let current = history::find(store, object.history.0, id).map(|one| one.snapshot);
+            let current = current.unwrap_or_default();
+            (current.total_files, current.total_bytes, size.as_ref().and_then(|s| s.delete_files))
+        }
+    };
+    let mean = bytes.zip(files).and_then(|(bytes, files)| bytes.checked_div(files));
+    let metadata = size.map(|size| size.bytes);
+    let state = match settings.is_on(store) {
+        false => "OFF",
+        true if control(store).is_paused => "PAUSED",
+        true => "ON",
+    };
+    let is_long = snapshots >= Some(SNAPSHOTS_MANY) || metadata >= Some(METADATA_LARGE);
+    let counts = COUNTS.get(store, &object.id).unwrap_or_default();
+    let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
+    let advice = advice(store, &settings, object, (is_long, is_contended));
+    let names = [warehouse.name.clone(), dotted(&namespace.levels, None), object.name.clone()];
+    let numbers = [snapshots, files, mean, deletes, metadata];
+    let cells = names.map(Value::from).into_iter();
+    let cells = cells.chain(numbers.map(|number| number.map_or(Value::Null, int)));
+    let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
+    Some(cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int)).collect())
+}
+
+fn advice(
+    store: &dyn ReadStore,
+    settings: &Settings<'_>,
+    object: &Object,
+    (is_long, is_contended): (bool, bool),
+) -> String {
+    let plan = |work: Work| {
+        PLANS.get(store, &(settings.warehouse.id, object.id, work as u8)).unwrap_or_default()
+    };
+    let task = |work: Work| -> Option<Task> { TASKS.get(store, &plan(work).task?) };
+    let is_on = settings.is_on(store);
+    let mut parts = Vec::new();
+    if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
+        parts.push(match task(Work::Merge) {
+            Some(task) if task.state == State::Running => "The table is being merged.",
+            _ if is_on => "The table needs merging: it waits for a worker with an engine.",
+            _ => "The table needs merging: switch maintenance on, or run rewrite_data_files.",
+        });
+    }
+    if is_long {
+        parts.push(match is_on {
+            _ if !may_delete_files(settings.own()) => {
+                "Its metadata is large, and no snapshot expires because gc.enabled is false."
+            }
+            true if plan(Work::Expire).is_held => {
+                "Its metadata is large: tags or the history of the catalog keep snapshots."
+            }
+            true => "Its metadata is large: lower history.expire.max-snapshot-age-ms.",
+            false => "Its metadata is large: switch maintenance on, or run expire_snapshots.",
+        });
+    }
+    if [Work::Expire, Work::Merge].into_iter().filter_map(task).any(|one| one.failures >= FAILING) {
+        parts.push("A task keeps failing: see quorate.maintenance.");
+    }
+    if is_contended {
+        parts.push(
+            "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
+             to decide what they append, as overwrite, upsert, MERGE and DELETE with INSERT do. \
+             Merging can double their rows.",
+        );
+    }
+    let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));
+    parts.extend(doubt.as_deref());
+    parts.join(" ")
+}

@@ -1,0 +1,227 @@
+//! `quorate.maintenance` and `quorate.maintenance_counts`, and the folders that a clean may enter.
+//!
+//! A relation knows the time of the last entry of the log. So a task whose time has come since is
+//! still shown as scheduled. Workers find it by `NextMs` and their own clocks.
+
+use quorate_guest::ColumnType::{Int, Text, Timestamp};
+use quorate_guest::{
+    ColumnType, Key, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Value, store,
+};
+use quorate_sql::ObjectPrivilege;
+
+use super::health;
+use super::statements::check_worker;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::{
+    DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace,
+};
+use crate::iceberg::state::maintenance::model::{
+    NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Task, Work,
+};
+use crate::iceberg::state::maintenance::queue::{self, control};
+use crate::iceberg::state::maintenance::settings::{self, Settings};
+use crate::iceberg::state::model::{Kind, Warehouse};
+use crate::iceberg::state::owners::{Folder, Holder, Owner};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::grants::{Access, Securable};
+use crate::shared::keys::tag;
+
+/// The number of tasks or tables that a page visits. A row can have some thousand bytes.
+pub(super) const PAGE_ROWS: u32 = 64;
+/// The number up to which the due tasks of one kind in a catalog are counted.
+const DUE_MAX: usize = 10_000;
+/// The beginning of the year 10000, which SQL does not have.
+const LAST_SHOWN_US: u64 = 253_402_300_800_000_000;
+
+type ReadPage = fn(&Access<'_>, Option<&[u8]>) -> RelationPage;
+/// The names of columns that follow each other, separated by spaces, and their type.
+type Columns = &'static [(&'static str, ColumnType)];
+
+const RELATIONS: [(&str, Columns, ReadPage); 3] = [
+    (
+        "maintenance",
+        &[
+            ("Task", Int),
+            ("Kind Catalog Database Table State Worker", Text),
+            ("Attempts Failures", Int),
+            ("DueTime StartTime EndTime", Timestamp),
+            ("Files Bytes Snapshots", Int),
+            ("Message", Text),
+        ],
+        tasks,
+    ),
+    (
+        "maintenance_counts",
+        &[("Catalog Kind", Text), ("Due Running Failing Done Failed Files Bytes NextMs", Int)],
+        counts,
+    ),
+    (
+        "table_health",
+        &[
+            ("Catalog Database Table", Text),
+            ("Snapshots DataFiles MeanFileBytes DeleteFiles MetadataBytes", Int),
+            ("Maintenance Advice", Text),
+            ("SampledConflicts MergedAppends UncheckedAppends", Int),
+        ],
+        health::page,
+    ),
+];
+
+/// Returns the descriptions for the host.
+pub fn describe() -> impl Iterator<Item = Relation> {
+    RELATIONS.iter().map(|(name, groups, _)| {
+        let columns = groups.iter().flat_map(|(names, kind)| {
+            names.split(' ').map(|name| RelationColumn::new(name, *kind))
+        });
+        Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
+    })
+}
+
+/// Returns one page of a relation, or `None` if the name is none of these.
+pub fn scan(access: &Access<'_>, name: &str, cursor: Option<&[u8]>) -> Option<RelationPage> {
+    let (.., page) = RELATIONS.iter().find(|(known, ..)| *known == name)?;
+    Some(page(access, cursor))
+}
+
+/// Returns a count as a cell.
+pub(super) fn int(number: u64) -> Value {
+    Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+/// Returns whether the caller sees the tasks of a whole catalog. Their messages name its tables.
+fn sees_catalog(access: &Access<'_>, warehouse: u64) -> bool {
+    check_worker(access).is_ok()
+        || access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse))
+}
+
+/// Returns whether the caller sees a task.
+pub(super) fn sees(access: &Access<'_>, task: &Task) -> bool {
+    match queue::present(access.store, task).filter(|_| check_worker(access).is_err()) {
+        None => sees_catalog(access, task.warehouse),
+        Some(at) => {
+            access.sees(Securable::object(task.warehouse, at.namespace, Kind::Table, at.id))
+        }
+    }
+}
+
+fn tasks(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let (store, now_us) = (access.store, access.time_us());
+    let (page, is_paused) = (TASKS.page(store, cursor, PAGE_ROWS), control(store).is_paused);
+    let seen = page.entries.into_iter().filter(|(_, task)| sees(access, task));
+    let rows = seen.filter_map(|(number, task)| {
+        let state = match task.state {
+            State::Done => "DONE",
+            State::Failed => "FAILED",
+            State::Running if now_us < task.lease_us.1 => "RUNNING",
+            _ if is_paused => "PAUSED",
+            State::Waiting if task.failures > 0 => "FAILED",
+            State::Waiting if now_us < task.due_us => "SCHEDULED",
+            _ => "DUE",
+        };
+        let table = queue::present(store, &task);
+        let (database, table) = table.map(|at| (dotted(&at.levels, None), at.name)).unzip();
+        let text = |text: String| Value::from(Some(text).filter(|text| !text.is_empty()));
+        let time = |time_us: Option<u64>| Value::from(time_us.map(timestamp_text));
+        Some(vec![
+            int(number),
+            task.work.name().into(),
+            WAREHOUSES.get(store, &task.warehouse)?.name.into(),
+            database.into(),
+            table.into(),
+            state.into(),
+            text(task.worker),
+            int(task.lease),
+            int(task.failures),
+            time(Some(task.due_us).filter(|due_us| *due_us < LAST_SHOWN_US)),
+            time(task.started_us),
+            time(task.ended_us),
+            int(task.files),
+            int(task.bytes),
+            int(task.snapshots),
+            text(task.message),
+        ])
+    });
+    RelationPage { rows: rows.collect(), next: page.next }
+}
+
+fn counts(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let page = TALLIES.page(access.store, cursor, PAGE_ROWS / 4);
+    let seen = page.entries.into_iter().filter(|((id, _), _)| sees_catalog(access, *id));
+    let rows = seen.filter_map(|((warehouse, work), tally)| {
+        let [low, high] = [0, access.time_us() + 1].map(|time_us| {
+            let mut key = vec![tag::TASK_QUEUE];
+            (warehouse, work, time_us).encode_key(&mut key);
+            key
+        });
+        let due = store::range(access.store, &low, &high).take(DUE_MAX).count() as u64;
+        let catalog = WAREHOUSES.get(access.store, &warehouse)?.name;
+        let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
+        let numbers =
+            [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
+        let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
+        let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
+        let next =
+            next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
+        Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
+    });
+    RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Returns a function that tells whether the running clean of a catalog may delete in a folder of
+/// an owner.
+pub fn cleaned<'o>(
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    (id, owner): (u64, &'o Owner),
+) -> impl Fn(&Folder) -> bool + use<'o> {
+    let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
+    let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
+    let catalog = || Settings::of_catalog(warehouse).is_on(store);
+    let is_on = task.is_some_and(|task| {
+        !control(store).is_paused
+            && match task.table {
+                Some(table) => table.id == id && owner.holder == Holder::Live,
+                None => inner_switch(store, warehouse, id, owner).unwrap_or_else(catalog),
+            }
+    });
+    // A property can name any folder. Only the switch of the catalog reaches those of others.
+    let is_everywhere = is_on && catalog();
+    move |folder| {
+        is_everywhere
+            || is_on && (!folder.is_path() || folder.is_checked || owner.contains(&folder.url))
+    }
+}
+
+/// Returns the nearest switch of an owner below its catalog.
+fn inner_switch(
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    id: u64,
+    owner: &Owner,
+) -> Option<bool> {
+    let key = (warehouse.id, id);
+    // A dropped database may have had it off.
+    let mut gone = Some(false);
+    let mut own =
+        DEFINITIONS.get(store, &id).map(|one| settings::switch(store, key, &one.properties));
+    let namespace = match &owner.holder {
+        Holder::Database => Some(id),
+        Holder::Live => OBJECTS.get(store, &id).map(|object| object.namespace),
+        Holder::Staged { namespace, .. } => Some(*namespace),
+        Holder::Dropped { levels, name } => {
+            let dropped = DROPPED.get(store, &(key.0, Levels(levels.clone()), name.clone(), id));
+            if dropped.as_ref().is_some_and(|dropped| dropped.purge) {
+                let switch = SWITCHES.get(store, &key).unwrap_or_default();
+                (own, gone) = (own.or(Some(switch.own)), switch.around);
+            }
+            dropped.map(|dropped| dropped.object.namespace)
+        }
+    };
+    let namespace = namespace.and_then(|id| live_namespace(store, id));
+    let around = namespace.as_ref().map(|namespace| Settings::of(store, warehouse, namespace));
+    if around.as_ref().unwrap_or(&Settings::of_catalog(warehouse)).is_unclear() {
+        return Some(false);
+    }
+    own.flatten().or_else(|| around.map_or(gone, |around| around.inner_switch(store)))
+}

@@ -1,0 +1,134 @@
+//! Evaluates the statements of workers, and those that pause them.
+
+use quorate_guest::{Evaluation, Failure, Reply};
+use quorate_sql::{Property, SystemPrivilege, TaskLease, TaskStatement};
+
+use super::execute;
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::maintenance::model::{Claim, Ending, Lease, Report, Step, Work};
+use crate::iceberg::state::maintenance::settings::time_us;
+use crate::iceberg::state::maintenance::{SECOND_US, leases};
+use crate::shared::duration;
+use crate::shared::grants::{Access, Denied};
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+
+pub use super::execute::execute;
+
+/// The length of a lease if the worker names none, and the longest one.
+const LEASE_US: u64 = 60 * SECOND_US;
+const LEASE_US_MAX: u64 = 24 * 60 * LEASE_US;
+/// The length of a worker's name and of a message, in characters. The rest is left out.
+const NAME_CHARS_MAX: usize = 200;
+const MESSAGE_CHARS_MAX: usize = 2000;
+
+/// Checks that the caller may work for all catalogs.
+///
+/// # Errors
+/// Fails unless it may do everything with their objects, or has `OPERATE`.
+pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
+    if access.is_full() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
+}
+
+/// Evaluates a statement that names no table.
+///
+/// # Errors
+/// Fails if the caller lacks a privilege, if a property is invalid, or if a lease is lost.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    statement: TaskStatement,
+) -> Result<Evaluation<Command>, Failure> {
+    let own = |TaskLease { task, lease }| Lease { task, lease };
+    if !matches!(statement, TaskStatement::Wait(_)) {
+        check_worker(&scope.access())?;
+    }
+    let step = match statement {
+        TaskStatement::Pause => Step::Pause(true),
+        TaskStatement::Resume => Step::Pause(false),
+        TaskStatement::Claim(properties) => Step::Claim(claim(scope, properties)?),
+        TaskStatement::Renew(lease) => Step::Renew(own(lease)),
+        TaskStatement::Finish(lease, properties) => Step::Finish(own(lease), report(properties)?),
+        TaskStatement::Run(lease) => return run(scope, own(lease)),
+        TaskStatement::Wait(number) => return execute::wait(scope, number),
+        TaskStatement::Execute { .. } => return Err(invalid("EXECUTE needs an Iceberg table")),
+    };
+    let action = Action::Maintain(Box::new(step));
+    Ok(Evaluation::Command(Command { action, client: Client::Sql }))
+}
+
+fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> {
+    match leases::held(scope.store, lease)? {
+        None => Ok(Evaluation::Reply(Reply::done())),
+        Some(task) if task.work == Work::Expire => execute::go_on(scope, lease, &task),
+        Some(task) => Err(invalid(format!(
+            "RUN TASK is only for expire. The worker itself does a {}, and then sends FINISH TASK",
+            task.work.name()
+        ))),
+    }
+}
+
+fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure> {
+    let (worker, kinds) = (scope.context.caller.name.clone(), Work::ALL.to_vec());
+    let mut claim = Claim { worker, kinds, lease_us: LEASE_US, skip: Vec::new() };
+    for Property { key, value } in properties {
+        let wrong = |wanted: &str| wrong(&key, &value, wanted);
+        match key.as_str() {
+            "worker" => claim.worker = value.chars().take(NAME_CHARS_MAX).collect(),
+            "kinds" => {
+                let kind = |name: &str| Work::ALL.into_iter().find(|one| one.name() == name.trim());
+                let kinds: Option<_> = value.split(',').map(kind).collect();
+                claim.kinds = kinds.ok_or_else(|| wrong("some of expire,clean,merge"))?;
+            }
+            "lease" => {
+                let lease_us = time_us(&value).filter(|us| *us <= LEASE_US_MAX);
+                claim.lease_us = lease_us.ok_or_else(|| wrong("a time up to 1d, such as 60s"))?;
+            }
+            "skip" => {
+                let names: Vec<String> = serde_json::from_str(&value)
+                    .map_err(|_| wrong("a JSON array of names of catalogs"))?;
+                let ids = names.iter().filter_map(|name| keys::warehouse_id(scope.store, name));
+                claim.skip = ids.collect();
+            }
+            _ => return Err(unknown(&key, "worker, kinds, lease and skip")),
+        }
+    }
+    Ok(claim)
+}
+
+fn report(properties: Vec<Property>) -> Result<Report, Failure> {
+    const ENDINGS: &str = "done, failed, yielded or skipped";
+    let (mut report, mut ending) = (Report::default(), None);
+    for Property { key, value } in properties {
+        let wrong = |wanted: &str| wrong(&key, &value, wanted);
+        let number = || value.parse().map_err(|_| wrong("a whole number"));
+        match (key.as_str(), value.as_str()) {
+            ("state", "done") => ending = Some(Ending::Done),
+            ("state", "failed") => ending = Some(Ending::Failed),
+            ("state", "yielded") => ending = Some(Ending::Yielded),
+            ("state", "skipped") => ending = Some(Ending::Skipped),
+            ("state", _) => return Err(wrong(ENDINGS)),
+            ("message", text) => report.message = text.chars().take(MESSAGE_CHARS_MAX).collect(),
+            ("files", _) => report.files = number()?,
+            ("bytes", _) => report.bytes = number()?,
+            ("again_after", text) => {
+                let after_us =
+                    duration::parse(&key, text).map_err(|_| wrong("a time such as 12h"))?;
+                report.again_after_us = Some(after_us);
+            }
+            _ => return Err(unknown(&key, "state, message, files, bytes and again_after")),
+        }
+    }
+    let missing = || invalid(format!("'state' is missing in PROPERTIES. Use {ENDINGS}"));
+    Ok(Report { ending: ending.ok_or_else(missing)?, ..report })
+}
+
+fn wrong(key: &str, value: &str, wanted: &str) -> Failure {
+    let value: String = value.chars().take(NAME_CHARS_MAX).collect();
+    invalid(format!("Invalid value for {key}: {value}. Use {wanted}"))
+}
+
+fn unknown(key: &str, known: &str) -> Failure {
+    let key: String = key.chars().take(NAME_CHARS_MAX).collect();
+    invalid(format!("Unknown property '{key}'. This statement has {known}"))
+}

@@ -1,0 +1,4 @@
+//! The statements of a restore.
+
+mod explain;
+pub mod steps;

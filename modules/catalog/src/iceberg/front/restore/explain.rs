@@ -1,0 +1,148 @@
+//! `EXPLAIN RESTORE`: lists what a restore would change.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::{Evaluation, ReadStore, Reply, Value};
+use quorate_sql::ObjectPrivilege;
+
+use crate::iceberg::format::metadata::Column;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::keys::{DEFINITIONS, HISTORY, SNAPSHOTS};
+use crate::iceberg::state::model::{Kind, Object, Warehouse};
+use crate::iceberg::state::moments::Past;
+use crate::iceberg::state::restore::answer::with_warnings;
+use crate::iceberg::state::restore::model::{End, Restore, Step};
+use crate::iceberg::state::restore::plan::{Database, Item, Plan};
+use crate::shared::sql::answer::Columns;
+
+/// The number of columns that a row names for each kind of change.
+const NAMES_MAX: usize = 20;
+
+/// Answers with a row for each table, view and database that would change and that the caller sees.
+/// Reads the documents of one batch. If these are all, a warning tells why the restore would fail.
+///
+/// # Errors
+/// Fails if there is no plan.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    warehouse: &Warehouse,
+    restore: Restore,
+) -> Result<Evaluation<Command>, Refusal> {
+    let mut plan = Plan::of(scope.store, &restore)?;
+    let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
+    let mut refusal = plan.check(&scope.access()).err();
+    let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
+    let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        Batch::Made(made) => made,
+    };
+    let made: BTreeMap<_, _> = pending.iter().map(|item| item.id()).zip(made).collect();
+    let past = Past::new(scope.store, warehouse.id, restore.at.lsn);
+    let databases = plan.databases.iter().filter(|database| database.differs()).map(database_row);
+    let objects =
+        plan.items.iter().filter_map(|item| row(scope, &past, item, made.get(&item.id())));
+    let rows = databases.chain(objects).collect();
+
+    let (is_whole, mut drafts) = (made.len() == pending.len(), BTreeMap::new());
+    for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
+        match ready {
+            Ok(ready) => _ = drafts.insert(item.id(), ready.rewound.clone()),
+            Err(why) => refusal = refusal.or(Some(item.refusal(why.reason, &why.message))),
+        }
+    }
+    let mut warnings = plan.warnings(&drafts);
+    if !is_whole {
+        let (read, all) = (made.len(), pending.len());
+        warnings.insert(0, format!(
+            "Only {read} of {all} metadata files were read. Privileges and rules were not checked"
+        ));
+    } else if refusal.is_none() {
+        let rewound = drafts.into_values().collect();
+        let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
+        refusal = scope.log(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
+    }
+    warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
+    let columns = Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details"]);
+    let reply = Reply::rows(columns.integers(&["RowsNow", "RowsThen"]).0, rows);
+    Ok(Evaluation::Reply(with_warnings(reply, warnings)))
+}
+
+fn database_row(Database { levels, now, wanted, .. }: &Database) -> Vec<Value> {
+    let (change, details) = match (now, wanted) {
+        (None, _) => ("bring back", ""),
+        (_, None) => ("drop", ""),
+        _ => ("change", "properties"),
+    };
+    let name = dotted(levels, None);
+    vec![name.into(), "database".into(), change.into(), Value::Null, Value::Null, details.into()]
+}
+
+/// Returns the row for a table or view, unless it stays as it is. `made` is `None` if its document
+/// was not read.
+fn row(
+    scope: &Scope<'_>,
+    past: &Past<'_>,
+    item: &Item,
+    made: Option<&Result<Ready, Refusal>>,
+) -> Option<Vec<Value>> {
+    let now = &item.now.object;
+    let then = item.then.as_ref().map(|then| if item.rewinds { &then.object } else { now });
+    let obstacle = item.obstacle.as_ref().or(made.and_then(|it| Some(&it.as_ref().err()?.message)));
+    let parts = made.and_then(|made| made.as_ref().ok()).map(|ready| &ready.parts[..]);
+    let mut details = Vec::from_iter(obstacle.cloned());
+    details.extend(item.is_renamed().then(|| format!("is {} now", item.now.name())));
+    details.extend(parts.filter(|parts| !parts.is_empty()).map(|parts| parts.join(", ")));
+    details.extend(then.filter(|_| item.rewinds).into_iter().flat_map(|_| columns(past, now.id)));
+    let is_changed = then.is_some_and(|then| then.current != now.current) || !details.is_empty();
+    let change = match then {
+        _ if obstacle.is_some() => "impossible",
+        None => "drop",
+        Some(_) if item.is_dropped => "bring back",
+        Some(_) if item.is_renamed() => "rename",
+        Some(_) if is_changed => "change",
+        Some(_) if parts.is_none() => "may change",
+        Some(_) => return None,
+    };
+    let may_read = scope.access().may(ObjectPrivilege::Select, now.securable(past.warehouse));
+    let rows = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
+        let count = object.filter(|_| may_read).and_then(|object| total_rows(scope.store, object));
+        count.map_or(Value::Null, Value::Int)
+    });
+    let [name, kind, change, details] =
+        [&item.name(), now.kind.name(), change, &details.join("; ")].map(Value::from);
+    Some([name, kind, change].into_iter().chain(rows).chain([details]).collect())
+}
+
+/// Returns the number of rows that the current snapshot of a table states.
+fn total_rows(store: &dyn ReadStore, object: &Object) -> Option<i64> {
+    let history = Some(object.history.0).filter(|_| object.kind == Kind::Table)?;
+    let Some(current) = object.current else { return Some(0) };
+    let number = SNAPSHOTS.get(store, &(history, current))?;
+    HISTORY.get(store, &(history, number))?.snapshot.total_records?.try_into().ok()
+}
+
+/// Names the columns that come back, that go, and that get another definition.
+fn columns(past: &Past<'_>, id: u64) -> Vec<String> {
+    let [now, then] = [past.present, past as &dyn ReadStore].map(|store| {
+        let columns = DEFINITIONS.get(store, &id).unwrap_or_default().columns.into_iter();
+        columns.map(|column| (column.name.clone(), column)).collect::<BTreeMap<String, Column>>()
+    });
+    let back = then.keys().filter(|name| !now.contains_key(*name));
+    let gone = now.keys().filter(|name| !then.contains_key(*name));
+    let other = then.keys().filter(|name| now.get(*name).is_some_and(|it| *it != then[*name]));
+    let text = |what: &str, names: &mut dyn Iterator<Item = &String>| {
+        let mut shown: Vec<_> = names.take(NAMES_MAX).map(String::as_str).collect();
+        shown.extend(names.next().map(|_| ".."));
+        (!shown.is_empty()).then(|| format!("{what} {}", shown.join(", ")))
+    };
+    let texts = [
+        text("brings back", &mut { back }),
+        text("drops", &mut { gone }),
+        text("redefines", &mut { other }),
+    ];
+    texts.into_iter().flatten().collect()
+}

@@ -1,0 +1,203 @@
+//! Evaluates the steps of a restore.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::requests::{continue_with, generation};
+use quorate_guest::{Evaluation, Failure};
+use quorate_sql::{RestoreStatement, RestoreTarget};
+
+use super::explain;
+use crate::iceberg::format::metadata::Need;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::front::sql::{Lake, names};
+use crate::iceberg::prepare;
+use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::moments::{self, Past};
+use crate::iceberg::state::restore::ending::IDLE_US;
+use crate::iceberg::state::restore::model::{
+    DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
+};
+use crate::iceberg::state::restore::plan::{Item, Plan};
+use crate::iceberg::state::restore::{CHANGED_MAX, answer, too_large};
+use crate::shared::grants::Securable;
+use crate::shared::names::CATALOG;
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+
+/// The number of steps that prepare objects again which have changed meanwhile.
+const REPEATS_MAX: u64 = 10;
+
+/// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
+///
+/// # Errors
+/// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    statement: RestoreStatement,
+) -> Result<Evaluation<Command>, Failure> {
+    let prepare = prepare::Scope::of(scope);
+    match statement {
+        RestoreStatement::Begin { target, moment, explain } => {
+            let (warehouse, restore) = begin(scope, &target, &moment)?;
+            // Of two restores with the same number, the second gets a conflict and the next one.
+            let number = scope.context.lsn;
+            Ok(match explain {
+                true => explain::evaluate(&prepare, &warehouse, restore)?,
+                false => step(&prepare, &warehouse, number, &restore, true)?,
+            })
+        }
+        RestoreStatement::Resume(number) => {
+            let restore = running(&prepare, number)?;
+            let warehouse = WAREHOUSES.get(scope.store, &restore.warehouse);
+            let warehouse = warehouse.ok_or_else(|| unknown(number))?;
+            Ok(step(&prepare, &warehouse, number, &restore, false)?)
+        }
+    }
+}
+
+/// Resolves the names and the moment of a statement.
+fn begin(
+    scope: &Scope<'_>,
+    target: &RestoreTarget,
+    moment: &str,
+) -> Result<(Warehouse, Restore), Failure> {
+    let (catalog, database) = match target {
+        RestoreTarget::Table(name) => {
+            (name.catalog.as_deref(), Some(scope.database_name(name.database.as_deref())?))
+        }
+        RestoreTarget::Database(name) => (name.catalog.as_deref(), Some(name.name.clone())),
+        RestoreTarget::Catalog(name) => (Some(name.as_str()), None),
+    };
+    let catalog = catalog.unwrap_or_else(|| scope.current().catalog_name());
+    if catalog.eq_ignore_ascii_case(CATALOG) {
+        let message = format!("{CATALOG} keeps no history. Only Iceberg catalogs can be restored");
+        return Err(Refusal::new(Reason::Unsupported, message).into());
+    }
+    let warehouse = Lake::open(scope, catalog)?.warehouse;
+    scope.access().check_seen(Securable::catalog(warehouse.id), catalog)?;
+    let at = moments::resolve(scope.context, scope.store, &warehouse, moment)?.at;
+    let mut levels = Vec::new();
+    if let Some(database) = database {
+        scope.check_writable(&database)?;
+        let past = Past::new(scope.store, warehouse.id, at.lsn);
+        let found = names::namespace(&past, warehouse.id, &database);
+        let found = found.or_else(|| names::namespace(scope.store, warehouse.id, &database));
+        let unknown = || refusal::unknown_database(&format!("{catalog}.{database}"));
+        levels = found.ok_or_else(unknown)?.levels;
+    }
+    let reach = match target {
+        RestoreTarget::Table(name) => Reach::Table { levels, name: name.name.clone() },
+        _ => Reach::Below(levels),
+    };
+    let user = scope.context.caller.id;
+    let restore = Restore { warehouse: warehouse.id, reach, at, user, repeats: 0 };
+    Ok((warehouse, restore))
+}
+
+/// Returns a restore of the caller that has begun.
+///
+/// # Errors
+/// Fails if there is none with this number.
+pub fn running(scope: &prepare::Scope<'_>, number: u64) -> Result<Restore, Refusal> {
+    let found = RESTORES.get(scope.store, &number);
+    found.filter(|restore| restore.user == scope.context.caller.id).ok_or_else(|| unknown(number))
+}
+
+fn unknown(number: u64) -> Refusal {
+    let message = format!(
+        "You have no restore {number}: it has ended, or it was given up and has changed nothing. \
+         quorate.changes lists the restores that have ended"
+    );
+    Refusal::new(Reason::Argument, message)
+}
+
+/// Returns the draft for an object, unless the object has changed since, or the document is so old
+/// that a clean-up may take it for garbage.
+pub fn draft(
+    scope: &prepare::Scope<'_>,
+    warehouse: &Warehouse,
+    number: u64,
+    item: &Item,
+) -> Option<Rewound> {
+    let Stored { time_us, rewound } = DRAFTS.get(scope.store, &(number, item.id()))?;
+    let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
+    let is_young = scope.context.time_us.saturating_sub(time_us) <= age_max_us;
+    let is_current = rewound.version == item.now.object.version;
+    (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
+}
+
+/// Prepares the next documents. If they are the last ones, the command also ends the restore.
+fn step(
+    scope: &prepare::Scope<'_>,
+    warehouse: &Warehouse,
+    number: u64,
+    restore: &Restore,
+    is_first: bool,
+) -> Result<Evaluation<Command>, Refusal> {
+    let mut plan = Plan::of(scope.store, restore)?;
+    plan.check(&scope.access())?;
+    let (mut pending, mut changed) = (Vec::new(), plan.databases.len());
+    for item in &plan.items {
+        let draft = (item.rewinds && !is_first).then(|| draft(scope, warehouse, number, item));
+        let draft = draft.flatten();
+        pending.extend((item.rewinds && draft.is_none()).then_some(item));
+        changed += usize::from(item.changes_name() || draft.is_some_and(|one| one.swap.is_some()));
+    }
+    if changed > CHANGED_MAX {
+        return Err(too_large(CHANGED_MAX, "have changed"));
+    }
+    // Busy tables come last, so that they have the least time to change again.
+    pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
+    let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        Batch::Made(made) => made,
+    };
+    let (mut drafts, mut documents) = (BTreeMap::new(), Vec::new());
+    for (item, ready) in pending.iter().zip(made) {
+        let allowed = ready.and_then(|ready| check_needs(scope, warehouse, item, ready));
+        let ready = allowed.map_err(|why| item.refusal(why.reason, &why.message))?;
+        documents.extend(ready.document);
+        drafts.insert(item.id(), ready.rewound);
+    }
+    let is_last = drafts.len() == pending.len();
+    if is_first && is_last && documents.is_empty() && !plan.changes_names() {
+        return Ok(Evaluation::Reply(answer::unchanged(plan.warnings(&drafts))));
+    }
+    if !is_last {
+        if restore.repeats >= REPEATS_MAX {
+            let message = format!(
+                "Cannot restore: {} tables keep changing, and nothing was restored. Stop their \
+                 writers and try again",
+                pending.len()
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
+    }
+    let (lsn, generation) = (scope.context.lsn, generation(scope.store));
+    let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
+    let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
+    let action = Action::Restore(Box::new(Step { number, first, rewound, last }));
+    let mut evaluation = scope.log(Client::Sql, action, documents)?;
+    if let Evaluation::Write(writing) = &mut evaluation {
+        writing.owned = vec![warehouse.location.clone()];
+    }
+    Ok(evaluation)
+}
+
+/// Checks the privileges for a document before it is written. The last step checks them again.
+fn check_needs(
+    scope: &prepare::Scope<'_>,
+    warehouse: &Warehouse,
+    item: &Item,
+    ready: Ready,
+) -> Result<Ready, Refusal> {
+    let effects = ready.rewound.swap.iter().flat_map(|swap| &swap.summary.effects);
+    let (needs, object) = (effects.flat_map(|effects| &effects.needs), &item.now.object);
+    Need::check(needs, &scope.access(), object.securable(warehouse.id), &object.name)?;
+    Ok(ready)
+}

@@ -1,0 +1,5 @@
+//! The statements and the relation of commit rules.
+
+pub mod relation;
+pub mod statements;
+pub mod trial;

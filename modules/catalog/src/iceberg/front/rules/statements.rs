@@ -1,0 +1,179 @@
+//! Evaluates the statements about commit rules.
+
+use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage, errors};
+use quorate_sql::{DatabaseName, ObjectName, Property, RuleStatement, RuleTarget, RuleUse};
+
+use super::relation;
+use super::trial::{self, Trial};
+use crate::iceberg::front::sql::names;
+use crate::iceberg::prepare;
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::Properties;
+use crate::iceberg::state::rules::PREFIX;
+use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::names::CATALOG;
+use crate::shared::refusal::{self, noted_if};
+use crate::shared::sql::Scope;
+use crate::shared::sql::list::SHOW;
+
+/// The length of the name of a binding, and of a rule with its version, in bytes.
+const NAME_BYTES_MAX: usize = 64;
+const RULE_BYTES_MAX: usize = 200;
+
+/// Turns a statement into a command or a list.
+///
+/// # Errors
+/// Fails if it names something that does not exist, or if `apply` would refuse the command.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    statement: RuleStatement,
+) -> Result<Evaluation<Command>, Failure> {
+    let access = scope.access();
+    let (name, edit) = match statement {
+        RuleStatement::Create { name, if_not_exists, using, warns } => {
+            let RuleUse { rule, on, properties } = using;
+            let (name, (warehouse, place)) = (key(&name)?, find(&access, &qualified(scope, on)?)?);
+            if BINDINGS.contains(scope.store, &name) {
+                let message = format!("Commit rule '{name}' already exists");
+                let failure = Failure::of(errors::ALREADY_EXISTS, message);
+                return noted_if(if_not_exists, failure).map(Evaluation::Reply);
+            }
+            check_rule(&rule)?;
+            (name, Edit::Create { rule, warehouse, place, settings: settings(properties), warns })
+        }
+        RuleStatement::Alter { name, rule, properties, warns } => {
+            rule.as_deref().map(check_rule).transpose()?;
+            (key(&name)?, Edit::Alter { rule, settings: settings(properties), warns })
+        }
+        RuleStatement::Drop { name, if_exists } => {
+            let name = key(&name)?;
+            if !BINDINGS.contains(scope.store, &name) {
+                return noted_if(if_exists, unknown(&name)).map(Evaluation::Reply);
+            }
+            (name, Edit::Drop)
+        }
+        RuleStatement::Show { ref catalog } => {
+            catalog.clone().map(|name| find(&access, &RuleTarget::Catalog(name))).transpose()?;
+            let relation = RelationName::new(SHOW, &statement.to_string());
+            return Ok(Evaluation::Listing(Listing::new(relation, relation::columns().0)));
+        }
+        RuleStatement::Check { name, on } => {
+            let on = on.map(|on| qualified(scope, on)).transpose()?;
+            return list_trial(&access, &RuleStatement::Check { name, on });
+        }
+        RuleStatement::Try(using) => {
+            let on = qualified(scope, using.on)?;
+            return list_trial(&access, &RuleStatement::Try(RuleUse { on, ..using }));
+        }
+    };
+    let action = Action::Bind { name, edit: Box::new(edit) };
+    Ok(prepare::Scope::of(scope).log(Client::Sql, action, Vec::new())?)
+}
+
+/// Returns one page of the list that [`evaluate`] has named by this statement.
+///
+/// # Errors
+/// Fails if the rule or its place is gone, or if the rule fails too often.
+pub fn scan(
+    access: &Access<'_>,
+    statement: &RuleStatement,
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    match statement {
+        RuleStatement::Show { catalog } => Ok(relation::scan(access, catalog.as_deref(), cursor)),
+        _ => Trial::of(access, statement)?.page(cursor),
+    }
+}
+
+fn list_trial(
+    access: &Access<'_>,
+    statement: &RuleStatement,
+) -> Result<Evaluation<Command>, Failure> {
+    Trial::of(access, statement)?;
+    let relation = RelationName::new(SHOW, &statement.to_string());
+    Ok(Evaluation::Listing(Listing::new(relation, trial::columns().0)))
+}
+
+/// Returns the key of the binding with this name.
+pub(super) fn key(name: &str) -> Result<String, Failure> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.chars().all(is_plain) {
+        return Ok(name.to_ascii_lowercase());
+    }
+    Err(refusal::invalid(match name.starts_with(PREFIX) {
+        true => format!("'{name}' is the name of a property: set it with ALTER CATALOG .. SET"),
+        false => format!(
+            "Incorrect name '{name}' of a commit rule: it has up to {NAME_BYTES_MAX} letters, \
+             digits, _ and -"
+        ),
+    }))
+}
+
+/// Checks the form of the name of an installed rule.
+pub(super) fn check_rule(rule: &str) -> Result<(), Failure> {
+    let parts = rule.split_once('@').filter(|(name, version)| {
+        !name.is_empty() && !version.is_empty() && rule.len() <= RULE_BYTES_MAX
+    });
+    match parts.is_some() && rule.chars().all(|c| c.is_ascii_graphic()) {
+        true => Ok(()),
+        false => Err(refusal::invalid(
+            "Name the rule with its version, as in USING 'needs-owner@1.0.0'. SHOW MODULES lists \
+             the installed rules",
+        )),
+    }
+}
+
+pub(super) fn settings(properties: Vec<Property>) -> Properties {
+    properties.into_iter().map(|property| (property.key, property.value)).collect()
+}
+
+/// Returns the refusal for a binding that does not exist.
+pub(super) fn unknown(name: &str) -> Failure {
+    let message = format!("Unknown commit rule '{name}'. See SHOW COMMIT RULES");
+    Failure::of(errors::UNKNOWN_DATABASE, message)
+}
+
+/// Completes the name of a place from the session.
+fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTarget, Failure> {
+    let current = || Some(scope.current().catalog_name().to_owned());
+    Ok(match target {
+        RuleTarget::Catalog(_) => target,
+        RuleTarget::Database(DatabaseName { catalog, name }) => {
+            RuleTarget::Database(DatabaseName { catalog: catalog.or_else(current), name })
+        }
+        RuleTarget::Table(ObjectName { catalog, database, name }) => {
+            let database = Some(scope.database_name(database.as_deref())?);
+            RuleTarget::Table(ObjectName { catalog: catalog.or_else(current), database, name })
+        }
+    })
+}
+
+/// Returns the ids of the warehouse and of a place with a complete name, which the caller sees.
+pub(super) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64), Failure> {
+    let (catalog, database, table) = match target {
+        RuleTarget::Catalog(name) => (Some(name), None, None),
+        RuleTarget::Database(name) => (name.catalog.as_ref(), Some(&name.name), None),
+        RuleTarget::Table(it) => (it.catalog.as_ref(), it.database.as_ref(), Some(&it.name)),
+    };
+    let Some(catalog) = catalog.filter(|name| !name.eq_ignore_ascii_case(CATALOG)) else {
+        let message = format!("{CATALOG} has no commit rules: name an Iceberg catalog");
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    };
+    let store = access.store;
+    let warehouse = keys::warehouse_id(store, catalog);
+    let warehouse = warehouse.ok_or_else(|| refusal::unknown_catalog(catalog))?;
+    access.check_seen(Securable::catalog(warehouse), catalog)?;
+    let Some(database) = database else { return Ok((warehouse, warehouse)) };
+    let namespace = names::namespace(store, warehouse, database)
+        .ok_or_else(|| refusal::unknown_database(&format!("{catalog}.{database}")))?;
+    let Some(table) = table else {
+        access.check_seen(Securable::database(warehouse, namespace.id), database)?;
+        return Ok((warehouse, namespace.id));
+    };
+    let object = keys::object(store, namespace.id, table)
+        .ok_or_else(|| refusal::no_table(&format!("{catalog}.{database}.{table}")))?;
+    access.check_seen(object.securable(warehouse), table)?;
+    Ok((warehouse, object.id))
+}

@@ -1,0 +1,274 @@
+//! `CHECK COMMIT RULE`: the tables that break a rule now, and then the recent changes that it would
+//! have refused.
+
+use quorate_guest::rules::Verdict;
+use quorate_guest::store::prefix_end;
+use quorate_guest::{Codec, Failure, RelationPage, Value, codec, errors};
+use quorate_sql::{RuleStatement, RuleUse};
+
+use super::statements::{check_rule, find, key, settings, unknown};
+use crate::iceberg::format::metadata::columns;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
+use crate::iceberg::state::model::{Object, Properties};
+use crate::iceberg::state::removal;
+use crate::iceberg::state::rules::bindings::{self, BINDINGS};
+use crate::iceberg::state::rules::judge::plain;
+use crate::iceberg::state::rules::{
+    FullCase, FullRule, Judge, Operation, PREFIX, Side, Switches, check_properties, json,
+};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::Change;
+use crate::shared::grants::{Access, ObjectType};
+use crate::shared::keys::tag;
+use crate::shared::refusal;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::page::Row;
+
+mod past;
+
+/// The number of rows that are read for a page.
+const PAGE_VISITS: u32 = 256;
+/// The size of the definitions and of the JSON after which a page ends, in bytes.
+const PAGE_BYTES_MAX: usize = 512 << 10;
+/// The number of changes that are judged.
+const CHANGES_MAX: u64 = 10_000;
+/// The number of failures of the rule after which the check ends.
+const FAILURES_MAX: u64 = 100;
+
+pub(super) fn columns() -> Columns {
+    let names = ["Kind", "Object", "Reason", "Lsn", "Time", "User", "Action"];
+    Columns::new(names).integers(&["Lsn"]).timestamps(&["Time"])
+}
+
+/// The rule that is tried.
+enum Tried {
+    /// A built-in one with this value, or else with the value that counts for each table.
+    BuiltIn(FullRule, Option<String>),
+    /// An installed one with its settings.
+    Installed(String, Properties),
+}
+
+/// The check of a rule for a caller.
+pub(super) struct Trial<'a> {
+    access: &'a Access<'a>,
+    tried: Tried,
+    /// The ids of the warehouses and places in all of which a table must be.
+    places: Vec<(u64, u64)>,
+}
+
+/// The progress after a page.
+#[derive(Default)]
+struct Progress {
+    /// The key of the next table, or the key after the next change. Empty at the beginning.
+    next: Vec<u8>,
+    changes: u64,
+    failures: u64,
+}
+codec!(struct Progress { next, changes, failures });
+
+/// The page that is being built.
+#[derive(Default)]
+struct Sheet {
+    progress: Progress,
+    judge: Judge,
+    rows: Vec<Row>,
+    /// True if a rule has failed. It may have used much fuel.
+    has_failed: bool,
+}
+
+impl Sheet {
+    fn is_full(&self) -> bool {
+        self.has_failed || self.judge.bytes >= PAGE_BYTES_MAX
+    }
+}
+
+impl<'a> Trial<'a> {
+    /// Finds the rule and the place of a statement whose names are complete.
+    pub fn of(access: &'a Access<'a>, statement: &RuleStatement) -> Result<Self, Failure> {
+        let mut places = Vec::new();
+        let tried = match statement {
+            RuleStatement::Check { name, on } => {
+                places.extend(on.as_ref().map(|on| find(access, on)).transpose()?);
+                match name.to_ascii_lowercase() {
+                    name if name.starts_with(PREFIX) => Tried::BuiltIn(built_in(&name)?, None),
+                    _ => {
+                        let binding = BINDINGS.get(access.store, &key(name)?).filter(|one| {
+                            let found = bindings::locate(access.store, one.warehouse, one.place);
+                            found.is_some_and(|found| access.sees(found.on))
+                        });
+                        let binding = binding.ok_or_else(|| unknown(name))?;
+                        places.push((binding.warehouse, binding.place));
+                        Tried::Installed(binding.rule, binding.settings)
+                    }
+                }
+            }
+            RuleStatement::Try(RuleUse { rule, on, properties }) => {
+                places.push(find(access, on)?);
+                match rule.split_once('=').filter(|_| rule.starts_with(PREFIX)) {
+                    Some((name, value)) if properties.is_empty() => {
+                        check_properties([(&name.to_owned(), &value.to_owned())])?;
+                        Tried::BuiltIn(built_in(name)?, Some(value.to_owned()))
+                    }
+                    _ if rule.starts_with(PREFIX) && !rule.contains('@') => {
+                        return Err(refusal::invalid(
+                            "Give a built-in rule its value and no PROPERTIES, as in USING \
+                             'rule.naming=snake_case'",
+                        ));
+                    }
+                    _ => {
+                        check_rule(rule)?;
+                        Tried::Installed(rule.clone(), settings(properties.clone()))
+                    }
+                }
+            }
+            _ => return Err(refusal::invalid("the statement has no rows")),
+        };
+        Ok(Self { access, tried, places })
+    }
+
+    /// Returns the page after the one that ended with `cursor`.
+    pub fn page(&self, cursor: Option<&[u8]>) -> Result<RelationPage, Failure> {
+        let progress = cursor.map_or(Ok(Progress::default()), Progress::unpack);
+        let progress = progress.map_err(|why| Failure::of(errors::OTHER, format!("cursor: {why}")));
+        let mut sheet = Sheet { progress: progress?, ..Sheet::default() };
+        let next = match sheet.progress.next.first() {
+            None | Some(&tag::LAKE_OBJECTS) => {
+                Some(self.tables(&mut sheet)?.unwrap_or_else(|| prefix_end(&[tag::CHANGES])))
+            }
+            Some(_) => self.changes(&mut sheet)?,
+        };
+        let next = next.map(|next| Progress { next, ..sheet.progress }.pack());
+        Ok(RelationPage { rows: sheet.rows, next })
+    }
+
+    /// Judges tables and views as they are. Returns the key of the next one.
+    fn tables(&self, sheet: &mut Sheet) -> Result<Option<Vec<u8>>, Failure> {
+        let all = vec![tag::LAKE_OBJECTS];
+        let low = sheet.progress.next.clone().max(all.clone());
+        let page = self.access.store.scan(&low, &prefix_end(&all), false, PAGE_VISITS);
+        for (key, value) in page.pairs {
+            if sheet.is_full() {
+                return Ok(Some(key));
+            }
+            self.judge(sheet, &Object::unpack(&value).expect("stored values decode"), None)?;
+        }
+        Ok(page.next)
+    }
+
+    /// Judges recorded changes, the newest first. Returns the key after the next one.
+    fn changes(&self, sheet: &mut Sheet) -> Result<Option<Vec<u8>>, Failure> {
+        let (store, low) = (self.access.store, vec![tag::CHANGES]);
+        let high = sheet.progress.next.clone().clamp(low.clone(), prefix_end(&low));
+        let page = store.scan(&low, &high, true, PAGE_VISITS);
+        for (key, value) in page.pairs {
+            let change = Change::unpack(&value).expect("stored values decode");
+            let id = change.on.object;
+            let is_wanted = matches!(change.on.object_type, ObjectType::Table | ObjectType::View)
+                && self.places.iter().all(|(warehouse, _)| *warehouse == change.on.catalog)
+                && self.access.sees(change.on);
+            let dropped = || removal::dropped(store, id).map(|(_, dropped)| dropped.object);
+            if is_wanted && let Some(object) = OBJECTS.get(store, &id).or_else(dropped) {
+                self.judge(sheet, &object, Some(&change))?;
+            }
+            if sheet.progress.changes >= CHANGES_MAX {
+                return Ok(None);
+            }
+            if sheet.is_full() {
+                return Ok(Some(key));
+            }
+        }
+        Ok(page.next)
+    }
+
+    /// Adds a row if the rule objects to a table or view, or to an earlier change of it.
+    fn judge(
+        &self,
+        sheet: &mut Sheet,
+        object: &Object,
+        change: Option<&Change>,
+    ) -> Result<(), Failure> {
+        let store = self.access.store;
+        let Some(namespace) = live_namespace(store, object.namespace) else { return Ok(()) };
+        let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return Ok(()) };
+        let levels = namespace.levels.clone();
+        let switches = Switches::of(store, &warehouse, Some(namespace));
+        let is_in = |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|it| it == *id);
+        if !self.places.iter().all(is_in) || !self.access.sees(object.securable(warehouse.id)) {
+            return Ok(());
+        }
+        let Some(definition) = DEFINITIONS.get(store, &object.id) else { return Ok(()) };
+        let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
+        sheet.judge.bytes +=
+            (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
+        let side = Side::of(&levels, object, &definition);
+        let past = match change.map(|change| past::of(change, object)) {
+            Some(None) => return Ok(()),
+            past => past.flatten(),
+        };
+        sheet.progress.changes += u64::from(past.is_some());
+        let case = match &past {
+            Some(past) => past.case(store, (&warehouse, object), side),
+            None => FullCase::of(store, Operation::Check, (&warehouse, object), side),
+        };
+        let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
+        let Some(reason) = self.reason(sheet, &case, &switches, user)? else { return Ok(()) };
+        let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&object.name)));
+        sheet.rows.push(match change {
+            None => [object.kind.name().into(), name.into(), reason.into()]
+                .into_iter()
+                .chain(vec![Value::Null; 4])
+                .collect(),
+            Some(Change { at, user, object, action, .. }) => vec![
+                "commit".into(),
+                object.as_str().into(),
+                reason.into(),
+                Value::Int(at.lsn.cast_signed()),
+                timestamp_text(at.time_us).into(),
+                user.as_str().into(),
+                action.as_str().into(),
+            ],
+        });
+        Ok(())
+    }
+
+    /// Returns the reason why the rule objects.
+    fn reason(
+        &self,
+        sheet: &mut Sheet,
+        case: &FullCase<'_>,
+        switches: &Switches<'_>,
+        user: &str,
+    ) -> Result<Option<String>, Failure> {
+        let (rule, settings) = match &self.tried {
+            Tried::Installed(rule, settings) => (rule, settings),
+            Tried::BuiltIn(rule, value) => {
+                let own = &case.ruling().definition.properties;
+                let value = value.as_deref().or_else(|| switches.value(own, rule.property));
+                return Ok(rule.objection(case, switches, value).map(|objection| objection.reason));
+            }
+        };
+        match sheet.judge.ask(case, &json::change(case, user, &[]), rule, settings) {
+            Verdict::Accepted => Ok(None),
+            Verdict::Refused(reason) => Ok(Some(plain(&reason))),
+            Verdict::Failed(why) => {
+                sheet.has_failed = true;
+                sheet.progress.failures += 1;
+                let reason = format!("{rule} failed: {}", plain(&why));
+                if sheet.progress.failures < FAILURES_MAX {
+                    return Ok(Some(reason));
+                }
+                let message = format!("The check ends after {FAILURES_MAX} failures. {reason}");
+                Err(Failure::of(errors::RULE_VIOLATED, message))
+            }
+        }
+    }
+}
+
+/// Returns the built-in rule with this property.
+fn built_in(property: &str) -> Result<FullRule, Failure> {
+    FullRule::find(property).ok_or_else(|| {
+        let known = crate::iceberg::state::rules::properties().collect::<Vec<_>>().join(", ");
+        refusal::invalid(format!("Unknown commit rule '{property}'. Built in are {known}"))
+    })
+}

@@ -1,0 +1,155 @@
+//! The work that an engine does before it commits a new schema. The REST protocol leaves it to the
+//! client: other parts of the table refer to columns, and must follow them or forbid the change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::Failure;
+
+use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
+use crate::iceberg::format::metadata::properties::COLUMN_METRICS;
+use crate::iceberg::format::metadata::{self, Field, PartitionSpec, Schema, Table};
+use crate::iceberg::front::sql::paths::{self, Path};
+use crate::iceberg::front::sql::{broken, layout, types};
+use crate::iceberg::state::model::Properties;
+use crate::shared::refusal;
+
+/// The beginnings of the properties whose names end with a column.
+const OF_COLUMN: [&str; 5] = [
+    COLUMN_METRICS,
+    "write.parquet.bloom-filter-enabled.column.",
+    "write.parquet.bloom-filter-fpp.column.",
+    "write.parquet.bloom-filter-ndv.column.",
+    "write.parquet.stats-enabled.column.",
+];
+/// The properties whose values are columns, separated by commas.
+const COLUMN_LISTS: [&str; 2] = ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
+
+/// Checks the change from the schema `old` to `new`, and changes the properties with it.
+///
+/// # Errors
+/// Fails if an engine would then read wrong rows or none.
+pub fn fulfil(
+    table: &Table<'_>,
+    old: &Schema,
+    new: &Schema,
+    properties: &mut Properties,
+) -> Result<(), Failure> {
+    types::check_depth(new)?;
+    let (before, after) = (paths::all(&old.fields), paths::all(&new.fields));
+    let columns: BTreeMap<_, _> = new.fields.iter().map(|column| (column.id, column)).collect();
+    let dropped = before.iter().filter(|path| !columns.contains_key(&path.column.id));
+    check_dropped(table, old, &dropped.map(|path| (path.id, path.column)).collect())?;
+
+    let names: BTreeMap<_, _> = before.iter().map(|path| (path.id, &path.full)).collect();
+    let named: Vec<_> =
+        after.iter().filter(|path| names.get(&path.id) != Some(&&path.full)).collect();
+    check_named(table, &named)?;
+    let named = named.iter().filter(|path| path.id == path.column.id);
+    let named: Vec<_> = named.map(|path| path.column).collect();
+    if let Some(text) = properties.get_mut(MAPPING).filter(|_| !named.is_empty()) {
+        let mut mapping = Mapping::parse(text).map_err(broken)?;
+        mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
+        *text = mapping.to_json();
+    }
+    follow(properties, &before, &columns);
+    Ok(())
+}
+
+/// Checks that nothing needs the dropped fields. `dropped` has the column of each.
+fn check_dropped(
+    table: &Table<'_>,
+    schema: &Schema,
+    dropped: &BTreeMap<i32, &Field>,
+) -> Result<(), Failure> {
+    let Some(first) = dropped.keys().next() else { return Ok(()) };
+    let refuse = |ids: &[i32], why: &str| match ids.iter().find_map(|id| dropped.get(id)) {
+        Some(column) => {
+            Err(refusal::invalid(format!("Can not drop column[{}]: {why}", column.name)))
+        }
+        None => Ok(()),
+    };
+    let sources = |json: &str| metadata::sources(json).map(|ids| ids.concat()).map_err(broken);
+    let (spec, order) = table.layout().map_err(broken)?;
+    refuse(&schema.identifier_field_ids, "it belongs to the primary key")?;
+    refuse(&sources(spec)?, "the partition spec uses it")?;
+    for spec in &table.partition_specs {
+        refuse(
+            &sources(&spec.json)?,
+            "an earlier partition spec uses it, without which engines cannot read the table. Let \
+             an engine rewrite the old files. From 3 days after the last change of the \
+             partitioning on, it can expire all older snapshots together with unused specs",
+        )?;
+    }
+    refuse(&sources(order)?, "the sort order uses it. Let an engine change the order first")?;
+    match has_equality_deletes(table)? {
+        true => refuse(
+            &[*first],
+            "the table has equality deletes, which may compare it. Let an engine rewrite the \
+             data files and remove these deletes first",
+        ),
+        false => Ok(()),
+    }
+}
+
+/// Returns whether a snapshot that is read with the current schema has equality deletes. Only their
+/// manifests say which columns they compare.
+fn has_equality_deletes(table: &Table<'_>) -> Result<bool, Failure> {
+    let branches = table.refs.values().filter(|found| found.is_branch);
+    let heads = branches.map(|branch| branch.snapshot_id).chain(table.current_snapshot_id);
+    let heads: BTreeSet<_> = heads.collect();
+    for snapshot in table.snapshots.iter().filter(|snapshot| heads.contains(&snapshot.id)) {
+        let summary = snapshot.facts().map_err(broken)?.summary;
+        let count = summary.get("total-equality-deletes").or(summary.get("added-equality-deletes"));
+        if count.is_some_and(|count| count != "0") {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Checks that no partition field, of any spec, has one of the new names.
+fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
+    let named: BTreeMap<_, _> = named.iter().map(|path| (path.full.to_lowercase(), path)).collect();
+    for spec in &table.partition_specs {
+        for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
+            let path = named.get(&field.name.to_lowercase());
+            path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
+        }
+    }
+    Ok(())
+}
+
+/// Renames and removes the columns that properties name. `columns` has the new ones by number.
+fn follow(properties: &mut Properties, before: &[Path<'_>], columns: &BTreeMap<i32, &Field>) {
+    let names =
+        before.iter().flat_map(|path| [(&*path.short, path.column), (&*path.full, path.column)]);
+    let names: BTreeMap<&str, &Field> = names.collect();
+    // Returns `None` for a dropped column. Some writers have their own names for nested fields.
+    let new_name = |name: &str| {
+        let outer = || names.get(name.split('.').next()?);
+        let Some(old) = names.get(name).or_else(outer) else { return Some(name.to_owned()) };
+        Some(format!("{}{}", columns.get(&old.id)?.name, name.strip_prefix(&old.name)?))
+    };
+    let mut moved = Properties::new();
+    properties.retain(|key, value| {
+        let mut prefixes = OF_COLUMN.iter();
+        let found = prefixes.find_map(|prefix| Some((*prefix, key.strip_prefix(*prefix)?)));
+        let Some((prefix, name)) = found else { return true };
+        // Java's library refuses each change of properties while metrics name a missing column.
+        if prefix == COLUMN_METRICS && !names.contains_key(name) {
+            return false;
+        }
+        let new = new_name(name);
+        let stays = new.as_deref() == Some(name);
+        moved.extend(new.filter(|_| !stays).map(|new| (format!("{prefix}{new}"), value.clone())));
+        stays
+    });
+    properties.extend(moved);
+    for key in COLUMN_LISTS {
+        let Some(list) = properties.remove(key) else { continue };
+        let new: Vec<_> = list.split(',').filter_map(|name| new_name(name.trim())).collect();
+        if !new.is_empty() {
+            properties.insert(key.to_owned(), new.join(","));
+        }
+    }
+}

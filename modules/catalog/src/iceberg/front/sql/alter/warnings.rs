@@ -1,0 +1,72 @@
+//! Changes that Iceberg allows, and after which one engine fails until the table is written again.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::Failure;
+
+use crate::iceberg::format::metadata::{Field, Primitive, Schema, Table, Type};
+use crate::iceberg::front::sql::broken;
+
+/// The most digits of a decimal that Parquet stores as an integer.
+const SHORT_DIGITS_MAX: u8 = 18;
+
+/// Returns the warnings for a table that gets the schema `new` and this version of the format.
+pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if table.snapshots.is_empty() {
+        return warnings;
+    }
+    let kinds: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.kind)).collect();
+    let is_stored_otherwise = |field: &&Field| match (kinds.get(&field.id), &field.kind) {
+        (Some(Type::Primitive(Primitive::Float)), Type::Primitive(Primitive::Double)) => true,
+        (
+            Some(Type::Primitive(Primitive::Decimal(from, _))),
+            Type::Primitive(Primitive::Decimal(to, _)),
+        ) => *from <= SHORT_DIGITS_MAX && *to > SHORT_DIGITS_MAX,
+        _ => false,
+    };
+    let widened = new.fields.iter().filter(is_stored_otherwise);
+    let names: Vec<_> = widened.map(|field| field.name.as_str()).collect();
+    if !names.is_empty() {
+        warnings.push(format!(
+            "Trino 434 fails with 'Corrupted statistics' when it filters older files by column[{}]. \
+             Let an engine rewrite these files",
+            names.join(", ")
+        ));
+    }
+    if table.format_version == 1 && format_version > 1 {
+        warnings.push(format!(
+            "DuckDB cannot read the table until it has a snapshot of format version \
+             {format_version}. Let another engine write to it"
+        ));
+    }
+    warnings
+}
+
+/// Returns a warning if a column gets a name that another one had before. Trino takes statistics
+/// of old files by name, and skips rows.
+///
+/// # Errors
+/// Fails if an earlier schema is damaged.
+pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<String>, Failure> {
+    let before: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.name)).collect();
+    let named = new.fields.iter().filter(|field| before.get(&field.id) != Some(&&field.name));
+    let named: BTreeMap<_, _> = named.map(|field| (field.name.to_lowercase(), field)).collect();
+    if named.is_empty() || table.snapshots.is_empty() {
+        return Ok(None);
+    }
+    let columns: BTreeMap<_, _> = new.fields.iter().map(|field| (field.id, field)).collect();
+    for schema in &table.schemas {
+        for former in Schema::parse(&schema.json).map_err(broken)?.fields {
+            let heir = named.get(&former.name.to_lowercase()).filter(|one| one.id != former.id);
+            if let Some((heir, other)) = heir.zip(columns.get(&former.id)) {
+                return Ok(Some(format!(
+                    "Trino 434 can lose rows when it filters by the name '{}': older files may \
+                     have it for column[{}]. Let an engine rewrite these files",
+                    heir.name, other.name
+                )));
+            }
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,209 @@
+//! Statements about whole catalogs.
+
+use quorate_guest::{Evaluation, Failure, Reply, errors};
+use quorate_sql::{
+    CreateCatalog, Property, is_catalog_property, is_secret_property, quote_ident, quote_string,
+};
+
+use super::Lake;
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::properties::COMMENT;
+use crate::iceberg::prepare;
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::delegation::PROPERTY;
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::{Properties, Warehouse};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::model::Ref;
+use crate::shared::names::CATALOG;
+use crate::shared::refusal::{self, noted_if};
+use crate::shared::sql::Scope;
+use crate::shared::sql::show::{self, Gaps};
+
+/// The property with the kind of a catalog, which must be `iceberg`.
+const TYPE: &str = "type";
+/// The property with the URL of the catalog's folder.
+const WAREHOUSE: &str = Warehouse::FOLDER;
+/// Properties of StarRocks that name a catalog service elsewhere.
+const ELSEWHERE: [&str; 3] =
+    ["iceberg.catalog.type", "iceberg.catalog.uri", "iceberg.catalog.hive.metastore.uris"];
+/// The first parts of the properties with which programs reach stores and other services.
+const SERVICES: &str =
+    "adls aliyun aws azure client fs gcp gcs hadoop header hf hive iceberg jdbc oss s3 tencent";
+/// The words by which a name with `key` differs from one such as `sort_key`.
+const SECRET_KEYS: &str = "access account api auth crypt license master private shared sign ssh";
+
+/// Returns the names and comments of the external catalogs that the caller sees.
+pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
+    let warehouses = keys::WAREHOUSES.iter(access.store);
+    let seen = warehouses.filter(|(id, _)| access.sees(Securable::catalog(*id)));
+    seen.map(|(_, Warehouse { name, mut properties, .. })| {
+        (name, properties.remove(COMMENT).unwrap_or_default())
+    })
+}
+
+/// Evaluates `CREATE EXTERNAL CATALOG`.
+///
+/// # Errors
+/// Fails if the name is taken or invalid, or if a property is missing or secret.
+pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Command>, Failure> {
+    let CreateCatalog { name, if_not_exists, comment, properties } = create;
+    let is_taken =
+        name.eq_ignore_ascii_case(CATALOG) || keys::warehouse(scope.store, &name).is_some();
+    if is_taken {
+        let message = format!("Catalog '{name}' already exists");
+        let failure = Failure::of(errors::ALREADY_EXISTS, message);
+        return noted_if(if_not_exists, failure).map(Evaluation::Reply);
+    }
+    check_name(&name)?;
+    let mut properties: Properties = properties.into_iter().map(|p| (p.key, p.value)).collect();
+    match properties.remove(TYPE) {
+        Some(kind) if kind.eq_ignore_ascii_case("iceberg") => {}
+        Some(kind) => {
+            let message = format!("catalogs of type '{kind}' are not supported, only 'iceberg'");
+            return Err(Failure::of(errors::UNSUPPORTED, message));
+        }
+        None => return Err(refusal::invalid("'type' = 'iceberg' is missing in PROPERTIES")),
+    }
+    check_properties(&properties)?;
+    let location = properties.remove(WAREHOUSE).ok_or_else(|| {
+        let example = "'s3://bucket/folder' or 'file:///folder'";
+        refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
+    })?;
+    let (spelling, location) = (folders::Spelling::of(&location), folders::normal(&location)?);
+    let spelled = Some(spelling.write(&location)).filter(|spelled| *spelled != location);
+    properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
+    check_given(&location, &properties)?;
+    properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
+    log(scope, Action::CreateWarehouse { name, location, properties })
+}
+
+/// Checks the name of a new catalog: the rules are those of StarRocks. Clients also use the name in
+/// URLs, and before a dot.
+fn check_name(name: &str) -> Result<(), Failure> {
+    let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
+    match begins && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+        true => Ok(()),
+        false => {
+            let rule = "a catalog's name has letters, digits and _, and begins with a letter";
+            Err(refusal::invalid(format!("Incorrect catalog name '{name}': {rule}")))
+        }
+    }
+}
+
+fn check_properties(properties: &Properties) -> Result<(), Failure> {
+    let is_flag =
+        |value: &&String| ["true", "false"].iter().any(|flag| value.eq_ignore_ascii_case(flag));
+    if let Some(value) = properties.get(PROPERTY).filter(|value| !is_flag(value)) {
+        return Err(refusal::invalid(format!(
+            "'{PROPERTY}' = '{value}' is neither true nor false"
+        )));
+    }
+    let is_elsewhere =
+        |key: &&String| ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key));
+    if let Some(key) = properties.keys().find(is_elsewhere) {
+        let message = format!(
+            "'{key}' is not supported: Quorate is the catalog service itself and needs only \
+             '{WAREHOUSE}'"
+        );
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
+    if let Some(key) = properties.keys().find(|key| is_secret(key)) {
+        let message = format!(
+            "'{key}' is the name of a secret. Properties are replicated and shown, so set keys of \
+             the storage in the environment of each frontend"
+        );
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
+    Ok(())
+}
+
+fn is_of_service(key: &str) -> bool {
+    let first = prepare::given::for_tables(key).unwrap_or(key).split('.').next();
+    first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
+}
+
+/// Returns whether a property could be a secret. It is never shown.
+fn is_hidden(key: &str) -> bool {
+    !is_catalog_property(key) && (is_secret_property(key) || is_of_service(key))
+}
+
+/// Returns whether the name of a property says that it is a secret. It is refused.
+fn is_secret(key: &str) -> bool {
+    let rest = key.to_ascii_lowercase().replace("key", " ");
+    let says_so = is_secret_property(&rest) || SECRET_KEYS.split(' ').any(|one| rest.contains(one));
+    is_hidden(key) && is_secret_property(key) && (says_so || is_of_service(key))
+}
+
+/// Checks properties for new tables, so that a mistake does not make each creation fail.
+fn check_given(warehouse: &str, properties: &Properties) -> Result<(), Failure> {
+    let check = |(key, value): (&String, &String)| prepare::check_given(warehouse, key, value);
+    properties.iter().try_for_each(check).map_err(|why| refusal::invalid(why.message))
+}
+
+impl Lake<'_> {
+    /// Answers `SHOW CREATE CATALOG`.
+    pub(super) fn show_catalog(&self) -> Result<Reply, Failure> {
+        let Warehouse { name, location, properties, .. } = &self.warehouse;
+        self.check_seen()?;
+        let comment = properties.get(COMMENT);
+        let comment =
+            comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
+        let location = &self.warehouse.spelling().write(location);
+        let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
+        let mut gaps = Gaps::default();
+        for (key, value) in
+            properties.iter().filter(|(key, _)| *key != COMMENT && *key != WAREHOUSE)
+        {
+            match is_hidden(key) {
+                false => all.push(property(key, value)),
+                true => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
+            }
+        }
+        let properties = show::properties_text(&all);
+        let text = format!("CREATE EXTERNAL CATALOG {}{comment}{properties}", quote_ident(name));
+        show::catalog(name, text, gaps)
+    }
+
+    /// Evaluates `ALTER CATALOG`. An empty value removes a property. Fails for a fixed one.
+    pub(super) fn alter_catalog(&self, set: Properties) -> Result<Evaluation<Command>, Failure> {
+        if let Some(fixed) = [TYPE, WAREHOUSE].into_iter().find(|key| set.contains_key(*key)) {
+            let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
+            return Err(refusal::invalid(message));
+        }
+        let (remove, set): (Properties, Properties) =
+            set.into_iter().partition(|(_, value)| value.is_empty());
+        check_properties(&set)?;
+        check_given(&self.warehouse.location, &set)?;
+        let (warehouse, remove) = (self.reference(), remove.into_keys().collect::<Vec<_>>());
+        let action = match remove.is_empty() {
+            true => Action::AlterWarehouse { warehouse, set },
+            false => Action::AmendWarehouse { warehouse, set, remove },
+        };
+        log(self.scope, action)
+    }
+
+    /// Evaluates `DROP CATALOG`. Without `FORCE`, the catalog must have no databases. Its files
+    /// stay in any case.
+    pub(super) fn drop_catalog(&self, force: bool) -> Result<Evaluation<Command>, Failure> {
+        let warehouse = self.reference();
+        let action = match force {
+            true => Action::ForceDropWarehouse { warehouse },
+            false => Action::DropWarehouse { warehouse },
+        };
+        log(self.scope, action)
+    }
+
+    fn reference(&self) -> Ref {
+        Ref { id: self.warehouse.id, name: self.warehouse.name.clone() }
+    }
+}
+
+fn property(key: &str, value: &str) -> Property {
+    Property { key: key.to_owned(), value: value.to_owned() }
+}
+
+/// Returns the evaluation that logs a change for which no document is written.
+pub(super) fn log(scope: &Scope<'_>, action: Action) -> Result<Evaluation<Command>, Failure> {
+    Ok(prepare::Scope::of(scope).log(Client::Sql, action, Vec::new())?)
+}

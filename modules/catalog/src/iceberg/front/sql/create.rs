@@ -1,0 +1,101 @@
+//! Turns `CREATE TABLE` into the request that clients of Iceberg send for a new table.
+
+use quorate_guest::Failure;
+use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
+
+use super::paths::{self, Path};
+use super::properties;
+pub use super::properties::LOCATION;
+use super::types::{self, Fields};
+use super::{broken, layout, unsupported};
+pub use crate::iceberg::format::metadata::properties::COMMENT;
+use crate::iceberg::format::metadata::properties::{check_columns, format_version};
+use crate::iceberg::format::metadata::{
+    FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
+};
+use crate::iceberg::prepare::with_given;
+use crate::iceberg::state::model::Properties;
+use crate::shared::refusal;
+
+/// Returns the request for the table that a statement defines. `given` has the defaults and the
+/// overrides of the catalog.
+///
+/// # Errors
+/// Fails if the statement has a clause that Iceberg tables do not have, names an unknown column, or
+/// would make a table that engines cannot read.
+pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<NewTable, Failure> {
+    let table = &statement.table;
+    check_clauses(table)?;
+    let mut properties = properties::stated(&table.properties);
+    let location = properties.remove(LOCATION);
+    properties.extend(table.comment.clone().map(|comment| (COMMENT.to_owned(), comment)));
+
+    let version = format_version(&with_given(given, properties.clone())).map_err(broken)?;
+    let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
+    let columns = table.columns.iter().map(|column| fields.column(column));
+    // A name mapping refers to the numbers that the new table gets.
+    let mut schema = Schema::numbered(columns.collect::<Result<_, _>>()?);
+    types::check_unique(&schema.fields)?;
+    types::check_depth(&schema)?;
+
+    let paths = paths::all(&schema.fields);
+    check_columns(&properties, &schema, fields.last).map_err(broken)?;
+    let partition = statement.partition.iter().map(|own| layout::partition_field(own, &paths));
+    let partition_spec = PartitionSpec { id: 0, fields: partition.collect::<Result<_, _>>()? };
+    let order = statement.order_by.iter().map(|own| layout::sort_field(own, &paths));
+    let sort_order = SortOrder { id: 0, fields: order.collect::<Result<_, _>>()? };
+    if let Some(key) = &table.key {
+        schema.identifier_field_ids = identifier(key, &paths)?;
+    }
+    let name = table.name.name.clone();
+    Ok(NewTable {
+        name,
+        location,
+        is_staged: false,
+        schema,
+        partition_spec,
+        sort_order,
+        properties,
+    })
+}
+
+fn check_clauses(table: &CreateTable) -> Result<(), Failure> {
+    let engine = table.engine.as_deref().unwrap_or("iceberg");
+    let refused = [
+        (table.external, "CREATE EXTERNAL TABLE"),
+        (!engine.eq_ignore_ascii_case("iceberg"), "another ENGINE than iceberg"),
+        (!table.indexes.is_empty(), "INDEX"),
+        (
+            table.partition.is_some(),
+            "PARTITION BY RANGE or LIST; partitions follow from the rows: PARTITION BY day(column)",
+        ),
+        (table.distribution.is_some(), "DISTRIBUTED BY; use PARTITION BY bucket(column, number)"),
+        (!table.rollups.is_empty(), "ROLLUP"),
+    ];
+    match refused.into_iter().find(|(is_set, _)| *is_set) {
+        Some((_, what)) => Err(unsupported(what)),
+        None => Ok(()),
+    }
+}
+
+/// Returns the identifier fields of a table: Iceberg's primary key, which no client enforces.
+fn identifier(key: &TableKey, paths: &[Path<'_>]) -> Result<Vec<i32>, Failure> {
+    if key.kind != KeyKind::Primary {
+        return Err(unsupported(&format!("{} KEY", key.kind.keyword())));
+    }
+    let mut ids = Vec::new();
+    for name in &key.columns {
+        let id = paths::find(paths, name, "key")?.id;
+        if ids.contains(&id) {
+            return Err(refusal::duplicate_column(name));
+        }
+        ids.push(id);
+    }
+    Ok(ids)
+}
+
+/// Returns name and value of a property in Iceberg.
+#[deprecated(note = "`new_table` renames the properties")]
+pub fn renamed(property: &Property) -> (String, String) {
+    (properties::renamed(&property.key).to_owned(), property.value.clone())
+}

@@ -1,0 +1,85 @@
+//! Partition specs and sort orders as statements write them.
+
+use quorate_guest::Failure;
+use quorate_sql::{PartitionColumn, SortColumn, Transformed};
+
+use super::broken;
+use super::paths::{self, Path};
+use crate::iceberg::format::metadata::{PartitionField, SortField, Transform};
+use crate::shared::refusal;
+
+/// Returns the partition field that a statement defines.
+///
+/// # Errors
+/// Fails if the column or the transform is unknown, or if another column has the name.
+pub fn partition_field(
+    column: &PartitionColumn,
+    paths: &[Path<'_>],
+) -> Result<PartitionField, Failure> {
+    let transform = transform(&column.value)?;
+    let source = paths::find(paths, &column.value.column, "partition clause")?;
+    let name = column.name.clone().unwrap_or_else(|| usual_name(&source.full, &transform));
+    let field = PartitionField { source_id: source.id, field_id: None, name, transform };
+    let mut namesakes = paths.iter().filter(|path| paths::is_alike(&path.full, &field.name));
+    namesakes.try_for_each(|path| check_namesake(&field, path)).map(|()| field)
+}
+
+/// Checks a partition field and a column with the same name.
+///
+/// # Errors
+/// Fails unless the field is that column itself.
+pub fn check_namesake(field: &PartitionField, column: &Path<'_>) -> Result<(), Failure> {
+    let is_plain = matches!(field.transform, Transform::Identity | Transform::Void);
+    match is_plain && field.source_id == column.id {
+        true => Ok(()),
+        false => Err(refusal::invalid(format!(
+            "Column '{}' has the name of a present or earlier partition field. Choose another name",
+            column.full
+        ))),
+    }
+}
+
+/// Returns the sort field that a statement defines.
+///
+/// # Errors
+/// Fails if the column or the transform is unknown.
+pub fn sort_field(column: &SortColumn, paths: &[Path<'_>]) -> Result<SortField, Failure> {
+    let (transform, descending) = (transform(&column.value)?, column.descending);
+    let source_id = paths::find(paths, &column.value.column, "order clause")?.id;
+    Ok(SortField { source_id, transform, descending, nulls_first: column.nulls_first })
+}
+
+fn transform(value: &Transformed) -> Result<Transform, Failure> {
+    let Some(function) = &value.function else { return Ok(Transform::Identity) };
+    let width = value.width.map_or(String::new(), |width| format!("[{width}]"));
+    match Transform::parse(&format!("{function}{width}")).map_err(broken)? {
+        Transform::Other(_) => Err(refusal::invalid(format!(
+            "'{value}' is no transform. Use a column, year(column), month(column), day(column), \
+             hour(column), bucket(column, number) or truncate(column, width)"
+        ))),
+        known => Ok(known),
+    }
+}
+
+/// Returns the expression that applies a transform to a column, unless the transform is unknown.
+pub fn transformed(column: &str, transform: &Transform) -> Option<Transformed> {
+    let (function, width) = match transform {
+        Transform::Other(_) => return None,
+        Transform::Identity => (None, None),
+        Transform::Bucket(width) => (Some("bucket".to_owned()), Some((*width).into())),
+        Transform::Truncate(width) => (Some("truncate".to_owned()), Some((*width).into())),
+        plain => (Some(plain.to_string()), None),
+    };
+    Some(Transformed { column: column.to_owned(), function, width })
+}
+
+/// Returns the name that other clients of Iceberg choose for a partition field.
+pub fn usual_name(column: &str, transform: &Transform) -> String {
+    match transform {
+        Transform::Identity => column.to_owned(),
+        Transform::Bucket(_) => format!("{column}_bucket"),
+        Transform::Truncate(_) => format!("{column}_trunc"),
+        Transform::Void => format!("{column}_null"),
+        other => format!("{column}_{other}"),
+    }
+}

@@ -1,0 +1,213 @@
+//! Statements about tags and erasure, and the catalog `lake@moment`.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::{Codec, Evaluation, Failure, ReadStore, errors, requests};
+use quorate_sql::{CatalogStatement, MomentStatement, ObjectName, Show};
+
+use super::catalogs::log;
+use super::{Lake, names};
+use crate::iceberg::format::names::is_possible;
+use crate::iceberg::state::command::{Action, Command};
+use crate::iceberg::state::keys::{self, DROPPED, Levels, OBJECT_NAMES, name_key};
+use crate::iceberg::state::model::{Entry, Kind};
+use crate::iceberg::state::moments::shown::{Shown, read_only};
+use crate::iceberg::state::moments::{self, HELD, TAG_ORDER, TAGS, UNDO};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::grants::Securable;
+use crate::shared::keys::Tail;
+use crate::shared::refusal::{self, noted_if};
+use crate::shared::sql::answer::{Answer, Columns};
+use crate::shared::sql::columns::Described;
+use crate::shared::sql::{Catalog, Scope};
+
+/// The number of tables with one name that a command erases. Each adds up to 20 jobs.
+const ERASED_MAX: usize = 32;
+
+impl Lake<'_> {
+    /// Evaluates a statement about tags or erasure.
+    pub(super) fn moment(
+        &self,
+        statement: MomentStatement,
+    ) -> Result<Evaluation<Command>, Failure> {
+        let (store, warehouse) = (self.store(), self.warehouse.id);
+        let exists =
+            |name: &str| is_possible(&[], name) && TAGS.contains(store, &(warehouse, name.into()));
+        match statement {
+            MomentStatement::CreateTag { name, if_not_exists: true, .. } if exists(&name) => {
+                let note =
+                    Failure::of(errors::ALREADY_EXISTS, format!("Tag '{name}' already exists"));
+                noted_if(true, note).map(Evaluation::Reply)
+            }
+            MomentStatement::DropTag { name, if_exists: true, .. } if !exists(&name) => {
+                let note = Failure::of(errors::UNKNOWN_DATABASE, format!("Unknown tag '{name}'"));
+                noted_if(true, note).map(Evaluation::Reply)
+            }
+            MomentStatement::CreateTag { name, as_of, .. } => {
+                let find = |text: String| {
+                    moments::resolve(self.scope.context, store, &self.warehouse, &text)
+                };
+                let at = as_of.map(find).transpose()?.map(|moment| moment.at);
+                log(self.scope, Action::CreateTag { warehouse, name, at })
+            }
+            MomentStatement::DropTag { name, .. } => {
+                log(self.scope, Action::DropTag { warehouse, name })
+            }
+            MomentStatement::ShowTags { .. } => self.show_tags(),
+            MomentStatement::EraseTable(name) => self.erase(&name),
+        }
+    }
+
+    /// Lists the tags, the oldest moment first.
+    fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
+        let (store, generation) = (self.store(), requests::generation(self.store()));
+        let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime"]);
+        let mut answer = Answer::from(columns.timestamps(&["Time", "CreateTime"]));
+        for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
+            let Some(tag) = TAGS.get(store, &(warehouse, name.clone())) else { continue };
+            let (time, created) = (timestamp_text(time_us), timestamp_text(tag.created.time_us));
+            answer.push(
+                [name, format!("{generation}:{lsn}"), time, tag.user, created]
+                    .map(Into::into)
+                    .into(),
+            );
+        }
+        answer.reply(None).map(Evaluation::Reply)
+    }
+
+    /// Erases the table with a name and those that were dropped under it. If there is none, erases
+    /// those that had the name at a kept moment.
+    fn erase(&self, wanted: &ObjectName) -> Result<Evaluation<Command>, Failure> {
+        let (store, warehouse, name) = (self.store(), self.warehouse.id, wanted.name.clone());
+        let database = self.scope.database_name(wanted.database.as_deref())?;
+        let namespace = names::namespace(store, warehouse, &database);
+        let levels = namespace.as_ref().map_or(names::levels(&database), |one| one.levels.clone());
+        let mut tables = BTreeSet::new();
+        if is_possible(&levels, &name) {
+            let live = namespace.as_ref().and_then(|one| keys::entry(store, one.id, &name));
+            let dropped =
+                DROPPED.scan_prefix(store, &(warehouse, Levels(levels.clone()), name.clone()));
+            let dropped = dropped.map(|(_, dropped)| dropped.object);
+            let is_purged = |id: &u64| !keys::DEFINITIONS.contains(store, id);
+            let dropped = dropped.filter(|one| !is_purged(&one.id));
+            let all = dropped.map(|one| Entry { id: one.id, kind: one.kind }).chain(live);
+            tables.extend(all.filter(|one| one.kind == Kind::Table).map(|one| one.id));
+            tables.extend(forgotten_tables(store, warehouse, &levels, &name));
+            if let Some(namespace) = namespace.filter(|_| tables.is_empty()) {
+                tables = earlier_tables(store, namespace.id, &name);
+            }
+            if keys::is_in_dropped(store, warehouse, &levels, &name) {
+                let message = "The database of the table is still being dropped. Try again soon";
+                return Err(Failure::of(errors::BUSY, message));
+            }
+        }
+        // Others must not learn which names exist. The command refuses them.
+        if tables.is_empty() && self.scope.access().is_full() {
+            return Err(refusal::no_table(&self.full_name(wanted)));
+        }
+        if tables.len() > ERASED_MAX {
+            requests::continue_with(store, &self.erasure(&database, &name));
+        }
+        let tables = tables.into_iter().take(ERASED_MAX).collect();
+        log(self.scope, Action::Erase { warehouse, levels, name, tables })
+    }
+
+    /// Returns the statement that erases a table of this catalog.
+    fn erasure(&self, database: &str, name: &str) -> String {
+        let (catalog, database) = (Some(self.warehouse.name.clone()), Some(database.to_owned()));
+        MomentStatement::EraseTable(ObjectName { catalog, database, name: name.into() }).to_string()
+    }
+}
+
+/// Returns the ids of the tables that were dropped under a name and that only moments still have,
+/// because they were registered again.
+fn forgotten_tables(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    levels: &[String],
+    name: &str,
+) -> BTreeSet<u64> {
+    let held = HELD.iter(store).map(|(_, held)| held);
+    let held = held.filter(|held| held.warehouse == warehouse && held.levels == levels);
+    let tables =
+        held.map(|held| held.object).filter(|it| it.kind == Kind::Table && it.name == name);
+    tables.map(|table| table.id).filter(|id| !keys::DEFINITIONS.contains(store, id)).collect()
+}
+
+/// Returns the ids of the tables that had a name at a kept moment from which they are not erased.
+fn earlier_tables(store: &dyn ReadStore, namespace: u64, name: &str) -> BTreeSet<u64> {
+    let warehouse = keys::NAMESPACES.get(store, &namespace).map_or(0, |one| one.warehouse);
+    let key = Tail(OBJECT_NAMES.stored_key(&name_key(namespace, name)));
+    let rows = UNDO.scan_prefix(store, &key).filter_map(|(Tail(key), undo)| {
+        let (entry, lsn) =
+            (Entry::unpack(&undo.value?).ok()?, u64::from_be_bytes(*key.last_chunk()?));
+        let is_erased = moments::ERASED.get(store, &(warehouse, entry.id)) >= Some(lsn);
+        (entry.kind == Kind::Table && !is_erased).then_some(entry.id)
+    });
+    rows.collect()
+}
+
+/// An external catalog at a moment.
+pub struct LakeAt<'a> {
+    scope: &'a Scope<'a>,
+    shown: Shown<'a>,
+}
+
+impl<'a> LakeAt<'a> {
+    /// Returns the moment with this name, or `None` if the name is not that of a moment.
+    ///
+    /// # Errors
+    /// Fails if the moment is not kept.
+    pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Option<Self>, Failure> {
+        Ok(Shown::open(scope.context, scope.store, name)?.map(|shown| Self { scope, shown }))
+    }
+
+    fn read<T>(&self, read: impl FnOnce(&Lake<'_>) -> T) -> T {
+        let scope = Scope { store: &self.shown, ..*self.scope };
+        let (warehouse, moment) = (self.shown.warehouse.clone(), Some(&self.shown));
+        read(&Lake { scope: &scope, warehouse, moment })
+    }
+
+    fn refuse<T>(&self) -> Result<T, Failure> {
+        let name = &self.shown.warehouse.name;
+        Err(read_only(self.scope.store, name).map_or(refusal::unknown_catalog(name), Into::into))
+    }
+}
+
+impl Catalog for LakeAt<'_> {
+    type Command = Command;
+
+    fn identity(&self) -> (u64, &str) {
+        (self.shown.warehouse.id, &self.shown.warehouse.name)
+    }
+
+    fn write(&self, statement: CatalogStatement) -> Result<Evaluation<Command>, Failure> {
+        match statement {
+            CatalogStatement::Moment(MomentStatement::ShowTags { .. }) => {
+                let warehouse = self.shown.warehouse.clone();
+                Lake { scope: self.scope, warehouse, moment: None }.show_tags()
+            }
+            _ => self.refuse(),
+        }
+    }
+
+    fn show(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
+        self.read(|lake| lake.show(show))
+    }
+
+    fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
+        self.read(|lake| lake.describe(name))
+    }
+
+    fn use_database(&self, name: &str) -> Result<String, Failure> {
+        self.read(|lake| lake.use_database(name))
+    }
+
+    fn find_database(&self, _name: &str) -> Result<Securable, Failure> {
+        self.refuse()
+    }
+
+    fn find_object(&self, _name: &ObjectName) -> Result<Securable, Failure> {
+        self.refuse()
+    }
+}

@@ -1,0 +1,56 @@
+//! Names of databases in external catalogs.
+//!
+//! Namespaces of Iceberg are nested, databases of SQL are not. So SQL joins the levels of a
+//! namespace with dots: `a.b` is the namespace `b` in `a`. A level may itself contain dots. If a
+//! name means several namespaces, it stands for the one with the most levels.
+
+use quorate_guest::ReadStore;
+
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::Namespace;
+
+/// The maximum number of dots in a name for which both meanings are tried. All others separate
+/// levels. Each dot doubles the number of reads for a name that does not exist.
+const DOTS_MAX: usize = 6;
+
+/// Returns the namespace that SQL calls `name`.
+pub fn namespace(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Namespace> {
+    let dots = name.matches('.').count().min(DOTS_MAX);
+    (0..1 << dots).find_map(|kept| keys::namespace(store, warehouse, &split(name, kept)))
+}
+
+/// Returns the levels of a new namespace.
+pub fn levels(name: &str) -> Vec<String> {
+    split(name, 0)
+}
+
+/// Splits a name at its dots, except at those whose bit is set in `kept`.
+fn split(name: &str, kept: usize) -> Vec<String> {
+    let mut levels: Vec<String> = Vec::new();
+    for (at, part) in name.split('.').enumerate() {
+        match levels.last_mut() {
+            Some(level) if at <= DOTS_MAX && kept >> (at - 1) & 1 == 1 => {
+                level.push('.');
+                level.push_str(part);
+            }
+            _ => levels.push(part.to_owned()),
+        }
+    }
+    levels
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_split_at_the_dots_that_are_not_kept() {
+        assert_eq!(split("a.b.c", 0), ["a", "b", "c"]);
+        assert_eq!(split("a.b.c", 1), ["a.b", "c"]);
+        assert_eq!(split("a.b.c", 2), ["a", "b.c"]);
+        assert_eq!(split("a.b.c", 3), ["a.b.c"]);
+        assert_eq!(split("a", 0), ["a"]);
+        let long = "a.b.c.d.e.f.g.h.i";
+        assert_eq!(split(long, (1 << DOTS_MAX) - 1), ["a.b.c.d.e.f.g", "h", "i"]);
+    }
+}

@@ -1,0 +1,24 @@
+//! The properties that have another name or meaning in statements than in Iceberg.
+
+use quorate_sql::Property;
+
+use crate::iceberg::state::model::Properties;
+
+/// The property in statements that is the table's folder.
+pub const LOCATION: &str = "location";
+/// Names of properties in StarRocks, and the names in Iceberg.
+const NAMES: [(&str, &str); 2] = [
+    ("file_format", "write.format.default"),
+    ("compression_codec", "write.parquet.compression-codec"),
+];
+
+/// Returns the name that a property of a statement has in Iceberg.
+pub fn renamed(key: &str) -> &str {
+    NAMES.iter().find(|(name, _)| key.eq_ignore_ascii_case(name)).map_or(key, |(_, name)| name)
+}
+
+/// Returns the properties of a statement under their names in Iceberg. Later ones replace earlier
+/// ones.
+pub fn stated<'p>(properties: impl IntoIterator<Item = &'p Property>) -> Properties {
+    properties.into_iter().map(|own| (renamed(&own.key).to_owned(), own.value.clone())).collect()
+}

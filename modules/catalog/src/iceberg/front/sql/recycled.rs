@@ -1,0 +1,56 @@
+//! Rows of `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
+
+use quorate_guest::{Evaluation, Failure, RelationPage, Value};
+use quorate_sql::ShowFilter;
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
+use crate::iceberg::state::model::{Dropped, Kind};
+use crate::iceberg::state::moments::held_until;
+use crate::iceberg::state::removal::RECOVERABLE_US;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::grants::Access;
+
+/// The number of dropped objects that are visited for one page.
+const PAGE_VISITS: u32 = 500;
+
+/// Returns one page, without objects on which the caller had no privilege.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let store = access.store;
+    let page = DROPPED.page(store, cursor, PAGE_VISITS);
+    let row = |((warehouse, Levels(levels), name, id), dropped): (
+        (u64, Levels, String, u64),
+        Dropped,
+    )| {
+        // The definition is removed when the time for recovery is over, and the catalog may be
+        // dropped too.
+        let catalog =
+            WAREHOUSES.get(store, &warehouse).filter(|_| DEFINITIONS.contains(store, &id))?;
+        if !access.sees(dropped.object.securable(warehouse)) {
+            return None;
+        }
+        let kind = match dropped.object.kind {
+            Kind::Table => "Table",
+            Kind::View => "View",
+        };
+        let until = held_until(store, warehouse, &dropped)
+            .map(|time_us| timestamp_text(time_us.max(dropped.at.time_us + RECOVERABLE_US)));
+        Some(vec![
+            name.into(),
+            kind.into(),
+            catalog.name.into(),
+            dotted(&levels, None).into(),
+            timestamp_text(dropped.at.time_us).into(),
+            until.map_or(Value::Null, Value::from),
+            dropped.user.into(),
+            if dropped.purge { "true".into() } else { "false".into() },
+        ])
+    };
+    RelationPage { rows: page.entries.into_iter().filter_map(row).collect(), next: page.next }
+}
+
+/// Evaluates `SHOW CATALOG RECYCLE BIN`, which logs no command of any type `C`.
+#[deprecated(note = "use `WholeCatalog::evaluate`")]
+pub fn evaluate<C>(filter: Option<ShowFilter>) -> Result<Evaluation<C>, Failure> {
+    crate::shared::sql::recycled::listing(filter).map(Evaluation::Listing)
+}

@@ -1,0 +1,204 @@
+//! Visits the databases, tables and views of an external catalog page by page, and makes rows for
+//! them.
+
+use std::ops::ControlFlow;
+
+use quorate_guest::{Codec, ReadStore};
+
+use super::columns::stored;
+use crate::iceberg::format::metadata::SnapshotSummary;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::history;
+use crate::iceberg::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
+use crate::iceberg::state::model::{Definition, Entry, Namespace, Object, Warehouse};
+use crate::shared::grants::Access;
+use crate::shared::names::{INFORMATION_SCHEMA, Name};
+use crate::shared::sql::page::{Page, Position, Row};
+use crate::shared::sql::relations::{self, Relation};
+
+/// The source of the rows of a relation or list.
+#[derive(Clone, Copy)]
+pub enum Rows {
+    /// One row for each database.
+    Databases(fn(&Visited<'_>) -> Row),
+    /// Any number of rows for each table, view and relation of information_schema.
+    Objects(fn(&Visited<'_>, &mut Vec<Row>)),
+    /// One row for each column of these.
+    Columns,
+}
+
+/// The database, table, view or relation for which rows are made.
+pub struct Visited<'a> {
+    /// The state.
+    pub store: &'a dyn ReadStore,
+    /// The name of the catalog.
+    pub catalog: &'a str,
+    /// The name of the database.
+    pub schema: &'a str,
+    /// The table, view or relation in it.
+    pub item: Item<'a>,
+}
+
+/// An item of a database.
+#[derive(Clone, Copy)]
+pub enum Item<'a> {
+    /// The database itself.
+    Database,
+    /// A table or view.
+    Object(&'a str, Entry),
+    /// A relation of information_schema.
+    Relation(&'static Relation),
+}
+
+impl Visited<'_> {
+    /// Returns the name of the table, view or relation, or that of the database.
+    pub fn name(&self) -> &str {
+        match self.item {
+            Item::Database => self.schema,
+            Item::Object(name, _) => name,
+            Item::Relation(relation) => relation.name,
+        }
+    }
+
+    /// Returns the record of the table or view.
+    pub fn object(&self) -> Option<Object> {
+        match self.item {
+            Item::Object(_, entry) => keys::OBJECTS.get(self.store, &entry.id),
+            Item::Database | Item::Relation(_) => None,
+        }
+    }
+
+    /// Returns the definition of the table or view.
+    pub fn definition(&self) -> Definition {
+        match self.item {
+            Item::Object(_, entry) => DEFINITIONS.get(self.store, &entry.id).unwrap_or_default(),
+            Item::Database | Item::Relation(_) => Definition::default(),
+        }
+    }
+
+    /// Returns the current snapshot of a table.
+    pub fn snapshot(&self, object: &Object) -> Option<SnapshotSummary> {
+        let commit = history::find(self.store, object.history.0, object.current?);
+        commit.map(|commit| commit.snapshot)
+    }
+}
+
+/// Everything that one scan visits.
+pub struct Walk<'a> {
+    /// The privileges of the caller, who sees only some objects, and the state.
+    pub access: &'a Access<'a>,
+    /// The catalog.
+    pub warehouse: &'a Warehouse,
+    /// The source of the rows.
+    pub rows: Rows,
+    /// The only database to visit, if it is one of the catalog's own.
+    pub namespace: Option<Namespace>,
+    /// The wanted databases.
+    pub schema: Name,
+    /// The wanted tables, views and relations in them.
+    pub table: Name,
+}
+
+impl Walk<'_> {
+    /// Visits information_schema and then the namespaces, and adds their rows to a page, from its
+    /// start on. The position of a namespace has its parent and its name in `part`, as the index of
+    /// names is ordered.
+    pub fn fill(&self, page: &mut Page<'_>) -> ControlFlow<()> {
+        if let Some(Namespace { id, levels, .. }) = &self.namespace {
+            return self.namespace(&dotted(levels, None), *id, &[], page);
+        }
+        if page.start.part.is_empty() && self.schema.admits(INFORMATION_SCHEMA) {
+            self.system(page)?;
+        }
+        let (store, warehouse) = (self.access.store, self.warehouse.id);
+        let (parent, name) = <(u64, String)>::unpack(&page.start.part).unwrap_or_default();
+        let (from, all) = ((warehouse, parent, name), NAMESPACE_NAMES.prefix(&warehouse));
+        let sees_all = self.access.sees_databases(warehouse);
+        // The parent of the last namespace, with its levels or, if it was dropped, `None`. The
+        // children of one parent are neighbours.
+        let mut last = (warehouse, Some(Vec::new()));
+        for ((_, parent, name), id) in NAMESPACE_NAMES.scan_from(store, &from, &all) {
+            let part = (parent, name.clone()).pack();
+            page.visit(|| here(&part, ""))?;
+            if parent != last.0 {
+                last = (parent, keys::live_namespace(store, parent).map(|found| found.levels));
+            }
+            let Some(levels) = &last.1 else { continue };
+            let schema = dotted(levels, Some(&name));
+            if self.schema.admits(&schema) && (sees_all || self.access.has_in(warehouse, id)) {
+                self.namespace(&schema, id, &part, page)?;
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn visited<'v>(&'v self, schema: &'v str, item: Item<'v>) -> Visited<'v> {
+        Visited { store: self.access.store, catalog: &self.warehouse.name, schema, item }
+    }
+
+    /// Visits one namespace. `part` belongs to its position and is empty if no other is visited.
+    fn namespace(
+        &self,
+        schema: &str,
+        id: u64,
+        part: &[u8],
+        page: &mut Page<'_>,
+    ) -> ControlFlow<()> {
+        if let Rows::Databases(row) = self.rows {
+            return page.add(row(&self.visited(schema, Item::Database)), || here(part, ""));
+        }
+        let from = if page.start.part == part { page.start.object.clone() } else { String::new() };
+        let visible = self.access.visible(self.warehouse.id, id);
+        for (name, entry) in keys::entries(self.access.store, &visible, id, &self.table, from) {
+            page.visit(|| here(part, &name))?;
+            if !visible.has(entry.kind, entry.id) {
+                continue;
+            }
+            self.object(
+                &self.visited(schema, Item::Object(&name, entry)),
+                &here(part, &name),
+                page,
+            )?;
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Adds the rows of a table, view or relation.
+    fn object(
+        &self,
+        visited: &Visited<'_>,
+        here: &Position,
+        page: &mut Page<'_>,
+    ) -> ControlFlow<()> {
+        if let Rows::Objects(rows) = self.rows {
+            let mut made = Vec::new();
+            rows(visited, &mut made);
+            return page.add_all(here, made);
+        }
+        let described = match visited.item {
+            Item::Relation(relation) => relation.described(),
+            Item::Database | Item::Object(..) => stored(visited.definition()),
+        };
+        described.fill((visited.catalog, visited.schema, visited.name()), here, page)
+    }
+
+    fn system(&self, page: &mut Page<'_>) -> ControlFlow<()> {
+        let position = |name: &str| Position::new(INFORMATION_SCHEMA, name);
+        if let Rows::Databases(row) = self.rows {
+            let row = row(&self.visited(INFORMATION_SCHEMA, Item::Database));
+            return page.add(row, || position(""));
+        }
+        let from = page.start.object.clone();
+        for relation in relations::RELATIONS {
+            if relation.name >= from.as_str() && self.table.admits(relation.name) {
+                let visited = self.visited(INFORMATION_SCHEMA, Item::Relation(relation));
+                self.object(&visited, &position(relation.name), page)?;
+            }
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+fn here(part: &[u8], object: &str) -> Position {
+    Position { part: part.to_vec(), ..Position::new("", object) }
+}

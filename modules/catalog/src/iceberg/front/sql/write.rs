@@ -1,0 +1,234 @@
+//! Statements that change databases, tables and views.
+
+use quorate_guest::{Evaluation, Failure, Reply};
+use quorate_sql::{
+    AlterAction, AlterDatabase, AlterTable, CatalogStatement, CreateDatabase, DatabaseAction,
+    DropDatabase, IcebergTable, ObjectName, ObjectPrivilege, Property, TaskStatement,
+};
+
+use super::catalogs::log;
+use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
+use crate::iceberg::format::metadata::outline::Thin;
+use crate::iceberg::format::metadata::{Commit, Table, plain};
+use crate::iceberg::front::maintenance::statements::execute;
+use crate::iceberg::prepare::appends::Company;
+use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
+use crate::iceberg::state::command::{Action, Client, Command, Named};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::{Kind, Properties};
+use crate::shared::names::is_system;
+use crate::shared::refusal::{self, noted_if};
+
+impl Lake<'_> {
+    /// Evaluates a statement that changes the catalog, or a database, table or view in it. Fails if
+    /// it does not fit the state, or is not supported.
+    pub(super) fn command(
+        &self,
+        statement: CatalogStatement,
+    ) -> Result<Evaluation<Command>, Failure> {
+        self.check_seen()?;
+        match statement {
+            CatalogStatement::AlterCatalog(alter) => {
+                self.alter_catalog(properties(alter.properties))
+            }
+            CatalogStatement::DropCatalog(drop) => self.drop_catalog(drop.force),
+            CatalogStatement::CreateDatabase(create) => self.create_database(create),
+            CatalogStatement::DropDatabase(drop) => self.drop_database(&drop),
+            CatalogStatement::AlterDatabase(alter) => self.alter_database(alter),
+            CatalogStatement::CreateIcebergTable(table) => self.create_table(&table),
+            CatalogStatement::AlterTable(alter) => self.alter_table(&alter),
+            CatalogStatement::DropTable(drop) => {
+                self.drop_object(Kind::Table, &drop.name, drop.if_exists, drop.force)
+            }
+            CatalogStatement::DropView(drop) => {
+                self.drop_object(Kind::View, &drop.name, drop.if_exists, false)
+            }
+            CatalogStatement::Task(TaskStatement::Execute { table, procedure }) => {
+                execute(self, &table, procedure)
+            }
+            CatalogStatement::RecoverTable(name) => self.recover(&name),
+            CatalogStatement::RecoverDatabase(_) => Err(unsupported_but(
+                "RECOVER DATABASE",
+                "create the database again, and run RECOVER TABLE for each of its tables",
+            )),
+            CatalogStatement::Moment(statement) => self.moment(statement),
+            CatalogStatement::CreateTableLike(_) => Err(unsupported("CREATE TABLE LIKE")),
+            CatalogStatement::TruncateTable(_) => {
+                Err(unsupported_but("TRUNCATE TABLE", "an engine such as Spark deletes the rows"))
+            }
+            CatalogStatement::CreateView(_) | CatalogStatement::AlterView(_) => {
+                Err(unsupported_but(
+                    "CREATE VIEW",
+                    "an engine such as Spark creates views in Iceberg catalogs",
+                ))
+            }
+            other => Err(unsupported(&other.to_string())),
+        }
+    }
+
+    fn create_database(&self, create: CreateDatabase) -> Result<Evaluation<Command>, Failure> {
+        let name = &create.name.name;
+        if is_system(name) || names::namespace(self.store(), self.warehouse.id, name).is_some() {
+            let failure = refusal::database_exists(name);
+            return noted_if(create.if_not_exists, failure).map(Evaluation::Reply);
+        }
+        let (warehouse, levels) = (self.warehouse.id, names::levels(name));
+        let properties = properties(create.properties);
+        log(self.scope, Action::CreateNamespace { warehouse, levels, properties })
+    }
+
+    /// Drops a database. Without `FORCE` it must be empty, as in StarRocks.
+    fn drop_database(&self, drop: &DropDatabase) -> Result<Evaluation<Command>, Failure> {
+        let name = &drop.name.name;
+        self.scope.check_writable(name)?;
+        let Some(namespace) = names::namespace(self.store(), self.warehouse.id, name) else {
+            let failure = refusal::no_database_to_drop(name);
+            return noted_if(drop.if_exists, failure).map(Evaluation::Reply);
+        };
+        let action = match drop.force {
+            true => Action::ForceDropNamespace { namespace: namespace.id },
+            false => Action::DropNamespace { namespace: namespace.id },
+        };
+        log(self.scope, action)
+    }
+
+    fn alter_database(&self, alter: AlterDatabase) -> Result<Evaluation<Command>, Failure> {
+        self.scope.check_writable(&alter.name.name)?;
+        let namespace = self.namespace(Some(&alter.name.name))?.id;
+        match alter.action {
+            DatabaseAction::SetProperties(set) => {
+                let (set, remove) = (properties(set), Vec::new());
+                log(self.scope, Action::SetProperties { namespace, set, remove })
+            }
+            DatabaseAction::SetDataQuota(_) | DatabaseAction::SetReplicaQuota(_) => {
+                Err(unsupported_but("a quota", "only databases of default_catalog have quotas"))
+            }
+            DatabaseAction::Rename(_) => {
+                Err(unsupported_but("ALTER DATABASE RENAME", "rename the tables one by one"))
+            }
+        }
+    }
+
+    /// Returns the namespace in which a statement creates or changes an object.
+    fn place(&self, name: &ObjectName) -> Result<Place, Failure> {
+        self.scope.check_writable(&self.scope.database_name(name.database.as_deref())?)?;
+        let namespace = self.namespace(name.database.as_deref())?;
+        Ok(Place { warehouse: self.warehouse.clone(), namespace })
+    }
+
+    fn create_table(&self, statement: &IcebergTable) -> Result<Evaluation<Command>, Failure> {
+        let table = &statement.table;
+        let place = self.place(&table.name)?;
+        if keys::entry(self.store(), place.namespace.id, &table.name.name).is_some() {
+            let failure = refusal::table_exists(&table.name.name);
+            return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
+        }
+        let request =
+            create::new_table(statement, crate::iceberg::prepare::given(&self.warehouse))?;
+        let prepare = prepare::Scope::of(self.scope);
+        let prepared = prepare.create_table(&place, request)?;
+        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+    }
+
+    fn alter_table(&self, alter: &AlterTable) -> Result<Evaluation<Command>, Failure> {
+        let Place { namespace, .. } = self.place(&alter.name)?;
+        let object = self.object(&alter.name)?;
+        if object.kind != Kind::Table {
+            return Err(refusal::wrong_object(&self.full_name(&alter.name), "BASE TABLE"));
+        }
+        if alter.actions.is_empty() {
+            return Err(refusal::unsupported("DISABLE KEYS or ENABLE KEYS on an Iceberg table"));
+        }
+        let name = object.name.clone();
+        if let [AlterAction::Rename(to)] = &alter.actions[..] {
+            let object = Named { id: object.id, namespace: namespace.id, name };
+            let action = Action::Rename { object, namespace: namespace.id, name: to.clone() };
+            return log(self.scope, action);
+        }
+        // The document and its errors are only for callers who may change the table.
+        let on = object.securable(self.warehouse.id);
+        self.scope.access().check(ObjectPrivilege::Alter, on, &name)?;
+        let prepare = prepare::Scope::of(self.scope);
+        let Some(read) = self.document(&object.metadata.location) else {
+            return Ok(Evaluation::Read(vec![prepare.to_read(&object)]));
+        };
+        let request =
+            |table: &Table<'_>| alter::request(&name, (table, object.version), &alter.actions);
+        let thin = prepare.thin_for_columns(&object, &alter::new_names(&alter.actions));
+        let table = thin.as_ref().and_then(Thin::table).filter(|table| table.has_heads(false));
+        let (body, warnings) = match table {
+            Some(table) => request(&table)?,
+            None => {
+                // The commit reports a missing or damaged document.
+                let content = prepare.bytes_of(read).unwrap_or_default();
+                let content = plain(&content, DOCUMENT_BYTES_MAX).unwrap_or_default();
+                match Table::parse(&content) {
+                    Ok(table) => request(&table)?,
+                    Err(_) => (r#"{"updates":[]}"#.to_owned(), Vec::new()),
+                }
+            }
+        };
+        let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
+        let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());
+        let mut prepared = prepare.commit(Kind::Table, target, &commit, &Company::of(1))?;
+        if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
+            swap.summary.effects.get_or_insert_default().warnings = warnings;
+        }
+        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+    }
+
+    /// Drops a table or view. It can be recovered for a day. `purge` also deletes its files then.
+    fn drop_object(
+        &self,
+        kind: Kind,
+        name: &ObjectName,
+        if_exists: bool,
+        purge: bool,
+    ) -> Result<Evaluation<Command>, Failure> {
+        let Place { namespace, .. } = self.place(name)?;
+        match keys::entry(self.store(), namespace.id, &name.name) {
+            Some(entry) if entry.kind == kind => {
+                let (id, name) = (entry.id, name.name.clone());
+                let object = Named { id, namespace: namespace.id, name };
+                log(self.scope, Action::Drop { object, purge })
+            }
+            Some(_) => Err(refusal::wrong_object(&self.full_name(name), kind.table_type())),
+            None => {
+                let failure = refusal::unknown_table(&self.full_name(name));
+                noted_if(if_exists, failure).map(Evaluation::Reply)
+            }
+        }
+    }
+
+    fn recover(&self, name: &ObjectName) -> Result<Evaluation<Command>, Failure> {
+        let Place { namespace, .. } = self.place(name)?;
+        let (warehouse, table) = (self.warehouse.id, &name.name);
+        if keys::entry(self.store(), namespace.id, table).is_some() {
+            return Err(refusal::table_exists(table));
+        }
+        // Otherwise an earlier table with this name would come back.
+        if keys::is_in_dropped(self.store(), warehouse, &namespace.levels, table) {
+            let message = format!(
+                "Table '{}' cannot be recovered yet: the tables of the dropped database are still \
+                 being dropped one by one. Try again in a few seconds",
+                self.full_name(name)
+            );
+            return Err(refusal::invalid(message));
+        }
+        let dropped = keys::last_dropped(self.store(), warehouse, &namespace.levels, table);
+        let Some(dropped) = dropped else {
+            let message = format!(
+                "Table '{}' cannot be recovered: it was not dropped, or more than a day ago",
+                self.full_name(name)
+            );
+            return Err(refusal::invalid(message));
+        };
+        let (from, to) = ((namespace.levels, table.clone()), (namespace.id, table.clone()));
+        log(self.scope, Action::Recover { id: dropped.object.id, warehouse, from, to })
+    }
+}
+
+/// Returns properties as Iceberg has them. Later ones replace earlier ones.
+fn properties(properties: Vec<Property>) -> Properties {
+    properties.into_iter().map(|property| (property.key, property.value)).collect()
+}

@@ -1,0 +1,149 @@
+//! Many writers on one table.
+//!
+//! - [`check`] refuses an append whose manifest list provably lacks rows.
+//! - [`missing`] refuses a snapshot whose list a clean may have deleted.
+//! - [`merge`] puts appends that lost a race on the head of their branch, several in one commit. In
+//!   a table with merging, all commits take turns.
+//! - Any other commit that has lost already is refused here, from the state.
+//!
+//! [`model`] has the counts. `docs/lake-writers.md` describes the behaviour.
+
+use quorate_guest::turns;
+
+use self::files::Files;
+use super::Scope;
+use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS};
+use crate::iceberg::format::metadata::{Cold, Commit};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::appends::{COUNTS, Counts};
+use crate::iceberg::state::keys::{NAMESPACES, SNAPSHOTS};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::{Object, Warehouse};
+
+mod check;
+mod files;
+mod merge;
+mod missing;
+mod queue;
+
+pub use merge::Merged;
+pub use queue::{Company, Waiting};
+
+/// The number of snapshots that a table must have had before its conflicts are counted. Writers
+/// that meet once at a new table need no advice.
+const COUNTED_FROM: u64 = 5;
+
+/// The reason for which a commit cannot go on.
+pub enum Halt {
+    /// These documents must be read first.
+    Read(Vec<String>),
+    /// The whole metadata is needed.
+    Cold,
+    /// The commit is refused.
+    Refused(Refusal),
+}
+
+impl From<Cold> for Halt {
+    fn from(Cold: Cold) -> Self {
+        Self::Cold
+    }
+}
+
+/// A table that gets a commit, with its settings for appends.
+pub struct Appends<'a> {
+    scope: &'a Scope<'a>,
+    warehouse: &'a Warehouse,
+    object: &'a Object,
+    company: &'a Company<'a>,
+    counts: Counts,
+    is_checking: bool,
+    is_merging: bool,
+    is_maintained: bool,
+}
+
+/// Returns whether appends are merged.
+pub fn is_merging(settings: &Settings<'_>) -> bool {
+    settings.is_true(MERGE_APPENDS).unwrap_or(false)
+}
+
+/// Takes the turn of a table with merging.
+///
+/// # Errors
+/// Fails if the request must wait. The host drops this refusal.
+pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
+    match turns::take(scope.store, &object.id.to_be_bytes()) {
+        true => Ok(()),
+        false => Err(Refusal::new(Reason::Busy, "The commit waits for its turn")),
+    }
+}
+
+impl<'a> Appends<'a> {
+    /// Reads the settings and the counts of a table.
+    pub fn of(
+        scope: &'a Scope<'a>,
+        (warehouse, object): (&'a Warehouse, &'a Object),
+        company: &'a Company<'a>,
+    ) -> Self {
+        let store = scope.store;
+        let switches = NAMESPACES.get(store, &object.namespace).map(|namespace| {
+            let around = Settings::of(store, warehouse, &namespace);
+            let settings = around.table(store, object.id);
+            (
+                settings.is_true(CHECK_APPENDS).unwrap_or(true),
+                is_merging(&settings),
+                settings.is_on(store),
+            )
+        });
+        let (is_checking, is_merging, is_maintained) = switches.unwrap_or_default();
+        let counts = COUNTS.get(store, &object.id).unwrap_or_default();
+        Self { scope, warehouse, object, company, counts, is_checking, is_merging, is_maintained }
+    }
+
+    /// Returns the refusal of a commit that has lost the race for `main`, and that is neither
+    /// merged nor a repetition. The caller has found its fingerprint not to be a recent one.
+    pub fn lost(&self, commit: &Commit<'_>) -> Option<Refusal> {
+        let conflict = commit.lost_to(&self.object.uuid, self.object.current)?;
+        let may_merge = self.may_merge() && commit.as_append().is_some();
+        let is_new = commit.added().iter().all(|(snapshot, _)| !self.has_had(snapshot.id));
+        (is_new && !may_merge).then(|| conflict.into())
+    }
+
+    /// Returns whether the refusal of a commit that has [`lost`](Self::lost) is to be counted.
+    pub fn counts_conflict(&self, commit: &Commit<'_>) -> bool {
+        !self.is_merging
+            && self.company.tables == 1
+            && self.object.history.1 >= COUNTED_FROM
+            && self.counts.has_room(self.scope.context.time_us)
+            && commit.as_append().is_some()
+    }
+
+    /// Takes the turn of the table if it has merging, unless the request has that of another one.
+    ///
+    /// # Errors
+    /// As [`take_turn`].
+    pub fn take_turn(&self) -> Result<(), Refusal> {
+        match self.is_merging && !self.company.has_turn.replace(true) {
+            true => take_turn(self.scope, self.object),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns the manifest lists that are read together with the metadata.
+    pub fn first_reads(&self, commit: &Commit<'_>) -> Vec<String> {
+        self.lists_to_merge(commit).unwrap_or_else(|| self.lists_to_check(commit))
+    }
+
+    /// A transaction of several tables is not merged: it has probably read some of them.
+    fn may_merge(&self) -> bool {
+        self.is_merging && self.company.tables == 1
+    }
+
+    /// Returns whether the history of the table has a snapshot.
+    fn has_had(&self, snapshot: i64) -> bool {
+        SNAPSHOTS.contains(self.scope.store, &(self.object.history.0, snapshot))
+    }
+
+    fn files(&self, count: usize, bytes: u64) -> Files<'a> {
+        Files::new(self.scope, (self.warehouse, self.object), count, bytes)
+    }
+}

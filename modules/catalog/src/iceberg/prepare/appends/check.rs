@@ -1,0 +1,146 @@
+//! Refuses an append whose manifest list has fewer rows than that of its parent plus those that its
+//! summary claims to add.
+//!
+//! Only the rows in added and existing data files count. So a writer may fold manifests, and leave
+//! out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
+//! But some writers count too many rows in their lists, and a writer that folds their manifests
+//! corrects that. So a list that agrees with the total of its parent is accepted, as unchecked.
+
+use quorate_avro::lists;
+
+use super::files::Files;
+use super::{Appends, Halt};
+use crate::iceberg::format::metadata::{Commit, SnapshotFacts, Table};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::appends::{Appended, Tally, name_of};
+
+/// The maximum number of lists that are read for one table.
+const LISTS_MAX: usize = 16;
+/// The number of documents that the host reads for a request.
+const DOCUMENTS_MAX: usize = 256;
+/// The maximum size of the lists of all tables in a request, in bytes.
+const BYTES_MAX: u64 = 64 << 20;
+
+fn is_append(snapshot: &SnapshotFacts) -> bool {
+    snapshot.operation() == "append"
+}
+
+/// The lists of one check.
+struct Lists<'a> {
+    files: Files<'a>,
+    bytes_max: u64,
+    known: Vec<Tally>,
+}
+
+impl Lists<'_> {
+    /// Counts the rows of a list. Returns `None` if it cannot be read, or lacks a count.
+    fn tally(&mut self, location: &str) -> Option<Tally> {
+        let list = name_of(location);
+        if let Some(known) = self.known.iter().find(|known| known.list == list) {
+            return Some(*known);
+        }
+        let file = self.files.get(location, self.bytes_max)?;
+        let (mut rows, mut manifests) = (Some(0_u64), 0);
+        let read = lists::read(&file, &mut self.files.budget, |entry| {
+            manifests += 1;
+            if entry.is_data() {
+                rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
+            }
+            Ok(())
+        });
+        let tally = Tally { list, rows: rows.filter(|_| read.is_ok())?, manifests };
+        self.known.push(tally);
+        Some(tally)
+    }
+}
+
+impl Appends<'_> {
+    /// Returns the number of documents that the table can read beside its metadata.
+    pub(super) fn share(&self) -> usize {
+        (DOCUMENTS_MAX / self.company.tables).saturating_sub(1)
+    }
+
+    /// Makes room for the lists of some snapshots and of their parents. Each gets an equal share
+    /// of the bytes, so that all can be asked for before the size of any is known.
+    fn lists(&self, snapshots: usize, suspects: usize) -> Lists<'_> {
+        let tables = self.company.tables;
+        let count = (self.share() - suspects).min(LISTS_MAX).min(2 * snapshots);
+        let bytes = BYTES_MAX / tables as u64;
+        let known = self.counts.last.into_iter().collect();
+        Lists { files: self.files(count, bytes), bytes_max: bytes / count.max(4) as u64, known }
+    }
+
+    /// Returns the lists of the new appends, and of their parents in the same commit. The state
+    /// knows the rows of the last append, which is the usual parent.
+    pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
+        let added = commit.added();
+        let (mut lists, mut parent) = (self.lists(added.len(), self.suspects(commit).len()), None);
+        for (snapshot, list) in added.iter().rev().filter(|_| self.is_checking) {
+            let is_needed = is_append(snapshot) || parent == Some(snapshot.id);
+            if let Some(list) = list.as_ref().filter(|_| is_needed) {
+                lists.files.want(list, lists.bytes_max);
+            }
+            parent = snapshot.parent().filter(|_| is_append(snapshot));
+        }
+        lists.files.wanted()
+    }
+
+    /// Checks the appends of a commit that turns `old` into `new`. Returns `None` if it has none,
+    /// or if the check is off. A list that a clean may have deleted must exist in any case.
+    ///
+    /// # Errors
+    /// Refuses with status 400. Clients then delete their files, and do not repeat the commit.
+    pub fn check(
+        &self,
+        commit: &Commit<'_>,
+        old: &Table<'_>,
+        new: &Table<'_>,
+    ) -> Result<Option<Appended>, Halt> {
+        let added = if self.is_checking { commit.added() } else { Vec::new() };
+        let suspects = self.suspects(commit);
+        let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
+        for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {
+            let appended = appended.get_or_insert_default();
+            let own = list.as_ref().and_then(|list| lists.tally(list));
+            appended.last = own.or(appended.last);
+            let mut total = None;
+            let before = match snapshot.parent().filter(|_| own.is_some()) {
+                None => Some(0),
+                Some(id) => {
+                    // The commit may also remove the parent.
+                    let parent = match new.snapshot(id)? {
+                        None => old.snapshot(id)?,
+                        found => found,
+                    };
+                    total = parent.and_then(|parent| parent.facts().ok()?.total_records());
+                    parent.and_then(|parent| Some(lists.tally(&parent.list()?)?.rows))
+                }
+            };
+            let rows = own.map(|own| own.rows);
+            let claimed = total.and_then(|total| total.checked_add(snapshot.added_records()?));
+            match rows.zip(before).map(|(rows, before)| judge(snapshot, rows, before)) {
+                Some(Ok(())) => {}
+                Some(Err(why)) if rows != claimed => return Err(Halt::Refused(why)),
+                _ => appended.unchecked += 1,
+            }
+        }
+        lists.files.need_all()?;
+        self.need(suspects.iter())?;
+        Ok(appended)
+    }
+}
+
+fn judge(snapshot: &SnapshotFacts, rows: u64, before: u64) -> Result<(), Refusal> {
+    let added = snapshot.added_records().unwrap_or(0);
+    if rows >= before.saturating_add(added) {
+        return Ok(());
+    }
+    let message = format!(
+        "The append would lose rows: the manifest list of snapshot {} has {rows} rows, but the \
+         table had {before} and the snapshot claims to add {added}. Nothing was changed. This is \
+         a fault of the engine: upgrade it, and write the rows again. The table property \
+         commit.check-appends = false switches this check off",
+        snapshot.id
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}

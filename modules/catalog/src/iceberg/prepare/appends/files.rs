@@ -1,0 +1,136 @@
+//! The manifest lists and manifests that a commit reads. Only [`Files::settle`] can make it fail.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use quorate_avro::Budget;
+use quorate_guest::parts::{self, Reading};
+
+use super::Halt;
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::owners;
+
+/// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
+pub const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// Some files of one table. The host holds them, and one at a time enters the module.
+pub struct Files<'a> {
+    scope: &'a Scope<'a>,
+    warehouse: &'a Warehouse,
+    object: &'a Object,
+    /// The folders that properties name, and that the table has for itself.
+    paths: OnceCell<Vec<String>>,
+    /// The number of further files that may be used, and their bytes.
+    count: usize,
+    bytes: u64,
+    used: BTreeSet<String>,
+    /// The files that the host has not read yet.
+    wanted: Vec<String>,
+    /// The files that the host has not given. They are missing or too large, or came too late.
+    absent: Vec<String>,
+    /// The work that is left for their contents.
+    pub budget: Budget,
+}
+
+impl<'a> Files<'a> {
+    /// Begins with room for a number of files, and for their bytes with and without compression.
+    pub fn new(
+        scope: &'a Scope<'a>,
+        (warehouse, object): (&'a Warehouse, &'a Object),
+        count: usize,
+        bytes: u64,
+    ) -> Self {
+        let (paths, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
+        let (wanted, absent) = (Vec::new(), Vec::new());
+        Self { scope, warehouse, object, paths, count, bytes, used, wanted, absent, budget }
+    }
+
+    /// Returns a location in normal form, if it is in a folder of the table. A client must learn
+    /// nothing about the files of other tables.
+    pub fn own(&self, location: &str) -> Option<String> {
+        let Object { id, location: folder, left, metadata, .. } = self.object;
+        let url = folders::resolve(location).ok().filter(|url| *url != metadata.normal())?;
+        let paths = || owners::own_paths(self.scope.store, *id, &self.warehouse.location);
+        let has = |folder: &String| is_in(&url, folder);
+        let is_own =
+            has(folder) || left.iter().any(has) || self.paths.get_or_init(paths).iter().any(has);
+        is_own.then_some(url)
+    }
+
+    /// Notes that a file of at most `bytes_max` bytes is needed. Returns its location in normal
+    /// form, unless it cannot be used.
+    pub fn want(&mut self, location: &str, bytes_max: u64) -> Option<String> {
+        let url = self.own(location)?;
+        if self.used.contains(&url) {
+            return Some(url);
+        }
+        let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
+        let is_read = self.reads(&url) > 0;
+        let Some(bytes) = (if is_read { parts::size(store, &url) } else { Some(bytes_max) }) else {
+            // It keeps its place. Otherwise each round of reading would ask for further files.
+            if !self.absent.contains(&url) {
+                self.absent.push(url);
+                self.count = self.count.saturating_sub(1);
+            }
+            return None;
+        };
+        if bytes > bytes_max {
+            return None;
+        }
+        (self.count, self.bytes) = (self.count.checked_sub(1)?, self.bytes.checked_sub(bytes)?);
+        if !is_read {
+            parts::read_as(store, &url, Reading { is_held: true, optional_bytes_max: Some(bytes) });
+            self.wanted.push(url.clone());
+        }
+        self.used.insert(url.clone());
+        Some(url)
+    }
+
+    /// Works as [`want`](Self::want), and returns the content if the host has it.
+    pub fn get(&mut self, location: &str, bytes_max: u64) -> Option<Vec<u8>> {
+        let url = self.want(location, bytes_max).filter(|url| !self.wanted.contains(url))?;
+        let bytes = parts::size(self.scope.store, &url).filter(|size| *size <= FILE_BYTES_MAX)?;
+        Some(parts::slice(self.scope.store, &url, 0..bytes))
+    }
+
+    /// Returns whether a file is wanted, and the host has not read it yet.
+    pub fn awaits(&self, location: &str) -> bool {
+        self.own(location).is_some_and(|url| self.wanted.contains(&url))
+    }
+
+    /// Returns the files that the host has not read yet.
+    pub fn wanted(self) -> Vec<String> {
+        self.wanted
+    }
+
+    /// Fails if a file may be absent only because its store was slow. That file is read again as a
+    /// needed document, for which a slow store fails the request. An evaluation does so only once,
+    /// because nothing but the limit of the host bounds the size of such a document.
+    pub fn settle(&self) -> Result<(), Halt> {
+        let Some(url) = self.absent.first().filter(|url| self.reads(url) == 1) else {
+            return Ok(());
+        };
+        if self.scope.documents.iter().any(|document| self.reads(&document.location) > 1) {
+            let message = format!(
+                "The append cannot be merged now, because the store has not given {url} in time. \
+                 Nothing was changed. Send the same request again"
+            );
+            return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
+        }
+        parts::read_as(self.scope.store, url, Reading { is_held: true, optional_bytes_max: None });
+        Err(Halt::Read(vec![url.clone()]))
+    }
+
+    /// Returns how often the host has tried to read a file for this evaluation.
+    fn reads(&self, url: &str) -> usize {
+        self.scope.documents.iter().filter(|document| document.location == url).count()
+    }
+
+    /// Fails if the host has not read all files yet.
+    pub fn need_all(&self) -> Result<(), Halt> {
+        if self.wanted.is_empty() { Ok(()) } else { Err(Halt::Read(self.wanted.clone())) }
+    }
+}

@@ -1,0 +1,280 @@
+//! Puts appends on the head of their branch. Each gets a new manifest list with its own manifests
+//! and all those of the snapshot before it. An append about which anything is in doubt is left out,
+//! and then takes the way of any other commit.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_avro::lists::{self, Writer};
+
+use self::manifests::{Inherited, Own};
+use super::files::{FILE_BYTES_MAX, Files};
+use super::{Appends, Halt};
+use crate::iceberg::format::metadata::{
+    Append, Commit, Rebased, Snapshot, SnapshotFacts, Table, rebased_request,
+};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::state::appends::{Appended, Further, Tally, name_of};
+use crate::iceberg::state::history;
+
+mod manifests;
+
+/// The maximum number of appends in one commit: half of the recent requests of a table.
+const BATCH_MAX: u64 = 32;
+/// The maximum number of entries in all lists of their clients.
+const ENTRIES_MAX: u64 = 100_000;
+/// The room for a list of a waiting append, in bytes: for the file, and for each entry.
+const LIST_BYTES: u64 = 1 << 20;
+const ENTRY_BYTES: u64 = 256;
+/// The maximum number of files that a merge uses, and their bytes. With the lists of appends that
+/// are left out, and those of the check, they stay below the 256 documents of a request.
+const FILES_MAX: usize = 192;
+const READ_BYTES_MAX: u64 = 128 << 20;
+/// The size of the new lists from which no further append is added, and the maximum size of the
+/// entries of the head without compression, in bytes.
+const WRITTEN_BYTES_MAX: usize = 16 << 20;
+/// The maximum number of snapshots between the parent of an append and the head.
+const STEPS_MAX: usize = 10_000;
+
+/// The commit that stands for some appends.
+pub struct Merged {
+    /// The request, as a client would send it.
+    pub request: String,
+    /// The locations and contents of its manifest lists.
+    pub lists: Vec<(String, Vec<u8>)>,
+    /// The facts for `apply`.
+    pub appended: Appended,
+}
+
+/// An append that may become a part of the commit.
+struct Member<'a> {
+    append: Append<'a>,
+    /// `None` for the request that is being evaluated.
+    further: Option<Further>,
+    list_bytes_max: u64,
+}
+
+/// A member whose own manifest list was read.
+struct Listed<'m> {
+    member: &'m Member<'m>,
+    own: Own,
+    /// The list of its parent, if it has one.
+    parent: Option<String>,
+}
+
+/// The snapshots of a branch from its head backwards, as far as they were needed.
+struct Ancestors {
+    seen: BTreeSet<Option<i64>>,
+    /// The oldest of them. `None` stands for the empty table before the first snapshot.
+    oldest: Option<i64>,
+}
+
+impl Appends<'_> {
+    /// Returns the append of a request, and those that wait and could follow it.
+    fn members<'m>(&'m self, commit: &'m Commit<'_>) -> Option<Vec<Member<'m>>> {
+        let is_new = |append: &Append<'_>| !self.has_had(append.facts.id);
+        let append = self.may_merge().then(|| commit.as_append()).flatten().filter(is_new)?;
+        let entries = self.counts.last.map_or(0, |last| last.manifests);
+        let count = (ENTRIES_MAX / entries.max(1)).clamp(1, BATCH_MAX);
+        let list_bytes_max = LIST_BYTES.max(entries.saturating_mul(ENTRY_BYTES));
+        let mut members = vec![Member { append, further: None, list_bytes_max: FILE_BYTES_MAX }];
+        for waiting in self.company.waiting {
+            if members.len() as u64 == count {
+                break;
+            }
+            let Some(append) = waiting.commit.as_append().filter(is_new) else { continue };
+            let is_other = |one: &Member<'_>| one.append.facts.id != append.facts.id;
+            if append.branch == members[0].append.branch && members.iter().all(is_other) {
+                members.push(Member { append, further: Some(waiting.further), list_bytes_max });
+            }
+        }
+        Some(members)
+    }
+
+    /// Returns the lists of all appends that may be merged, or `None` if the commit is none.
+    pub(super) fn lists_to_merge(&self, commit: &Commit<'_>) -> Option<Vec<String>> {
+        let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
+        for member in self.members(commit)? {
+            files.want(&member.append.list, member.list_bytes_max);
+        }
+        Some(files.wanted())
+    }
+
+    /// Merges the append of a request, and those that wait. Returns `None` if the request must be
+    /// taken as it is, or can be.
+    ///
+    /// # Errors
+    /// Refuses only with status 503, if the store is slow.
+    pub fn merge(
+        &self,
+        commit: &Commit<'_>,
+        table: &Table<'_>,
+        random: &mut Random,
+    ) -> Result<Option<Merged>, Halt> {
+        let Some(mut members) = self.members(commit) else { return Ok(None) };
+        let head = members[0].append.head(table);
+        let mut ancestors = Ancestors { seen: BTreeSet::from([head]), oldest: head };
+        members.retain(|Member { append, .. }| {
+            append.fits(table) && self.descends(&mut ancestors, append.facts.parent())
+        });
+        if !is_needed(members.iter(), table) {
+            return Ok(None);
+        }
+        let head = match head.map(|id| table.snapshot(id)).transpose()? {
+            None => None,
+            Some(found) => match found.and_then(|one| one.facts().ok().zip(one.list())) {
+                None => return Ok(None),
+                found => found,
+            },
+        };
+        let parent = |one: &Member<'_>| one.append.facts.parent().map(|id| table.snapshot(id));
+        let parents = members.iter().map(|member| parent(member).transpose());
+        let parents = parents.collect::<Result<Vec<_>, _>>()?;
+        let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
+        // A stale append that is left out gets 409, and its client deletes files. So no other copy
+        // of the request, which may still be on its way, must be luckier with the store.
+        let is_stale = members[0].append.is_stale(table);
+        let give_up = |files: &Files<'_>| match is_stale {
+            true => files.settle().map(|()| None),
+            false => Ok(None),
+        };
+        if head.as_ref().is_some_and(|(_, list)| files.want(list, FILE_BYTES_MAX).is_none()) {
+            return give_up(&files);
+        }
+        let mut all = Vec::new();
+        for (member, parent) in members.iter().zip(parents) {
+            match (list(member, parent, table, &mut files), member.further) {
+                (Some(listed), _) => all.push(listed),
+                (None, None) if !files.awaits(&member.append.list) => return give_up(&files),
+                _ => {}
+            }
+        }
+        files.need_all()?;
+        let mut parents = BTreeMap::new();
+        all.retain(|Listed { member, own, parent }| {
+            Inherited::of(parent.as_deref(), &mut parents, &mut files) == Some(own.inherited)
+                && own.are_plain(&member.append.facts, &mut files)
+        });
+        if !is_needed(all.iter().map(|listed| listed.member), table) {
+            return Ok(None);
+        }
+        Ok(self.write(table, head, &all, &mut files, random))
+    }
+
+    /// Returns whether a snapshot is the head or one of its ancestors. The history in the state
+    /// tells that without the metadata.
+    fn descends(&self, ancestors: &mut Ancestors, snapshot: Option<i64>) -> bool {
+        while !ancestors.seen.contains(&snapshot) {
+            let find = |id: i64| history::find(self.scope.store, self.object.history.0, id);
+            let Some(oldest) = ancestors.oldest.and_then(find) else { return false };
+            let parent = oldest.snapshot.parent_id.filter(|parent| *parent >= 0);
+            if ancestors.seen.len() > STEPS_MAX || !ancestors.seen.insert(parent) {
+                return false;
+            }
+            ancestors.oldest = parent;
+        }
+        true
+    }
+
+    /// Writes the lists and the request. `head` is the snapshot of the branch with its list.
+    fn write(
+        &self,
+        table: &Table<'_>,
+        head: Option<(SnapshotFacts, String)>,
+        all: &[Listed<'_>],
+        files: &mut Files<'_>,
+        random: &mut Random,
+    ) -> Option<Merged> {
+        let format = table.format_version;
+        let mut writer = Writer::new(format, random.bytes());
+        let (head, list) = head.unzip();
+        let (mut rows, mut manifests) =
+            list.map_or(Some((Some(0), 0)), |list| copy(&list, format, &mut writer, files))?;
+        let mut parent = head.as_ref().map(|head| head.id);
+        let (mut sequence, mut next_row_id) = (table.last_sequence_number, table.next_row_id);
+        let (mut rebased, mut lists, mut appended) = (Vec::new(), Vec::new(), Appended::default());
+        let mut written = 0;
+        for Listed { member: Member { append, further, .. }, own, .. } in all {
+            if written > WRITTEN_BYTES_MAX {
+                break;
+            }
+            sequence = if format > 1 { sequence.checked_add(1)? } else { 0 };
+            let first_row_id = (format > 2).then_some(next_row_id);
+            for mut entry in own.entries.iter().cloned() {
+                (entry.sequence, entry.min_sequence) = (Some(sequence), Some(sequence));
+                entry.first_row_id = first_row_id.map(|_| next_row_id);
+                next_row_id = next_row_id.checked_add(entry.rows[0]?)?;
+                writer.add(&entry).ok()?;
+            }
+            let id = append.facts.id;
+            let mut header = vec![
+                ("snapshot-id", id.to_string()),
+                ("parent-snapshot-id", parent.map_or("null".to_owned(), |id| id.to_string())),
+                ("format-version", format.to_string()),
+            ];
+            header.extend((format > 1).then(|| ("sequence-number", sequence.to_string())));
+            header.extend(first_row_id.map(|first| ("first-row-id", first.to_string())));
+            let content = writer.list(&header).ok()?;
+            // Beside the client's list, and with its spelling of the folder.
+            let (folder, _) = append.list.rsplit_once('/')?;
+            let list = format!("{folder}/snap-{id}-merged-{}.avro", random.uuid());
+            written += content.len();
+            lists.push((files.own(&list)?, content));
+            rows = rows.and_then(|rows| rows.checked_add_signed(own.rows));
+            manifests += own.entries.len() as u64;
+            appended.last = rows.map(|rows| Tally { list: name_of(&list), rows, manifests });
+            appended.merged += u64::from(further.is_some() || append.is_stale(table));
+            appended.further.extend(*further);
+            let Own { rows, files, .. } = *own;
+            rebased.push(Rebased { append, list, sequence, first_row_id, rows, files });
+            parent = Some(id);
+        }
+        let now_ms = (self.scope.context.time_us / 1000).cast_signed().max(table.last_updated_ms);
+        Some(Merged { request: rebased_request(head, &rebased, now_ms), lists, appended })
+    }
+}
+
+/// Returns whether the request itself is among the members, and gains by a merge.
+fn is_needed<'m>(mut members: impl Iterator<Item = &'m Member<'m>>, table: &Table<'_>) -> bool {
+    let own = members.next().filter(|first| first.further.is_none());
+    own.is_some_and(|own| members.next().is_some() || own.append.is_stale(table))
+}
+
+/// Reads the list of a member, and asks for the other files that it needs. If the member has a
+/// parent, `parent` is what the table has of it.
+fn list<'m>(
+    member: &'m Member<'m>,
+    parent: Option<Option<&Snapshot<'_>>>,
+    table: &Table<'_>,
+    files: &mut Files<'_>,
+) -> Option<Listed<'m>> {
+    let Member { append, list_bytes_max, .. } = member;
+    let own = Own::read(&files.get(&append.list, *list_bytes_max)?, append, table, files)?;
+    let parent = match parent {
+        None => None,
+        Some(parent) => Some(files.want(&parent?.list()?, *list_bytes_max)?),
+    };
+    own.want(files)?;
+    Some(Listed { member, own, parent })
+}
+
+/// Copies the entries of the head's list. Returns its rows, if it tells them, and its entries.
+fn copy(
+    list: &str,
+    format: u8,
+    writer: &mut Writer,
+    files: &mut Files<'_>,
+) -> Option<(Option<u64>, u64)> {
+    let file = files.get(list, FILE_BYTES_MAX)?;
+    let (mut rows, mut manifests, mut is_whole) = (Some(0_u64), 0, true);
+    let read = lists::read(&file, &mut files.budget, |entry| {
+        manifests += 1;
+        if entry.is_data() {
+            rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
+            // After an upgrade, the first append of an engine gives ids to the older rows.
+            is_whole &= format < 3 || entry.first_row_id.is_some();
+        }
+        is_whole &= writer.plain_bytes() <= WRITTEN_BYTES_MAX;
+        if is_whole { writer.add(entry) } else { Ok(()) }
+    });
+    (read.is_ok() && is_whole && writer.end_block().is_ok()).then_some((rows, manifests))
+}

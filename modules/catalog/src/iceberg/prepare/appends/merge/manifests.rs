@@ -1,0 +1,142 @@
+//! Proves that an append only adds files, and that its manifests fit any place in the history.
+
+use std::collections::BTreeMap;
+
+use quorate_avro::lists::{self, Entry, Writer};
+use quorate_avro::{Datum, read_within};
+
+use crate::iceberg::format::metadata::{Append, SnapshotFacts, Table};
+use crate::iceberg::prepare::appends::files::{FILE_BYTES_MAX, Files};
+use crate::iceberg::state::appends::name_of;
+
+/// The maximum number of new manifests in one append, and the size of their entries in bytes.
+const MANIFESTS_MAX: usize = 64;
+const ENTRIES_BYTES_MAX: usize = 256 << 10;
+/// The ids of fields in a manifest: status, snapshot, rows and content; then the two sequence
+/// numbers and the first row id, which a new file must inherit from the list.
+const FIELDS: [i64; 7] = [0, 1, 103, 134, 3, 4, 142];
+/// The status of a new file.
+const ADDED: Datum = Datum::Int(1);
+
+/// The manifests that a list has from earlier snapshots, in any order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Inherited {
+    count: u64,
+    /// The sum of the digests of their locations.
+    sum: u64,
+}
+
+impl Inherited {
+    /// Reads the list of a parent, which several appends may share. `None` is an empty table.
+    pub fn of(
+        list: Option<&str>,
+        cache: &mut BTreeMap<String, Option<Self>>,
+        files: &mut Files<'_>,
+    ) -> Option<Self> {
+        let Some(list) = list else { return Some(Self::default()) };
+        *cache.entry(list.to_owned()).or_insert_with(|| {
+            let (file, mut all) = (files.get(list, FILE_BYTES_MAX)?, Self::default());
+            let read = lists::read(&file, &mut files.budget, |entry| {
+                all.add(entry);
+                Ok(())
+            });
+            read.ok().map(|()| all)
+        })
+    }
+
+    /// Adds a manifest, unless all its files are deleted. Writers may leave such a one out.
+    fn add(&mut self, entry: &Entry) {
+        if entry.files[..2] != [Some(0); 2] {
+            self.count += 1;
+            self.sum = self.sum.wrapping_add(name_of(&entry.path));
+        }
+    }
+}
+
+/// The manifest list of a client.
+pub struct Own {
+    /// The new manifests, without the numbers that depend on the place in the history.
+    pub entries: Vec<Entry>,
+    /// The rows and data files in them.
+    pub rows: i64,
+    pub files: i64,
+    pub inherited: Inherited,
+}
+
+impl Own {
+    /// Reads a list. Returns `None` unless its new manifests only have new data files of the
+    /// present partition spec, with as many rows as the summary says.
+    pub fn read(
+        file: &[u8],
+        append: &Append<'_>,
+        table: &Table<'_>,
+        files: &mut Files<'_>,
+    ) -> Option<Self> {
+        let (mut entries, mut inherited, mut is_plain) = (Vec::new(), Inherited::default(), true);
+        let mut trial = Writer::new(table.format_version, [0; 16]);
+        let read = lists::read(file, &mut files.budget, |entry| {
+            if entry.snapshot != Some(append.facts.id) {
+                inherited.add(entry);
+                return Ok(());
+            }
+            is_plain &= entry.is_data()
+                && entry.spec == Some(table.default_spec_id.into())
+                && [entry.files, entry.rows].iter().all(|counts| counts[1..] == [Some(0); 2])
+                && entries.iter().all(|other: &Entry| other.path != entry.path)
+                && entries.len() < MANIFESTS_MAX
+                && trial.plain_bytes() <= ENTRIES_BYTES_MAX;
+            if is_plain {
+                let (sequence, min_sequence, first_row_id) = (None, None, None);
+                let entry = Entry { sequence, min_sequence, first_row_id, ..entry.clone() };
+                trial.add(&entry)?;
+                entries.push(entry);
+            }
+            Ok(())
+        });
+        let sum = |count: fn(&Entry) -> Option<i64>| {
+            let add = |sum: i64, entry| sum.checked_add(count(entry).filter(|one| *one >= 0)?);
+            entries.iter().try_fold(0, add)
+        };
+        let (rows, files) = (sum(|entry| entry.rows[0])?, sum(|entry| entry.files[0])?);
+        let is_claimed = append.facts.added_records().is_none_or(|n| n == rows.cast_unsigned());
+        (read.is_ok() && is_plain && is_claimed).then_some(Self { entries, rows, files, inherited })
+    }
+
+    /// Asks for the new manifests. Returns `None` if one cannot be read.
+    pub fn want(&self, files: &mut Files<'_>) -> Option<()> {
+        self.entries.iter().try_for_each(|one| files.want(&one.path, room(one)?).map(drop))
+    }
+
+    /// Returns whether the new manifests have what the list says, and no numbers of their own.
+    pub fn are_plain(&self, snapshot: &SnapshotFacts, files: &mut Files<'_>) -> bool {
+        self.entries.iter().all(|entry| {
+            count(entry, snapshot.id, files).map(Some) == Some(entry.files[0].zip(entry.rows[0]))
+        })
+    }
+}
+
+/// Returns the room for a manifest in bytes. Some writers note a length that is too low.
+fn room(entry: &Entry) -> Option<u64> {
+    Some(u64::try_from(entry.bytes?).ok()?.saturating_mul(2).max(64 << 10))
+}
+
+/// Counts the files and rows of a manifest, if all its files are new and inherit their numbers.
+fn count(entry: &Entry, snapshot: i64, files: &mut Files<'_>) -> Option<(i64, i64)> {
+    let file = files.get(&entry.path, room(entry)?)?;
+    let mut counts = Some((0_i64, 0_i64));
+    let read = read_within(&file, &mut files.budget, FIELDS, |fields| {
+        let [status, added_by, rows, content, numbers @ ..] = fields;
+        let is_plain = status == Some(ADDED)
+            && added_by.is_none_or(|id| id == Datum::Int(snapshot))
+            && content.is_none_or(|content| content == Datum::Int(0))
+            && numbers.iter().all(Option::is_none);
+        counts = match (counts, rows) {
+            (Some((files, sum)), Some(Datum::Int(rows @ 0..))) if is_plain => {
+                sum.checked_add(rows).map(|sum| (files + 1, sum))
+            }
+            _ => None,
+        };
+        Ok(())
+    });
+    read.ok().and(counts)
+}

@@ -1,0 +1,96 @@
+//! Refuses a snapshot whose manifest list a clean may have deleted. No engine could read the table
+//! after it.
+//!
+//! Benchmarks and scripts commit lists that they never write. So the store is asked only about the
+//! list of a snapshot that is old enough for a clean, or of a maintained table with real lists.
+
+use quorate_guest::parts::{self, Reading};
+
+use super::{Appends, Halt};
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::maintenance::settings::Settings;
+
+/// The maximum number of lists that are looked for in one table. The first ones are the oldest.
+const SUSPECTS_MAX: usize = 16;
+/// The age below which `quorate lake clean` deletes no file, whatever the settings.
+const TOOL_AGE_US: u64 = 24 * 3_600_000_000;
+/// The time by which a snapshot may seem older than its table. Beyond it, its time is made up.
+const CLOCK_SKEW_MS: i64 = 3_600_000;
+
+/// A list that must exist.
+pub(super) struct Suspect {
+    /// The location in normal form.
+    url: String,
+    /// True if its snapshot is old enough for a clean.
+    is_old: bool,
+}
+
+/// Returns whether all engines take a location for the same file as the catalog.
+fn is_plain(location: &str) -> bool {
+    let path = location.split_once("://").map_or(location, |(_, path)| path);
+    !path.contains("//") && !path.contains('%')
+}
+
+impl Appends<'_> {
+    /// Returns the lists of a commit that must exist. They get at most half of its documents.
+    pub(super) fn suspects(&self, commit: &Commit<'_>) -> Vec<Suspect> {
+        let ms = |us: u64| (us / 1000).cast_signed();
+        // Half of the least age leaves room for the clocks of writer and store.
+        let age_us = Settings::of_catalog(self.warehouse).longest_write_us().min(TOOL_AGE_US) / 2;
+        let first_ms = ms(self.object.created.time_us) - CLOCK_SKEW_MS;
+        let old = first_ms..=ms(self.scope.context.time_us) - ms(age_us);
+        // A writer may also date its snapshot long after it has written the list.
+        let is_exposed = self.is_maintained && self.counts.last.is_some();
+        let files = self.files(0, 0);
+        let suspect = |(id, time_ms, location): (i64, i64, String)| {
+            let is_old = old.contains(&time_ms);
+            // The list of a request that was merged before is garbage.
+            let is_suspect = (is_old || is_exposed) && is_plain(&location) && !self.has_had(id);
+            Some(Suspect { url: is_suspect.then(|| files.own(&location))??, is_old })
+        };
+        let count = SUSPECTS_MAX.min(self.share() / 2);
+        commit.named_files().into_iter().filter_map(suspect).take(count).collect()
+    }
+
+    /// Fails if the list of an old snapshot is missing. This comes before any conflict, after which
+    /// the writer would make a new list for data files that are gone too.
+    pub(crate) fn check_old_lists(&self, commit: &Commit<'_>) -> Result<(), Halt> {
+        self.need(self.suspects(commit).iter().filter(|one| one.is_old))
+    }
+
+    /// Fails if the store answers that it lacks one of these lists.
+    pub(super) fn need<'s>(&self, lists: impl Iterator<Item = &'s Suspect>) -> Result<(), Halt> {
+        let read = |url: &str| self.scope.documents.iter().find(|one| one.location == url);
+        let exists = |url: &str| read(url).is_some_and(|one| one.content.is_some());
+        let mut wanted = Vec::new();
+        for Suspect { url, .. } in lists.filter(|one| !exists(&one.url)) {
+            let proof = format!("{}{url}", parts::MISSING);
+            if exists(&proof) {
+                return Err(Halt::Refused(gone(url)));
+            }
+            if read(&proof).is_none() && !wanted.contains(&proof) {
+                let how = Reading { is_held: true, optional_bytes_max: Some(0) };
+                parts::read_as(self.scope.store, &proof, how);
+                wanted.push(proof);
+            }
+        }
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        // A frontend that has just started needs this document to find the warehouse.
+        if read(&self.object.metadata.location).is_none() {
+            wanted.push(self.scope.to_read(self.object));
+        }
+        Err(Halt::Read(wanted))
+    }
+}
+
+fn gone(url: &str) -> Refusal {
+    let message = format!(
+        "The snapshot would make the table unreadable: its file {url} does not exist. A clean may \
+         have deleted the files of this write. Nothing was changed. Write the rows again, and keep \
+         maintenance.longest-write and maintenance.min-file-age above the time that a write takes"
+    );
+    Refusal::new(Reason::Argument, message)
+}

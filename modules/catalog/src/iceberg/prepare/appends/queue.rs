@@ -1,0 +1,44 @@
+//! The other commits that a request has to reckon with.
+
+use std::cell::Cell;
+
+use quorate_guest::documents::DELETIONS_MAX;
+
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::state::appends::Further;
+
+/// A request of the same user to the same table, which waits for its turn.
+pub struct Waiting<'a> {
+    /// Its position in the queue of the host.
+    pub index: usize,
+    /// Its commit.
+    pub commit: Commit<'a>,
+    /// Its fingerprint and key.
+    pub further: Further,
+}
+
+/// The commits beside one: those of its transaction, and those that wait.
+pub struct Company<'a> {
+    /// The number of tables in the request, at least 1.
+    pub(super) tables: usize,
+    pub(super) waiting: &'a [Waiting<'a>],
+    /// True once the request has asked for a turn. It can have only one.
+    pub(super) has_turn: Cell<bool>,
+    /// The number of old documents of each table that the host may delete.
+    pub deletions_max: usize,
+}
+
+impl<'a> Company<'a> {
+    /// Returns the company in a request for a number of tables.
+    pub fn of(tables: usize) -> Self {
+        let tables = tables.max(1);
+        let deletions_max = DELETIONS_MAX / tables;
+        Self { tables, waiting: &[], has_turn: Cell::new(false), deletions_max }
+    }
+
+    /// Returns the company of a commit to one table that may serve others. One call can try this
+    /// twice, so each attempt has half of the deletions.
+    pub fn with(waiting: &'a [Waiting<'a>]) -> Self {
+        Self { waiting, deletions_max: DELETIONS_MAX / 2, ..Self::of(1) }
+    }
+}

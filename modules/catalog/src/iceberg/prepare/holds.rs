@@ -1,0 +1,68 @@
+//! Finds the facts about a change that only its evaluation can see.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::{Request, folders, turns};
+
+use crate::iceberg::format::metadata::{Origin, plain, streaming_writers};
+use crate::iceberg::prepare;
+use crate::iceberg::state::command::{Action, Target};
+use crate::iceberg::state::holds::{Observed, sharing};
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::maintenance::settings::is_registered;
+use crate::shared::sql::Scope;
+
+/// The number of folders that one change has listed. Further ones count as not empty.
+const SURVEYS_MAX: usize = 32;
+
+/// Returns the facts about a change, or the locations that the host must read first.
+pub fn observe(
+    scope @ Scope { store, documents, .. }: &Scope<'_>,
+    request: Request<'_>,
+    action: &Action,
+) -> Result<Observed, Vec<String>> {
+    let swaps = match action {
+        Action::Commit(swap) | Action::Stage { swap, .. } => std::slice::from_ref(&**swap),
+        Action::Transaction { swaps, .. } => swaps,
+        _ => &[],
+    };
+    let mut new = BTreeSet::new();
+    for (swap, effects) in swaps.iter().filter_map(|it| Some((it, it.summary.effects.as_ref()?))) {
+        let old = match swap.target {
+            Target::New { .. } => None,
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => OBJECTS.get(*store, &id),
+        };
+        let is_chosen = effects.origin != Origin::Assigned
+            && old.as_ref().is_none_or(|old| old.location != swap.location);
+        let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
+        let (urls, id) = (paths.chain(is_chosen.then_some(&swap.location)), old.map(|old| old.id));
+        new.extend(
+            urls.filter(|url| sharing::known(*store, id, &swap.uuid, effects, url).is_none()),
+        );
+    }
+    let (mut seen, mut unread) = (Observed::default(), Vec::new());
+    for url in new.into_iter().take(SURVEYS_MAX) {
+        match folders::is_empty(documents, url) {
+            None => unread.push(folders::survey(*store, url)),
+            Some(is_empty) => seen.empty.extend(is_empty.then(|| url.clone())),
+        }
+    }
+    if !unread.is_empty() {
+        return Err(unread);
+    }
+    if let [swap] = swaps
+        && is_registered(&swap.summary)
+    {
+        // The registered file is the first one that the request has read, also if it is copied.
+        let file = documents.first().and_then(|it| prepare::Scope::of(scope).bytes_of(it));
+        let json = file.as_ref().and_then(|file| plain(file, prepare::DOCUMENT_BYTES_MAX).ok());
+        seen.writers = json.map_or(Vec::new(), |json| streaming_writers(&json));
+    } else if let Request::Http(request) = request
+        && swaps.iter().any(|swap| !swap.summary.added.is_empty())
+    {
+        let waiting = if action.further().is_empty() { Vec::new() } else { turns::waiting(*store) };
+        let requests = [request].into_iter().chain(&waiting);
+        seen.writers = requests.flat_map(|one| streaming_writers(&one.body)).collect();
+    }
+    Ok(seen)
+}

@@ -1,0 +1,92 @@
+//! Prepares as many documents as one request can read and write.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::Codec;
+
+use crate::iceberg::format::metadata::Restored;
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::prepare::{Probe, Scope};
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::moments::{Past, newest};
+use crate::iceberg::state::restore::model::Rewound;
+use crate::iceberg::state::restore::plan::Item;
+
+/// The number of reads for the objects in a batch. The host makes no more for a request.
+const READS_MAX: usize = 256;
+/// The number of snapshots in their documents. Each has about 1 KB.
+const SNAPSHOTS_MAX: u64 = 16_000;
+/// The size of their drafts, in bytes. A command must hold them.
+const BYTES_MAX: usize = 600_000;
+
+/// The result for one object.
+pub struct Ready {
+    /// The draft.
+    pub rewound: Rewound,
+    /// The new document with its location.
+    pub document: Option<(String, Vec<u8>)>,
+    /// The names of the parts that change.
+    pub parts: Vec<&'static str>,
+}
+
+/// The results for the first objects, or the need to read documents.
+pub enum Batch {
+    /// The host must read these documents.
+    Read(Vec<String>),
+    /// The results, in the order of the objects.
+    Made(Vec<Result<Ready, Refusal>>),
+}
+
+/// Prepares the first of the objects, and at least one.
+pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&Item]) -> Batch {
+    let (mut snapshots, mut reads, mut chosen) = (0, 0, Vec::new());
+    let mut unread = BTreeSet::new();
+    for item in pending {
+        let (now, then) = (&item.now.object, &item.then.as_ref().unwrap_or(&item.now).object);
+        let source = newest(scope.store, then);
+        let probe = probe(item, then, &source);
+        snapshots += RECENT.get(scope.store, &item.id()).unwrap_or_default().snapshots;
+        reads += probe.reads_max() + usize::from(source.history.0 != now.history.0);
+        if (snapshots > SNAPSHOTS_MAX || reads > READS_MAX) && !chosen.is_empty() {
+            break;
+        }
+        if scope.documents.iter().all(|read| read.location != now.metadata.location) {
+            unread.insert(now.metadata.location.clone());
+        }
+        let has_files = probe.next_read(scope).map(|next| unread.extend(next));
+        chosen.push((item, then, source, has_files));
+    }
+    if !unread.is_empty() {
+        return Batch::Read(unread.into_iter().collect());
+    }
+    let past = Past::new(scope.store, warehouse.id, lsn);
+    let (mut made, mut bytes) = (Vec::new(), 0);
+    let mut random = Random::new(&scope.context.seed());
+    for (item, then, source, has_files) in chosen {
+        let now = &item.now.object;
+        let restored = has_files
+            .and_then(|()| scope.rewind((warehouse, &past), [now, then, &source], &mut random));
+        let ready = restored.map(|Restored { document, parts, warnings, .. }| {
+            let (swap, document) = document.unzip();
+            let location = swap.as_ref().map(|swap| swap.metadata.location.clone());
+            let rewound = Rewound { id: now.id, version: now.version, swap, warnings };
+            Ready { rewound, document: location.zip(document), parts }
+        });
+        bytes += ready.as_ref().map_or(0, |ready| ready.rewound.pack().len());
+        if bytes > BYTES_MAX && !made.is_empty() {
+            break;
+        }
+        made.push(ready);
+    }
+    Batch::Made(made)
+}
+
+/// Returns the probe for the files of an object at the moment.
+fn probe<'o>(item: &Item, then: &Object, source: &'o Object) -> Probe<'o> {
+    let now = &item.now.object;
+    let was_away = item.is_dropped || source.history.0 != now.history.0;
+    let snapshot = then.current.filter(|_| was_away || then.current != now.current);
+    Probe { source, snapshot, was_away }
+}

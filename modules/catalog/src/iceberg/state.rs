@@ -1,0 +1,18 @@
+//! The rows and commands of the catalog, and the functions that keep the rows consistent.
+
+pub mod answer;
+pub mod appends;
+pub mod changes;
+pub mod command;
+pub mod delegation;
+pub mod history;
+pub mod holds;
+pub mod keys;
+pub mod maintenance;
+pub mod model;
+pub mod moments;
+pub mod outcome;
+pub mod owners;
+pub mod removal;
+pub mod restore;
+pub mod rules;

@@ -1,0 +1,160 @@
+//! The answers to HTTP requests, in the JSON of Iceberg's REST specification.
+
+use quorate_guest::{BodyPart, HttpAnswer};
+
+use super::delegation::Keys;
+use super::model::{Namespace, Object};
+use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::shared::digest;
+
+/// The end of an answer after the keys of its last credential.
+const CREDENTIALS_END: &[u8] = b"}}]}";
+
+/// Returns the answer to a refused request.
+pub fn refused(refusal: &Refusal) -> HttpAnswer {
+    let (status, exception, _) = refusal.reason.forms();
+    let answer = error(status, exception, &refusal.message);
+    if refusal.reason == Reason::Busy { answer.with_header("retry-after", "1") } else { answer }
+}
+
+/// Returns the specification's form of an error.
+pub fn error(status: u16, exception: &str, message: &str) -> HttpAnswer {
+    let mut out = Output::default();
+    out.open('{');
+    out.field("error").open('{');
+    out.field("message").string(message);
+    out.field("type").string(exception);
+    out.field("code").number(status);
+    out.close('}');
+    out.close('}');
+    HttpAnswer::json(status, out.into_bytes())
+}
+
+/// Returns the metadata of a table or view. The host inserts the document and the keys.
+pub fn loaded(object: &Object, keys: Option<&Keys>) -> HttpAnswer {
+    let mut head = Output::default();
+    head.open('{');
+    head.field("metadata-location").string(&object.metadata.location);
+    head.field("metadata");
+    let document = BodyPart::Document(object.metadata.location.clone());
+    let begin = vec![BodyPart::Bytes(head.into_bytes()), document];
+    with_config(begin, Some(etag(object, false)), keys)
+}
+
+/// Returns metadata that no document has: the first metadata of a staged table, without a location
+/// and an `ETag`, or a part of a document.
+pub fn shown(
+    location: Option<&str>,
+    metadata: &str,
+    etag: Option<String>,
+    keys: Option<&Keys>,
+) -> HttpAnswer {
+    let mut out = Output::with_capacity(metadata.len() + 512);
+    out.open('{');
+    if let Some(location) = location {
+        out.field("metadata-location").string(location);
+    }
+    out.field("metadata").raw(metadata);
+    with_config(vec![BodyPart::Bytes(out.into_bytes())], etag, keys)
+}
+
+/// Returns the metadata of a table at a moment. DuckDB uses a single credential only below the
+/// `location`, where a moment has no files. With a second one, it follows their prefixes.
+pub(crate) fn of_moment(
+    location: &str,
+    json: &str,
+    etag: String,
+    keys: Option<&Keys>,
+) -> HttpAnswer {
+    let mut answer = shown(Some(location), json, Some(etag), keys);
+    if keys.is_some() {
+        let end = answer.body.pop();
+        assert_eq!(end, Some(BodyPart::Bytes(CREDENTIALS_END.to_vec())));
+        let second = br#"}},{"prefix":"quorate-moment","config":{"quorate.moment":"true""#;
+        answer.body.push(BodyPart::Bytes([second, CREDENTIALS_END].concat()));
+    }
+    answer
+}
+
+/// Returns the first metadata of a staged table, which the host inserts from a document.
+pub fn staged(document: &str, keys: Option<&Keys>) -> HttpAnswer {
+    let head = BodyPart::Bytes(b"{\"metadata\":".to_vec());
+    with_config(vec![head, BodyPart::Document(document.to_owned())], None, keys)
+}
+
+/// Ends an answer with the configuration of the client: the keys of the storage, if it gets any.
+/// They are there twice, because older clients look for them in `config` only.
+fn with_config(mut body: Vec<BodyPart>, etag: Option<String>, keys: Option<&Keys>) -> HttpAnswer {
+    match keys {
+        None => body.push(BodyPart::Bytes(b",\"config\":{}}".to_vec())),
+        Some(keys) => {
+            body.extend([BodyPart::Bytes(b",\"config\":{".to_vec()), keys.part()]);
+            body.extend(credential("},", keys));
+        }
+    }
+    let answer = HttpAnswer { body, ..HttpAnswer::new(200) };
+    let answer = answer.with_header("content-type", "application/json");
+    match (keys, etag) {
+        (Some(_), _) => answer.with_header("cache-control", "no-store"),
+        (None, Some(etag)) => answer.with_header("etag", etag),
+        (None, None) => answer,
+    }
+}
+
+/// Returns the keys of the storage for a table.
+pub fn credentials(keys: &Keys) -> HttpAnswer {
+    let answer = HttpAnswer { body: credential("{", keys).into(), ..HttpAnswer::new(200) };
+    let answer = answer.with_header("content-type", "application/json");
+    answer.with_header("cache-control", "no-store")
+}
+
+/// Returns the last field of an object: the list with the credential for a table.
+fn credential(begin: &str, keys: &Keys) -> [BodyPart; 3] {
+    let mut prefix = Output::default();
+    prefix.string(&keys.prefix());
+    let head =
+        format!("{begin}\"storage-credentials\":[{{\"prefix\":{},\"config\":{{", prefix.finish());
+    [BodyPart::Bytes(head.into_bytes()), keys.part(), BodyPart::Bytes(CREDENTIALS_END.to_vec())]
+}
+
+/// Returns the `ETag` of an object's metadata. Metadata without old snapshots has another one.
+pub fn etag(object: &Object, is_partial: bool) -> String {
+    let part = if is_partial { "-refs" } else { "" };
+    format!("\"{}{part}\"", digest::text(&object.metadata.digest))
+}
+
+/// Returns a namespace with its properties.
+pub fn namespace(namespace: &Namespace) -> HttpAnswer {
+    let mut out = Output::default();
+    out.open('{');
+    levels(out.field("namespace"), &namespace.levels);
+    out.field("properties").map(&namespace.properties);
+    out.close('}');
+    HttpAnswer::json(200, out.into_bytes())
+}
+
+/// Writes the levels of a namespace.
+pub(in crate::iceberg) fn levels(out: &mut Output, levels: &[String]) {
+    out.open('[');
+    levels.iter().for_each(|level| out.string(level));
+    out.close(']');
+}
+
+/// Returns the answer to a change of a namespace's properties.
+pub fn changed_properties<'n>(
+    updated: impl Iterator<Item = &'n str>,
+    removed: &[&str],
+    missing: &[&str],
+) -> HttpAnswer {
+    let mut out = Output::default();
+    out.open('{');
+    let updated: Vec<_> = updated.collect();
+    for (field, names) in [("updated", &updated[..]), ("removed", removed), ("missing", missing)] {
+        out.field(field).open('[');
+        names.iter().for_each(|name| out.string(name));
+        out.close(']');
+    }
+    out.close('}');
+    HttpAnswer::json(200, out.into_bytes())
+}

@@ -1,0 +1,115 @@
+//! The facts about appends in commands and in the state.
+
+use quorate_guest::{Table, WriteStore, codec, versioned};
+
+use super::keys::OBJECTS;
+use crate::shared::digest::digest;
+use crate::shared::keys::tag;
+
+const SECOND_US: u64 = 1_000_000;
+/// The number of conflicts of a table that are counted in a second. Each takes a command.
+const SAMPLES_MAX: u64 = 10;
+/// The pause that ends a series of conflicts, in seconds: a week.
+const PAUSE_S: u64 = 7 * 86_400;
+/// The number of conflicts in a series from which merging is advised.
+const MANY: u64 = 10;
+
+/// The counts of tables by id.
+pub const COUNTS: Table<u64, Counts> = Table::new(tag::APPENDS);
+
+/// The counts of a table.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Counts {
+    /// The counted appends that were refused because another commit came first.
+    pub conflicts: u64,
+    /// The number of these conflicts since the last long pause between two of them.
+    pub series: u64,
+    /// The second of the last conflict, since 1970, and the number of conflicts in that second.
+    pub second: (u64, u64),
+    /// The appends that got another place in the history than their clients had chosen.
+    pub merged: u64,
+    /// The appends that the check has accepted because it could not read their lists.
+    pub unchecked: u64,
+    /// The list of the last append that was read or written.
+    pub last: Option<Tally>,
+}
+versioned!(struct Counts { 1 = { conflicts, series, second, merged, unchecked, last } });
+
+/// The size of a manifest list. The file never changes, so it need not be read again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Tally {
+    /// The [`name_of`] the list.
+    pub list: u64,
+    /// The rows in its live data files.
+    pub rows: u64,
+    /// The number of its entries.
+    pub manifests: u64,
+}
+codec!(struct Tally { list, rows, manifests });
+
+/// The facts about the appends of a commit.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Appended {
+    /// The number of merged appends.
+    pub merged: u64,
+    /// The number of appends that could not be checked.
+    pub unchecked: u64,
+    /// The list of the last append.
+    pub last: Option<Tally>,
+    /// The other requests that the commit serves. Each has one of its snapshots, after the first.
+    pub further: Vec<Further>,
+}
+versioned!(struct Appended { 1 = { merged, unchecked, last, further } });
+
+/// A request that the commit of another one serves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Further {
+    /// Its [fingerprint](crate::iceberg::format::metadata::Commit::fingerprint).
+    pub request: u64,
+    /// The key under which its answer is recorded, if it has an `Idempotency-Key`.
+    pub key: Option<(u64, u64)>,
+}
+codec!(struct Further { request, key });
+
+/// Returns a digest of a location.
+pub fn name_of(location: &str) -> u64 {
+    digest(location.as_bytes()).first_chunk().map_or(0, |half| u64::from_be_bytes(*half))
+}
+
+impl Counts {
+    /// Returns whether a conflict at this time is counted. The clock may be behind that of the log.
+    pub fn has_room(&self, now_us: u64) -> bool {
+        now_us / SECOND_US > self.second.0 || self.second.1 < SAMPLES_MAX
+    }
+
+    /// Returns whether the table has had many conflicts lately.
+    pub fn is_contended(&self, now_us: u64) -> bool {
+        self.series >= MANY && !self.has_paused(now_us)
+    }
+
+    fn has_paused(&self, now_us: u64) -> bool {
+        (now_us / SECOND_US).saturating_sub(self.second.0) > PAUSE_S
+    }
+}
+
+/// Takes in the appends of a commit.
+pub fn committed(store: &mut dyn WriteStore, table: u64, appended: &Appended) {
+    let mut counts = COUNTS.get(store, &table).unwrap_or_default();
+    counts.merged += appended.merged;
+    counts.unchecked += appended.unchecked;
+    counts.last = appended.last.or(counts.last);
+    COUNTS.put(store, &table, &counts);
+}
+
+/// Counts a conflict, unless the table is gone.
+pub fn count_conflict(store: &mut dyn WriteStore, table: u64, now_us: u64) {
+    if !OBJECTS.contains(store, &table) {
+        return;
+    }
+    let mut counts = COUNTS.get(store, &table).unwrap_or_default();
+    counts.conflicts += 1;
+    counts.series = if counts.has_paused(now_us) { 1 } else { counts.series + 1 };
+    let (second, (last, count)) = (now_us / SECOND_US, counts.second);
+    counts.second = if second > last { (second, 1) } else { (last, count + 1) };
+    COUNTS.put(store, &table, &counts);
+}

@@ -1,0 +1,120 @@
+//! Tells who changed what: as events for the change feed, and as rows of `quorate.changes`.
+//!
+//! The body of an event is a JSON object, so that `quorate subscribe` shows it as text. Its key is
+//! the name of the object: `warehouse`, `warehouse.namespace` or `warehouse.namespace.table`.
+
+use quorate_guest::WriteStore;
+
+use super::model::Object;
+use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
+use crate::shared::changes::Change;
+pub use crate::shared::changes::{CHANGES_MAX, record};
+use crate::shared::grants::Securable;
+use crate::shared::model::Stamp;
+
+/// The number of columns and of properties that an event names, and the length of a name in it, in
+/// characters.
+const NAMES_MAX: usize = 100;
+const NAME_CHARS_MAX: usize = 100;
+/// The topic of the events.
+const TOPIC: &str = "iceberg";
+
+/// Emits an event about an object with this full name, and adds a row to the last changes.
+pub fn tell(
+    store: &mut dyn WriteStore,
+    (at, user): (Stamp, &str),
+    (on, object): (Securable, String),
+    event: &Event<'_>,
+) {
+    let details = event.json(user);
+    store.emit(TOPIC, object.as_bytes(), details.as_bytes());
+    let action = event.action.to_owned();
+    record(store, &Change { at, user: user.to_owned(), object, on, action, details });
+}
+
+/// A change of the Iceberg catalog.
+#[derive(Default)]
+pub struct Event<'a> {
+    /// The change in a few words, for example `create table` or `append`.
+    pub action: &'a str,
+    /// The table or view after the change.
+    pub object: Option<&'a Object>,
+    /// The difference between its documents.
+    pub summary: Option<&'a Summary>,
+    /// The name that the object had before it was renamed.
+    pub old_name: Option<&'a str>,
+    /// The position that a restore goes back to, and the one before the restore.
+    pub restored: Option<[&'a str; 2]>,
+    /// The name of a commit rule, and its warning or what it is bound to.
+    pub rule: Option<[&'a str; 2]>,
+}
+
+impl Event<'_> {
+    fn json(&self, user: &str) -> String {
+        let mut out = Output::default();
+        out.open('{');
+        out.field("action").string(self.action);
+        out.field("user").string(user);
+        if let Some(name) = self.old_name {
+            out.field("old-name").string(name);
+        }
+        if let Some([moment, before]) = self.restored {
+            out.field("moment").string(moment);
+            out.field("before").string(before);
+        }
+        if let Some([rule, text]) = self.rule {
+            out.field("rule").string(rule);
+            out.field("text").string(text);
+        }
+        if let Some(object) = self.object {
+            out.field("uuid").string(&object.uuid);
+            out.field("metadata-location").string(&object.metadata.location);
+        }
+        if let Some(summary) = self.summary {
+            write_summary(&mut out, summary);
+        }
+        out.close('}');
+        out.finish()
+    }
+}
+
+fn write_summary(out: &mut Output, summary: &Summary) {
+    let count = |out: &mut Output, name: &str, count: Option<u64>| {
+        if let Some(count) = count {
+            out.field(name).number(i64::try_from(count).unwrap_or(i64::MAX));
+        }
+    };
+    if let Some(id) = summary.current {
+        out.field("current-id").number(id);
+    }
+    if let Some(snapshot) = summary.added.last() {
+        out.field("snapshot-id").number(snapshot.id);
+        out.field("operation").string(&snapshot.operation);
+        // An overwrite of PyIceberg is one commit with a snapshot that deletes and one that
+        // appends.
+        let sum = |number: fn(&SnapshotSummary) -> Option<u64>| {
+            summary.added.iter().filter_map(number).reduce(u64::saturating_add)
+        };
+        count(out, "added-rows", sum(|snapshot| snapshot.added_records));
+        count(out, "deleted-rows", sum(|snapshot| snapshot.deleted_records));
+        count(out, "total-rows", snapshot.total_records);
+        count(out, "added-files", sum(|snapshot| snapshot.added_files));
+    }
+    if !summary.removed.is_empty() {
+        let removed = u64::try_from(summary.removed.len()).ok();
+        count(out, "removed-snapshots", removed);
+    }
+    write_names(out, "dropped-columns", summary.dropped.iter());
+    write_names(out, "changed-properties", summary.properties.iter().map(|change| &change.name));
+}
+
+/// Writes a list of names, unless it is empty. Cuts a long list and long names.
+fn write_names<'n>(out: &mut Output, field: &str, names: impl Iterator<Item = &'n String>) {
+    let mut names = names.take(NAMES_MAX).peekable();
+    if names.peek().is_some() {
+        out.field(field).open('[');
+        names.for_each(|name| out.string(&name.chars().take(NAME_CHARS_MAX).collect::<String>()));
+        out.close(']');
+    }
+}

@@ -1,0 +1,188 @@
+//! The keys of the storage that engines get with a table. Iceberg calls it access delegation.
+//!
+//! An engine gets keys if it asks for them, if the catalog has the property [`PROPERTY`], and if
+//! the user may read the table. The catalog only names the folders and the access. The frontend
+//! that sends the answer inserts the keys from its own configuration, so they are in no log and no
+//! state.
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
+use quorate_sql::ObjectPrivilege;
+
+use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
+use super::model::{Kind, Object, Warehouse};
+use super::owners::{self, Holder, Part};
+use crate::iceberg::format::folders::{Spelling, is_in};
+use crate::iceberg::front::http::path;
+use crate::iceberg::prepare::Place;
+use crate::shared::grants::{ALL, Access, Securable};
+
+/// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
+pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";
+/// The header with the ways in which an engine can use the storage, separated by commas.
+const HEADER: &str = "x-iceberg-access-delegation";
+/// The way that this catalog offers.
+const WAY: &str = "vended-credentials";
+/// The number of staged tables with one name and user whose folders the keys open.
+const STAGINGS_MAX: u32 = 3;
+/// The characters of a policy of temporary keys, at AWS and at MinIO.
+const POLICY_CHARS_MAX: usize = 2048;
+/// The characters that such a policy needs for actions, bucket and key of KMS.
+const POLICY_FRAME_CHARS: usize = 560;
+/// The characters that it needs for each folder, beside its URL.
+const POLICY_FOLDER_CHARS: usize = 20;
+
+/// The keys for one table.
+pub struct Keys {
+    folders: Vec<String>,
+    writes: bool,
+    renewal: String,
+    spelling: Spelling,
+}
+
+/// Returns whether a client asks for keys.
+pub fn is_wanted(request: &HttpRequest) -> bool {
+    let ways = request.header(HEADER).unwrap_or_default();
+    ways.split(',').any(|way| way.trim().eq_ignore_ascii_case(WAY))
+}
+
+/// Returns whether engines can get keys for the tables of a warehouse. A folder on a disk has none.
+pub fn gives_keys(warehouse: &Warehouse) -> bool {
+    let is_enabled = warehouse.properties.get(PROPERTY);
+    is_enabled.is_some_and(|value| value.eq_ignore_ascii_case("true"))
+        && !warehouse.location.starts_with("file:")
+}
+
+/// Returns whether a policy of temporary keys can name a folder.
+pub fn is_nameable(url: &str) -> bool {
+    !url.contains(['*', '$'])
+}
+
+/// Returns whether the shortest policy of temporary keys has room for the folders of a table. It
+/// names the location twice, and escapes all that is not ASCII.
+pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
+    let escaped =
+        |c: char| if c.is_ascii() { 1 + usize::from(c == '"') } else { 6 * c.len_utf16() };
+    let chars = |url: &str| POLICY_FOLDER_CHARS + url.chars().map(escaped).sum::<usize>();
+    let is_named = |url: &&str| is_nameable(url) && !folders.iter().any(|outer| is_in(url, outer));
+    let named: usize = folders.iter().copied().filter(is_named).map(chars).sum();
+    POLICY_FRAME_CHARS + chars(location) + named <= POLICY_CHARS_MAX
+}
+
+impl Keys {
+    /// Returns the keys for a table if the request asks for them and the caller gets any.
+    pub fn wanted(request: &HttpRequest, access: &Access<'_>, object: &Object) -> Option<Self> {
+        is_wanted(request).then(|| Self::of(access, object)).flatten()
+    }
+
+    /// Returns the keys for a table. They also open its earlier folders, where it still has files,
+    /// and the paths that it has for itself. Returns `None` for a view, if the catalog gives
+    /// no keys, or if the caller may not read the table.
+    pub fn of(access: &Access<'_>, object: &Object) -> Option<Self> {
+        let namespace = NAMESPACES.get(access.store, &object.namespace)?;
+        let warehouse = WAREHOUSES.get(access.store, &namespace.warehouse)?;
+        let on = object.securable(warehouse.id);
+        let folders = [&object.location].into_iter().chain(&object.left).cloned().collect();
+        let place = Place { warehouse, namespace };
+        let keys = Self::on(access, on, &place, &object.name, folders);
+        let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
+        keys.folders.extend(owners::own_paths(access.store, object.id, &place.warehouse.location));
+        // A folder that no policy can name must not cost a table the keys for the one it moved to.
+        if is_nameable(&object.location) {
+            keys.folders.retain(|url| is_nameable(url));
+        }
+        Some(keys.spelled(object.metadata.spelling()))
+    }
+
+    /// Returns the keys for the last tables with this name that a user has staged, if there are
+    /// any. An engine renews them while it writes the first rows.
+    pub fn of_stagings(access: &Access<'_>, place: &Place, name: &str, user: u64) -> Option<Self> {
+        let staged = STAGED.prefix(&(place.namespace.id, name.to_owned(), user));
+        let last = access.store.scan(&staged, &prefix_end(&staged), true, STAGINGS_MAX).pairs;
+        let mut folders = Vec::new();
+        for id in last.iter().filter_map(|(_, id)| u64::unpack(id).ok()) {
+            folders.push(OWNERS.get(access.store, &id)?.location().to_owned());
+            folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
+        }
+        let keys = Self::of_staged(access, place, name, folders.first()?.clone())?;
+        let spelling =
+            owners::databases::spelling(access.store, &place.warehouse, &place.namespace);
+        Some(Self { folders, spelling, ..keys })
+    }
+
+    /// Returns the keys for a table that does not exist yet. The privileges of the caller on all
+    /// tables of the namespace count. No other table may have files in `folder`.
+    pub fn of_staged(
+        access: &Access<'_>,
+        place: &Place,
+        name: &str,
+        folder: String,
+    ) -> Option<Self> {
+        let on = Securable::object(place.warehouse.id, place.namespace.id, Kind::Table, ALL);
+        Self::on(access, on, place, name, vec![folder])
+    }
+
+    fn on(
+        access: &Access<'_>,
+        on: Securable,
+        Place { warehouse, namespace }: &Place,
+        name: &str,
+        folders: Vec<String>,
+    ) -> Option<Self> {
+        use ObjectPrivilege::{Delete, Insert, Select, Update};
+        if !gives_keys(warehouse) || !access.may(Select, on) {
+            return None;
+        }
+        let writes = [Insert, Update, Delete].into_iter().any(|wanted| access.may(wanted, on));
+        let renewal = format!(
+            "v1/{}/namespaces/{}/tables/{}/credentials",
+            percent_encode(warehouse.name.as_bytes()),
+            path::encode_levels(&namespace.levels),
+            percent_encode(name.as_bytes())
+        );
+        Some(Self { folders, writes, renewal, spelling: Spelling::default() })
+    }
+
+    /// Returns the keys for a table at a moment, which only read. Another table may have got one of
+    /// its folders since, so only a reader of all tables gets keys for such a one.
+    pub fn for_moment(
+        mut self,
+        access: &Access<'_>,
+        warehouse: u64,
+        then: &Object,
+    ) -> Option<Self> {
+        self.writes = false;
+        let all = Securable::object(warehouse, ALL, Kind::Table, ALL);
+        if access.may(ObjectPrivilege::Select, all) {
+            return Some(self);
+        }
+        let owner = OWNERS.get(access.store, &then.id)?;
+        let is_alone = |url: &str| {
+            let others = owners::overlapping(access.store, Part::Locations, url, "");
+            owner.holder == Holder::Live || others.iter().all(|id| *id == then.id)
+        };
+        self.folders.retain(|url| owner.folders.iter().any(|one| one.url == *url) && is_alone(url));
+        (self.folder() == then.location).then_some(self)
+    }
+
+    /// Returns the folder of the table.
+    pub fn folder(&self) -> &str {
+        self.folders.first().map_or("", String::as_str)
+    }
+
+    /// Returns the keys for a table whose location has this spelling.
+    pub(crate) fn spelled(self, spelling: Spelling) -> Self {
+        Self { spelling, ..self }
+    }
+
+    /// Returns the beginning of the locations for which an engine uses the keys.
+    pub(crate) fn prefix(&self) -> String {
+        self.spelling.write(self.folder())
+    }
+
+    /// Returns the part of an answer in whose place the client gets the keys.
+    pub fn part(&self) -> BodyPart {
+        let Self { folders, writes, renewal, .. } = self;
+        BodyPart::Keys { folders: folders.clone(), writes: *writes, renewal: renewal.clone() }
+    }
+}

@@ -1,0 +1,116 @@
+//! The reasons for which snapshots and files stay although no table shows them any more.
+//!
+//! [`list`] is the one list of them. People read it in `quorate.holds`, and a clean in
+//! `quorate.warehouse_holds`. An expiry reads the same rows: a backup is a moment without a name,
+//! and the [`Ledger`] of a table has the times from which its ages count.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 100 | LSN | [`BackupHold`] |
+//! | 101 | warehouse id | [`Estate`] |
+//! | 102 | id of an owner | the [`Sharing`] of its folders, by URL |
+//! | 103 | object id | [`Ledger`] |
+//! | 104 | history id, snapshot id | the time at which the snapshot was last a head |
+//! | 105 | object id | its [`Retired`] documents |
+
+use quorate_guest::{Table, WriteStore, codec, versioned};
+
+use self::ledger::{LEDGERS, Ledger};
+use self::retired::{RETIRED, Retired};
+use self::sharing::{Sharing, TENURES};
+use super::command::Command;
+use super::model::Dropped;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+
+pub mod ledger;
+pub mod list;
+pub mod retired;
+pub mod sharing;
+
+/// The name under which the moment of a backup is among those of tags. No tag can have it.
+pub const BACKUP_MOMENT: &str = "@backup";
+
+/// The backups whose files are kept, by their last LSN.
+pub const BACKUPS: Table<u64, BackupHold> = Table::new(tag::BACKUPS);
+/// The facts about warehouses, by id. Most have none.
+pub const ESTATES: Table<u64, Estate> = Table::new(tag::ESTATES);
+
+/// A backup of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupHold {
+    /// The time of its moment.
+    pub time_us: u64,
+    /// The time at which a job releases it. `None` if the schedule of backups does.
+    pub until_us: Option<u64>,
+}
+versioned!(struct BackupHold { 1 = { time_us, until_us } });
+
+/// The facts about a warehouse that an administrator decides on.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Estate {
+    /// The take-overs after which the catalog may lack commits, the oldest first.
+    pub take_overs: Vec<Stamp>,
+    /// True if folders of earlier releases with a random name are their tables' own.
+    pub trusts_names: bool,
+}
+versioned!(struct Estate { 1 = { take_overs, trusts_names } });
+
+/// A command that concerns the holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Care {
+    /// Runs a change with the facts that its evaluation has found.
+    Observed { command: Command, seen: Observed },
+    /// Keeps the moment of this command in all warehouses, for a time or until it is released.
+    HoldBackup { for_us: Option<u64> },
+    /// Gives up the moments of backups.
+    ReleaseBackups { lsns: Vec<u64> },
+    /// Begins a take-over, or ends all of them.
+    HoldWarehouse { warehouse: u64, is_held: bool },
+    /// Sets the sharing of all folders of a table or view.
+    Share { object: u64, sharing: Sharing },
+    /// Sets [`Estate::trusts_names`].
+    TrustNames { warehouse: u64, trusts: bool },
+}
+// A release is also the payload of a job, so its tag differs from those of all other jobs.
+codec!(enum Care {
+    0 = Observed { command, seen },
+    1 = HoldBackup { for_us },
+    2 = HoldWarehouse { warehouse, is_held },
+    3 = Share { object, sharing },
+    4 = TrustNames { warehouse, trusts },
+    100 = ReleaseBackups { lsns },
+});
+
+/// The facts about a change that `apply` cannot find out.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Observed {
+    /// The new folders in which the store has listed no file.
+    pub empty: Vec<String>,
+    /// The new snapshots of streaming writers, with the names of those.
+    pub writers: Vec<(i64, String)>,
+}
+versioned!(struct Observed { 1 = { empty, writers } });
+
+/// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
+pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {
+    let Dropped { object, at, .. } = dropped;
+    let mut tenures = TENURES.get(store, &object.id).unwrap_or_default();
+    tenures.extend(TENURES.get(store, &id).unwrap_or_default());
+    TENURES.put(store, &id, &tenures);
+    let both = [object.id, id].into_iter().filter_map(|id| RETIRED.get(store, &id)).flatten();
+    let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
+    let all = both.chain([last]).collect();
+    retired::save(store, id, all);
+    if !LEDGERS.contains(store, &id) {
+        let ledger = Ledger::with_forks(store, warehouse, object);
+        LEDGERS.put(store, &id, &ledger);
+    }
+}
+
+/// Removes the rows of a table or view that the catalog forgets.
+pub fn forget(store: &mut dyn WriteStore, id: u64) {
+    TENURES.delete(store, &id);
+    LEDGERS.delete(store, &id);
+    RETIRED.delete(store, &id);
+}

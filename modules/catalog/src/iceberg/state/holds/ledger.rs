@@ -1,0 +1,247 @@
+//! The facts that the commits to a table leave for its holds. All times are those of the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
+
+use super::{ESTATES, Observed};
+use crate::iceberg::format::metadata::{Summary, snapshots_of};
+use crate::iceberg::state::history::{self, USED};
+use crate::iceberg::state::keys::SNAPSHOTS;
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
+use crate::shared::keys::tag;
+
+/// The ledgers of tables and views. One that has had no commit since an earlier release has none.
+pub const LEDGERS: Table<u64, Ledger> = Table::new(tag::LEDGERS);
+
+/// The number of snapshots whose times a commit reads or writes. More count as used just now.
+const STAMPS_MAX: usize = 256;
+/// The number of streaming writers of a table. Beyond it, the two oldest become one.
+const WRITERS_MAX: usize = 32;
+/// The number of merges behind which the last writer is sought. Beyond it, each may be the last.
+const MERGES_MAX: usize = 64;
+/// The number of registrations of a table that are remembered after one take-over.
+const REGISTERED_MAX: usize = 16;
+
+/// The facts about one table or view.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Ledger {
+    /// A time up to which any snapshot may have been a head.
+    since_us: u64,
+    /// The heads of branches and tags before their last change, and the time of that.
+    refs: (Vec<i64>, u64),
+    /// The streaming writers, in the order of their last commits.
+    pub writers: Vec<StreamingWriter>,
+    /// The places at which the histories of two clusters may part, by the LSNs of the take-overs.
+    pub forks: BTreeMap<u64, Fork>,
+}
+versioned!(struct Ledger { 1 = { since_us, refs, writers, forks } });
+
+/// A job of Flink, a sink of Kafka Connect or a streaming query of Spark.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StreamingWriter {
+    /// The name, from the summaries of its snapshots.
+    pub name: String,
+    /// Its last snapshot.
+    snapshot: i64,
+    /// The time of its last commit.
+    pub last_us: u64,
+    /// A time before which it has no files that wait for a commit.
+    pub pending_us: u64,
+    /// The end of its last pause. It may then have several checkpoints to commit.
+    resumed_us: u64,
+}
+codec!(struct StreamingWriter { name, snapshot, last_us, pending_us, resumed_us });
+
+/// The last document of a table that this cluster and the earlier owner of the warehouse share.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Fork {
+    /// The time of the take-over.
+    pub time_us: u64,
+    /// That document.
+    pub base: String,
+    /// The document with which this cluster has continued it.
+    pub first: Option<String>,
+    /// The documents that clients have registered since.
+    pub registered: Vec<String>,
+    /// The documents with commits of this cluster that registrations have replaced.
+    pub displaced: Vec<String>,
+}
+codec!(struct Fork { time_us, base, first, registered, displaced });
+
+/// A commit to a table or view.
+pub struct Passage<'a> {
+    /// The record before the commit, unless that creates it.
+    pub old: Option<&'a Object>,
+    /// The record after it. Its history has the new snapshots, and still the removed ones.
+    pub new: &'a Object,
+    pub summary: &'a Summary,
+    pub seen: &'a Observed,
+    /// True if a client has registered the new document.
+    pub is_registered: bool,
+}
+
+impl Ledger {
+    /// Reads the ledger of a table or view.
+    pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
+        let unknown = || Self { since_us: object.changed.time_us, ..Self::default() };
+        LEDGERS.get(store, &object.id).unwrap_or_else(unknown)
+    }
+
+    /// Reads the ledger with a fork for each take-over, also if no commit has followed that.
+    pub fn with_forks(store: &dyn ReadStore, warehouse: u64, object: &Object) -> Self {
+        let mut ledger = Self::of(store, object);
+        ledger.follow_take_overs(store, warehouse, object);
+        ledger
+    }
+
+    /// Begins and ends forks. `object` is the record after the last commit that the ledger knows.
+    fn follow_take_overs(&mut self, store: &dyn ReadStore, warehouse: u64, object: &Object) {
+        let take_overs = ESTATES.get(store, &warehouse).unwrap_or_default().take_overs;
+        self.forks.retain(|lsn, _| take_overs.iter().any(|one| one.lsn == *lsn));
+        for at in take_overs {
+            let (time_us, base) = (at.time_us, object.metadata.location.clone());
+            self.forks.entry(at.lsn).or_insert(Fork { time_us, base, ..Fork::default() });
+        }
+    }
+
+    /// Returns a function that tells when a snapshot last stopped being a head, or else was added.
+    pub fn uses(self, store: &dyn ReadStore, history: u64) -> impl Fn(i64) -> u64 + use<> {
+        let rows = USED.scan_prefix(store, &history).map(|((_, id), time_us)| (id, time_us));
+        let rows: BTreeMap<_, _> = rows.collect();
+        move |id| self.used_us(id, rows.get(&id).copied())
+    }
+
+    fn used_us(&self, id: i64, stored_us: Option<u64>) -> u64 {
+        let by_refs = self.refs.0.binary_search(&id).ok().map(|_| self.refs.1);
+        self.since_us.max(stored_us.max(by_refs).unwrap_or(0))
+    }
+
+    /// Returns the last use of any of the snapshots that a commit removes.
+    pub fn last_use_us(&self, store: &dyn ReadStore, passage: &Passage<'_>) -> Option<u64> {
+        let (new, removed) = (passage.new, &passage.summary.removed);
+        if passage.old?.history.0 != new.history.0 || removed.len() > STAMPS_MAX {
+            return Some(new.changed.time_us);
+        }
+        removed.iter().map(|id| self.used_us(*id, USED.get(store, &(new.history.0, *id)))).max()
+    }
+
+    /// Takes in a commit, and returns the ledger after it.
+    pub fn record(store: &mut dyn WriteStore, settings: &Settings<'_>, at: &Passage<'_>) -> Self {
+        let stored = LEDGERS.get(store, &at.new.id);
+        let mut ledger =
+            stored.clone().unwrap_or_else(|| Self::of(store, at.old.unwrap_or(at.new)));
+        match at.old.filter(|old| old.history.0 == at.new.history.0) {
+            Some(old) => ledger.leave_heads(store, old, at),
+            None => ledger.since_us = at.new.changed.time_us,
+        }
+        ledger.follow_writers(store, settings, at);
+        ledger.follow_take_overs(store, settings.warehouse.id, at.old.unwrap_or(at.new));
+        ledger.continue_forks(at);
+        if stored.as_ref() != Some(&ledger) {
+            LEDGERS.put(store, &at.new.id, &ledger);
+        }
+        ledger
+    }
+
+    fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, at: &Passage<'_>) {
+        let Object { current, history: (history, count), changed, .. } = *at.new;
+        // The current one of a view is a version.
+        if count == 0 {
+            return;
+        }
+        let earlier = at.summary.effects.as_ref().and_then(|effects| effects.earlier.as_ref());
+        if let Some(earlier) = earlier
+            && let Some(refs) = &earlier.refs
+        {
+            // Only the next change tells which of these heads were left.
+            let heads: BTreeSet<_> = snapshots_of(refs).collect();
+            let (mut left, left_us) = std::mem::take(&mut self.refs);
+            left.retain(|id| !heads.contains(id) && SNAPSHOTS.contains(store, &(history, *id)));
+            self.stamp(store, history, &left, left_us);
+            self.refs = (heads.into_iter().collect(), changed.time_us);
+            if earlier.allowed_by == Some(NO_JOURNAL) && refs.len() >= REFS_TOLD_MAX {
+                self.since_us = changed.time_us;
+            }
+        }
+        let ids = at.summary.added.iter().map(|one| one.id).chain(old.current);
+        let left: Vec<_> = ids.filter(|id| Some(*id) != current).collect();
+        self.stamp(store, history, &left, changed.time_us);
+    }
+
+    /// Records that snapshots were in use until a time. A row ends with that of its snapshot.
+    fn stamp(&mut self, store: &mut dyn WriteStore, history: u64, ids: &[i64], time_us: u64) {
+        let keys = ids.iter().map(|id| (history, *id));
+        if ids.len() > STAMPS_MAX || !keys.clone().all(|key| SNAPSHOTS.contains(store, &key)) {
+            self.since_us = self.since_us.max(time_us);
+            return;
+        }
+        for key in keys {
+            let time_us = time_us.max(USED.get(store, &key).unwrap_or(0));
+            USED.put(store, &key, &time_us);
+        }
+    }
+
+    fn follow_writers(&mut self, store: &dyn ReadStore, settings: &Settings<'_>, at: &Passage<'_>) {
+        let now_us = at.new.changed.time_us;
+        for (snapshot, name) in at.seen.writers.iter().cloned() {
+            let Some(added) = at.summary.added.iter().find(|one| one.id == snapshot) else {
+                continue;
+            };
+            // A registered snapshot was committed elsewhere, at a time that only its writer tells.
+            let made_us = u64::try_from(added.timestamp_ms).unwrap_or(0).saturating_mul(1000);
+            let age_us = settings.file_age_us();
+            let (mut pending_us, mut resumed_us) = (now_us.min(made_us).saturating_sub(age_us), 0);
+            if let Some(place) = self.writers.iter().position(|one| one.name == name) {
+                let known = self.writers.remove(place);
+                let has_paused = known.last_us < pending_us;
+                resumed_us = if has_paused { now_us } else { known.resumed_us };
+                if resumed_us > pending_us {
+                    let before_pause = known.last_us.saturating_sub(age_us);
+                    pending_us =
+                        pending_us.min(if has_paused { before_pause } else { known.pending_us });
+                }
+            }
+            let last_us = now_us;
+            self.writers.push(StreamingWriter { name, snapshot, last_us, pending_us, resumed_us });
+            if self.writers.len() > WRITERS_MAX {
+                let oldest = self.writers.remove(0);
+                self.writers[0].pending_us = self.writers[0].pending_us.min(oldest.pending_us);
+            }
+        }
+        self.writers
+            .retain(|one| now_us <= one.pause_end_us(settings) || one.is_last(store, at.new));
+    }
+
+    fn continue_forks(&mut self, at: &Passage<'_>) {
+        let (old, new) = (&at.old.unwrap_or(at.new).metadata.location, &at.new.metadata.location);
+        for fork in self.forks.values_mut() {
+            if !at.is_registered && fork.registered.is_empty() {
+                fork.first.get_or_insert_with(|| new.clone());
+            } else if at.is_registered && fork.registered.len() < REGISTERED_MAX {
+                fork.registered.push(new.clone());
+                let has_commits = *old != fork.base && !fork.registered.contains(old);
+                fork.displaced.extend(has_commits.then(|| old.clone()));
+            }
+        }
+    }
+}
+
+impl StreamingWriter {
+    /// Returns the time at which it counts as ended, unless it [is the last](Self::is_last).
+    pub fn pause_end_us(&self, settings: &Settings<'_>) -> u64 {
+        self.last_us.saturating_add(settings.pause_us())
+    }
+
+    /// Returns whether only merges came after its last snapshot.
+    pub fn is_last(&self, store: &dyn ReadStore, table: &Object) -> bool {
+        let before_merge = |id: &i64| {
+            let found = history::find(store, table.history.0, *id)?.snapshot;
+            found.parent_id.filter(|_| found.operation == "replace")
+        };
+        let mut chain = std::iter::successors(table.current, before_merge).enumerate();
+        chain.any(|(depth, id)| id == self.snapshot || depth == MERGES_MAX)
+    }
+}

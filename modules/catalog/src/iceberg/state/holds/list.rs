@@ -1,0 +1,197 @@
+//! The list of holds.
+
+use quorate_guest::ReadStore;
+
+use super::ledger::Ledger;
+use super::retired::{RETIRED, Retired};
+use super::sharing::{self, Sharing};
+use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
+use crate::iceberg::format::folders::{is_in, resolve};
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::moments::{HELD, JOURNALS, TAG_ORDER, records_at};
+use crate::iceberg::state::removal;
+use crate::shared::keys::tag;
+
+/// A reason to keep snapshots or files. Times are in microseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Hold {
+    /// A tag keeps a moment.
+    Tag { name: String, time_us: u64 },
+    /// The retention keeps all moments from a time on.
+    Retention { since_us: u64 },
+    /// A backup keeps a moment.
+    Backup { lsn: u64, time_us: u64, until_us: Option<u64> },
+    /// The earlier owner of the warehouse may have made commits up to a time.
+    TakeOver { time_us: u64 },
+    /// Streaming writers that have not committed yet may go on if they wrote after this time.
+    Pause { since_us: u64 },
+    /// A backup or a take-over needs this document with all its files.
+    Document(String),
+    /// A registration after a take-over has replaced this document, which has commits of its own.
+    Displaced(String),
+    /// The documents that continue `base` up to a take-over are commits that the catalog lacks.
+    Fork { base: String, first: Option<String>, time_us: u64 },
+    /// A client has brought back the commits up to this document, after the last fork in the list.
+    Registered(String),
+    /// The files of removed snapshots stay until they are old enough.
+    Retired { document: String, used_us: u64, until_us: u64 },
+    /// A streaming writer may still commit the files from a time on.
+    Writer { name: String, pending_us: u64, until_us: Option<u64> },
+    /// A folder of a table that has any hold.
+    Folder { url: String, sharing: Sharing },
+    /// `gc.enabled` is off.
+    Gc,
+}
+
+/// A warehouse, table or view with its holds.
+pub struct Holding {
+    pub warehouse: Warehouse,
+    /// The levels of the namespace and the last record, unless it is the warehouse itself.
+    pub object: Option<(Vec<String>, Object)>,
+    pub holds: Vec<Hold>,
+}
+
+/// Returns the lowest ids from `from` on that may have holds, at most `count`.
+pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
+    let warehouses = WAREHOUSES.scan_from(store, &from, &[tag::WAREHOUSES]).map(|row| row.0);
+    let owners = OWNERS.scan_from(store, &from, &[tag::OWNERS]).map(|row| row.0);
+    let mut ids: Vec<_> = warehouses.take(count).chain(owners.take(count)).collect();
+    let next_held = |from: u64| {
+        Some(HELD.page(store, Some(&HELD.stored_key(&(from, 0))), 1).entries.first()?.0.0)
+    };
+    ids.extend(std::iter::successors(next_held(from), |id| next_held(id + 1)).take(count));
+    ids.sort_unstable();
+    ids.dedup();
+    ids.truncate(count);
+    ids
+}
+
+/// Returns the holds of a warehouse, table or view, which may be dropped.
+pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
+    if let Some(warehouse) = WAREHOUSES.get(store, &id) {
+        let holds = of_warehouse(store, now_us, &warehouse);
+        return Some(Holding { warehouse, object: None, holds });
+    }
+    let (warehouse, levels, object) = match (OBJECTS.get(store, &id), removal::dropped(store, id)) {
+        (Some(live), _) => {
+            let levels = live_namespace(store, live.namespace).map_or(Vec::new(), |at| at.levels);
+            (OWNERS.get(store, &id)?.warehouse, levels, live)
+        }
+        (_, Some(((warehouse, levels, ..), dropped))) => (warehouse, levels.0, dropped.object),
+        _ => HELD
+            .scan_prefix(store, &id)
+            .next()
+            .map(|(_, it)| (it.warehouse, it.levels, it.object))?,
+    };
+    let warehouse = WAREHOUSES.get(store, &warehouse)?;
+    let holds = of_object(store, now_us, &warehouse, &object);
+    Some(Holding { warehouse, object: Some((levels, object)), holds })
+}
+
+fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Vec<Hold> {
+    let mut holds = vec![pause(now_us, &Settings::of_catalog(warehouse))];
+    let take_overs = ESTATES.get(store, &warehouse.id).unwrap_or_default().take_overs;
+    holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
+    let journal = JOURNALS.get(store, &warehouse.id).filter(|journal| journal.retention_us > 0);
+    holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
+    for ((_, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
+        holds.push(match (name == BACKUP_MOMENT).then(|| BACKUPS.get(store, &lsn)).flatten() {
+            Some(backup) => Hold::Backup { lsn, time_us, until_us: backup.until_us },
+            None => Hold::Tag { name, time_us },
+        });
+    }
+    holds
+}
+
+fn pause(now_us: u64, settings: &Settings<'_>) -> Hold {
+    Hold::Pause { since_us: now_us.saturating_sub(settings.pause_us()) }
+}
+
+/// Returns the earlier documents of a table or view that backups name. They stay in the metadata
+/// log, because PyIceberg and the removal of orphans by engines delete what has left it.
+pub fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
+    let backups =
+        BACKUPS.iter(store).map(|(lsn, _)| lsn).filter(|lsn| *lsn >= warehouse.created.lsn);
+    records_at(store, warehouse.id, id, backups)
+        .into_iter()
+        .map(|it| it.metadata.location)
+        .collect()
+}
+
+/// Returns the holds of a table or view.
+pub fn of_object(
+    store: &dyn ReadStore,
+    now_us: u64,
+    warehouse: &Warehouse,
+    object: &Object,
+) -> Vec<Hold> {
+    let (id, ledger, last) =
+        (object.id, Ledger::with_forks(store, warehouse.id, object), &object.metadata.location);
+    let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
+    let Some(owner) = OWNERS.get(store, &id) else { return holds };
+    let namespace = live_namespace(store, object.namespace);
+    let around = match &namespace {
+        Some(namespace) => Settings::of(store, warehouse, namespace),
+        None => Settings::of_catalog(warehouse),
+    };
+    let (settings, is_purged) = (around.table(store, id), !DEFINITIONS.contains(store, &id));
+
+    for (taken, fork) in ledger.forks {
+        holds.extend(fork.displaced.into_iter().map(Hold::Displaced));
+        match removal::dropped(store, id).map(|(_, dropped)| dropped.at.lsn) {
+            // The purge is a decision about the table.
+            Some(lsn) if lsn > taken && is_purged => continue,
+            // The earlier owner may have recovered it.
+            Some(_) => holds.push(Hold::Document(last.clone())),
+            None => {}
+        }
+        // A registration before the take-over may have brought it, with the lost commits.
+        holds.extend((fork.base != *last).then(|| Hold::Document(fork.base.clone())));
+        holds.push(Hold::Fork { base: fork.base, first: fork.first, time_us: fork.time_us });
+        holds.extend(fork.registered.into_iter().map(Hold::Registered));
+    }
+    let purged = is_purged.then(|| Retired { document: last.clone(), used_us: 0 });
+    for Retired { document, used_us } in RETIRED.get(store, &id).into_iter().flatten().chain(purged)
+    {
+        let used_us = if is_purged { 0 } else { used_us };
+        let until_us = used_us.saturating_add(settings.file_age_us());
+        holds.push(Hold::Retired { document, used_us, until_us });
+    }
+    for writer in ledger.writers.into_iter().filter(|_| !is_purged) {
+        let until_us = (!writer.is_last(store, object)).then(|| writer.pause_end_us(&settings));
+        if until_us.is_none_or(|until_us| now_us <= until_us) {
+            holds.push(Hold::Writer { name: writer.name, pending_us: writer.pending_us, until_us });
+        }
+    }
+    if is_purged {
+        holds.push(Hold::Pause { since_us: now_us });
+    } else if settings.pause_us() != Settings::of_catalog(warehouse).pause_us() {
+        holds.push(pause(now_us, &settings));
+    }
+    holds.extend((!may_delete_files(settings.own())).then_some(Hold::Gc));
+    let folders = sharing::of(store, id, &owner);
+    if !holds.is_empty() || folders.iter().any(|(_, sharing)| *sharing != Sharing::Own) {
+        let folders = folders.into_iter();
+        holds.extend(folders.map(|(one, sharing)| Hold::Folder { url: one.url.clone(), sharing }));
+    }
+    holds
+}
+
+impl Hold {
+    /// Returns whether the hold forbids to delete a document, whose URL is in normal form.
+    pub fn keeps(&self, url: &str) -> bool {
+        match self {
+            Self::Document(document)
+            | Self::Registered(document)
+            | Self::Displaced(document)
+            | Self::Retired { document, .. } => {
+                resolve(document).is_ok_and(|document| document == url)
+            }
+            Self::Folder { url: folder, sharing: Sharing::Foreign } => is_in(url, folder),
+            _ => false,
+        }
+    }
+}

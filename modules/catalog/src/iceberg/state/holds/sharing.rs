@@ -1,0 +1,91 @@
+//! The stored answer to the question whether other programs may have files in a table's folder.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::{ReadStore, Table, codec};
+
+use super::ESTATES;
+use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::metadata::{Effects, Origin};
+use crate::iceberg::state::keys::OWNERS;
+use crate::iceberg::state::owners::{self, Folder, Holder, Owner, Part};
+use crate::iceberg::state::removal;
+use crate::shared::keys::tag;
+
+/// The sharing of the folders of a table or view, by URL. Folders of earlier releases are missing.
+pub const TENURES: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);
+
+/// The files that a clean may delete in a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sharing {
+    /// Orphans and dead files: the folder was empty when its table got it.
+    Own,
+    /// Only dead files: those of snapshots that the catalog saw go.
+    Shared,
+    /// None. The folder had files, and its user could make any of them look dead.
+    Foreign,
+}
+codec!(enum Sharing { 0 = Own, 1 = Shared, 2 = Foreign });
+
+impl Sharing {
+    /// Returns the word in relations.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Own => "OWN",
+            Self::Shared => "SHARED",
+            Self::Foreign => "FOREIGN",
+        }
+    }
+}
+
+/// Returns the folders of a table or view with their sharing.
+pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Folder, Sharing)> {
+    let stored = TENURES.get(store, &id).unwrap_or_default();
+    // Earlier releases have stored the same for a folder that they made and for a registered one.
+    let earlier = |folder: &Folder| {
+        let is_around = |one: &&Folder| one.url == folder.url || is_in(&folder.url, &one.url);
+        let is_own = owner.folders.iter().filter(is_around).any(has_random_name)
+            && ESTATES.get(store, &owner.warehouse).is_some_and(|estate| estate.trusts_names);
+        if is_own { Sharing::Own } else { Sharing::Shared }
+    };
+    let sharing = |one: &Folder| stored.get(&one.url).copied().unwrap_or_else(|| earlier(one));
+    owner.folders.iter().map(|one| (one, sharing(one))).collect()
+}
+
+/// Returns whether a location ends as those that the catalog or Trino make up, and not in a date.
+fn has_random_name(folder: &Folder) -> bool {
+    let end = folder.url.rsplit('-').next().unwrap_or_default();
+    let is_date = end.parse::<u32>().is_ok() && (end.starts_with("19") || end.starts_with("20"));
+    !folder.is_path()
+        && end.bytes().all(|byte| byte.is_ascii_hexdigit())
+        && (end.len() == 32 || end.len() == 8 && folder.chosen_us.is_none() && !is_date)
+}
+
+/// Returns the sharing that a folder has already for a table or view, which has no `id` while it is
+/// new: as a part of its own folders, as the path of a live table, or from its staged or dropped
+/// self. Other programs may have come to a folder that any other table has left.
+pub fn known(
+    store: &dyn ReadStore,
+    id: Option<u64>,
+    uuid: &str,
+    effects: &Effects,
+    url: &str,
+) -> Option<Sharing> {
+    let is_same_table = |other: &u64| match OWNERS.get(store, other).map(|owner| owner.holder) {
+        // Of the requests that create a table, only the end of a staging is a commit.
+        Some(Holder::Staged { .. }) => effects.request.is_some(),
+        _ => removal::dropped(store, *other).is_some_and(|(_, dropped)| {
+            effects.origin == Origin::Registered && dropped.object.uuid.eq_ignore_ascii_case(uuid)
+        }),
+    };
+    let at = |id: u64| {
+        let owner = owners::find(store, id)?;
+        let has = |one: &Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
+        let around = of(store, id, &owner).into_iter().filter(|(one, _)| has(one));
+        around.max_by_key(|(one, _)| one.url.len()).map(|(_, sharing)| sharing)
+    };
+    let earlier = owners::at(store, Part::Locations, url).filter(is_same_table);
+    let is_live = |id: &u64| OWNERS.get(store, id).is_some_and(|it| it.holder == Holder::Live);
+    let sharers = owners::at(store, Part::Paths, url).filter(|id| is_live(id) || is_same_table(id));
+    id.into_iter().chain(earlier).chain(sharers).find_map(at)
+}

@@ -1,0 +1,24 @@
+//! Maintenance: the tasks that expire snapshots, merge small files and delete garbage.
+//!
+//! 1. [`settings`] say where maintenance is on.
+//! 2. [`due`] turns commits, drops and changes of settings into [tasks](model::Task), each with the
+//!    time from which it has something to do. [`jobs`] do so for many tables.
+//! 3. Workers and users send [`statements`]. These become [steps](model::Step), which [`leases`]
+//!    applies. [`queue`] keeps the rows of tasks consistent.
+//! 4. [`relations`] and [`health`] show the result.
+//! 5. [`registration`] keeps dead files dead while a worker deletes them.
+//!
+//! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
+//! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
+//! that asks finds the tasks whose time has come, or whose lease has ended.
+
+pub mod due;
+pub mod jobs;
+pub mod leases;
+pub mod model;
+pub mod queue;
+pub mod registration;
+pub mod settings;
+
+/// A second in microseconds, the unit of all times here whose names do not say otherwise.
+pub(crate) const SECOND_US: u64 = 1_000_000;

@@ -1,0 +1,233 @@
+//! Finds the work that a change of the catalog makes due.
+
+use std::borrow::Cow;
+
+use quorate_guest::{ReadStore, WriteStore};
+
+use super::jobs::{self, Job};
+use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
+use super::queue::{self, subject};
+use super::settings::{self, SWITCH, Settings, doubts};
+use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::metadata::{Size, Summary};
+use crate::iceberg::prepare::Place;
+use crate::iceberg::state::history;
+use crate::iceberg::state::keys::{DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
+use crate::iceberg::state::model::{Kind, Namespace, Object, Properties, Warehouse};
+
+/// The number of times that merges without a gain double the files that the next one waits for.
+const DOUBLINGS_MAX: u32 = 10;
+
+/// Takes in a commit. `properties` are those that the table or view has then.
+pub fn committed(
+    store: &mut dyn WriteStore,
+    Place { warehouse, namespace }: &Place,
+    (object, properties): (&Object, &Properties),
+    summary: &Summary,
+) {
+    let key = (warehouse.id, object.id);
+    let set = summary.properties.iter().find(|change| change.name == SWITCH);
+    if settings::is_registered(summary) {
+        if settings::switch(store, key, properties) != Some(true) {
+            settings::set_switch(store, key, None);
+        }
+    } else if let Some(set) = set {
+        settings::set_switch(store, key, set.value.as_deref());
+    }
+    let around = Settings::of(store, warehouse, namespace);
+    let settings = around.with(object.id, Cow::Borrowed(properties));
+    let is_changed = summary.properties.iter().any(|one| doubts::resembled(&one.name).is_some());
+    if is_changed || settings::is_registered(summary) || settings.is_on(store) {
+        review(store, object.changed.time_us, &settings, namespace, object);
+    }
+    if set.is_some() {
+        end_cleaning(store, warehouse.id);
+    }
+}
+
+/// Takes in a table or view that has come into a database, by a rename or a recovery.
+pub fn arrived(store: &mut dyn WriteStore, now_us: u64, id: u64) {
+    let Some((namespace, object)) = queue::live(store, id) else { return };
+    let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return };
+    let around = Settings::of(store, &warehouse, &namespace);
+    let settings = around.table(store, id);
+    let key = (warehouse.id, id);
+    if SWITCHES.contains(store, &key) {
+        let is_on = settings::switch(store, key, settings.own()) == Some(true);
+        settings::set_switch(store, key, is_on.then_some("on"));
+    }
+    review(store, now_us, &settings, &namespace, &object);
+}
+
+/// Brings the tasks of a table or view in line with its state and settings.
+pub fn review(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    settings: &Settings<'_>,
+    namespace: &Namespace,
+    object: &Object,
+) {
+    let warehouse = settings.warehouse.id;
+    if !settings.is_on(store) {
+        return cancel(store, warehouse, object.id);
+    }
+    wake_clean(store, settings.warehouse, now_us);
+    if object.kind != Kind::Table {
+        return;
+    }
+    let size = RECENT.get(store, &object.id).and_then(|recent| recent.size);
+    if let Some(due_us) = first_expiry_us(settings, object, size.as_ref()) {
+        let table = subject(namespace, object);
+        let times = (due_us.max(now_us), settings.interval_us());
+        queue::wake(store, (warehouse, Some(&table), Work::Expire), times);
+    }
+    review_files(store, now_us, settings, namespace, object);
+}
+
+/// Returns a time before which nothing of a table expires, or `None` if nothing ever does.
+fn first_expiry_us(settings: &Settings<'_>, object: &Object, size: Option<&Size>) -> Option<u64> {
+    if !may_delete_files(settings.own()) {
+        return None;
+    }
+    // Only the document tells about a table whose last commit was one of an earlier release.
+    let Some(size) = size else { return (object.history.1 > 0).then_some(0) };
+    let policy = settings.policy();
+    let age_ms = policy.age_ms.min(policy.ref_age_ms).min(size.age_ms.unwrap_or(i64::MAX));
+    // The clock of the writer may be ahead.
+    let oldest_ms = size.oldest_ms?.min((object.changed.time_us / 1000).cast_signed());
+    u64::try_from(oldest_ms.saturating_add(age_ms).saturating_add(1).max(0)).ok()?.checked_mul(1000)
+}
+
+/// Makes a merge due if a table needs one.
+pub fn review_files(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    settings: &Settings<'_>,
+    namespace: &Namespace,
+    object: &Object,
+) {
+    let slot = (settings.warehouse.id, object.id, Work::Merge as u8);
+    let (load, mut plan) = (load(store, object), PLANS.get(store, &slot).unwrap_or_default());
+    if load.files < plan.merged.files || load.deletes < plan.merged.deletes {
+        plan.merged = plan.merged.least(load);
+        PLANS.put(store, &slot, &plan);
+    }
+    if needs_merge(settings, &plan, load) {
+        let table = subject(namespace, object);
+        queue::wake(store, (slot.0, Some(&table), Work::Merge), (now_us, settings.interval_us()));
+    }
+}
+
+impl Load {
+    /// Returns the lower of each number.
+    pub fn least(self, other: Self) -> Self {
+        Self {
+            files: self.files.min(other.files),
+            bytes: self.bytes.min(other.bytes),
+            deletes: self.deletes.min(other.deletes),
+        }
+    }
+}
+
+/// Returns the files of a table, as far as the summary of its current snapshot tells them.
+pub fn load(store: &dyn ReadStore, object: &Object) -> Load {
+    let current = object.current.and_then(|id| history::find(store, object.history.0, id));
+    let counts = current.and_then(|one| one.snapshot.total_files.zip(one.snapshot.total_bytes));
+    let (files, bytes) = counts.unwrap_or_default();
+    let size = RECENT.get(store, &object.id).and_then(|recent| recent.size);
+    Load { files, bytes, deletes: size.and_then(|size| size.delete_files).unwrap_or(0) }
+}
+
+/// Returns whether a table has got enough small files and delete files since its last merge. What
+/// that has left cannot be merged, for example because each file is in another partition.
+pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
+    let Load { files, bytes, deletes } = plan.merged;
+    let full = load.bytes.saturating_sub(bytes) / settings.small_bytes();
+    let small = load.files.saturating_sub(files).saturating_sub(full);
+    let wanted = settings.small_files().saturating_mul(1 << plan.futile.min(DOUBLINGS_MAX));
+    small.saturating_add(load.deletes.saturating_sub(deletes)) >= wanted
+}
+
+fn cancel(store: &mut dyn WriteStore, warehouse: u64, table: u64) {
+    for work in [Work::Expire, Work::Merge] {
+        queue::cancel(store, &(warehouse, table, work as u8));
+    }
+}
+
+/// Makes a clean due at a time, or one interval after the last.
+pub fn wake_clean(store: &mut dyn WriteStore, warehouse: &Warehouse, due_us: u64) {
+    let interval_us = Settings::of_catalog(warehouse).clean_interval_us();
+    queue::wake(store, (warehouse.id, None, Work::Clean), (due_us, interval_us));
+}
+
+/// Takes in that files of a catalog have become garbage without a commit.
+pub fn littered(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
+    if settings::is_used(store, warehouse)
+        && let Some(warehouse) = WAREHOUSES.get(store, &warehouse)
+    {
+        wake_clean(store, &warehouse, now_us);
+    }
+}
+
+/// Cancels the clean of a catalog in which maintenance is off everywhere.
+fn end_cleaning(store: &mut dyn WriteStore, warehouse: u64) {
+    if !settings::is_used(store, warehouse) {
+        queue::cancel(store, &(warehouse, 0, Work::Clean as u8));
+    }
+}
+
+/// Takes in that the moments of a catalog need fewer snapshots than before.
+pub fn released(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
+    if settings::is_used(store, warehouse) {
+        littered(store, now_us, warehouse);
+        jobs::begin(store, 0, Job::Release { warehouse, from: 0 });
+    }
+}
+
+/// Takes in the properties that a catalog or database has got or lost. `place` is its id.
+pub fn configured(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    (warehouse, place): (u64, u64),
+    (set, removed): (&Properties, &[String]),
+) {
+    if !set.keys().chain(removed).any(|name| doubts::matters(name)) {
+        return;
+    }
+    let was_used = settings::is_used(store, warehouse);
+    if set.contains_key(SWITCH) || removed.iter().any(|name| name == SWITCH) {
+        settings::set_switch(store, (warehouse, place), set.get(SWITCH).map(String::as_str));
+    }
+    if was_used || settings::is_used(store, warehouse) {
+        littered(store, now_us, warehouse);
+        end_cleaning(store, warehouse);
+        jobs::begin(store, 0, Job::Review { warehouse, place, from: Default::default() });
+    }
+}
+
+/// Takes in the drop of a table or view. Its switch outlasts its properties, for its purge.
+pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purge: bool) {
+    cancel(store, warehouse, object.id);
+    if !purge {
+        return;
+    }
+    let key = (warehouse, object.id);
+    let definition = DEFINITIONS.get(store, &object.id).unwrap_or_default();
+    let place = WAREHOUSES.get(store, &warehouse).zip(live_namespace(store, object.namespace));
+    let switch = Switch {
+        own: settings::switch(store, key, &definition.properties),
+        around: place.and_then(|(outer, at)| Settings::of(store, &outer, &at).inner_switch(store)),
+    };
+    if switch != Switch::default() {
+        SWITCHES.put(store, &key, &switch);
+    }
+}
+
+/// Takes in that the catalog forgets a warehouse, a namespace or a dropped table.
+pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
+    settings::set_switch(store, (warehouse, id), None);
+    if id == warehouse {
+        queue::cancel(store, &(warehouse, 0, Work::Clean as u8));
+        Work::ALL.iter().for_each(|work| TALLIES.delete(store, &(warehouse, *work as u8)));
+    }
+}

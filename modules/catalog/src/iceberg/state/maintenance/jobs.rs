@@ -1,0 +1,173 @@
+//! The jobs of maintenance: they visit many tables in steps, and end orders that nobody takes.
+
+use quorate_guest::{Key, WriteStore, codec};
+
+use super::model::{PLANS, State, TALLIES, TASKS, Work};
+use super::settings::Settings;
+use super::{SECOND_US, due, queue};
+use crate::iceberg::state::keys::{
+    NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS, WAREHOUSES, live_namespace, name_key,
+};
+use crate::iceberg::state::removal::{self, Removal};
+use crate::shared::keys::tag;
+
+/// The number of namespaces, tables and plans that one step visits.
+const STEP_ROWS: usize = 64;
+/// The time for which an ordered task waits for a worker.
+pub const PATIENCE_US: u64 = 60 * SECOND_US;
+/// The time for which it waits while workers do other tasks of its kind in its catalog.
+const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
+
+/// The id of a parent, the name of a namespace in it, and the name of a table in that.
+type Position = (u64, String, String);
+
+/// The work of a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Job {
+    /// Reviews the tables of a catalog or database whose settings have changed.
+    Review {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The id of the warehouse or namespace.
+        place: u64,
+        /// The first table that is left.
+        from: Position,
+    },
+    /// Makes the expiries due that have kept snapshots for moments.
+    Release {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The lowest id of the tables that are left.
+        from: u64,
+    },
+    /// Ends an ordered task if no worker does it.
+    Watch {
+        /// The number of the task.
+        task: u64,
+    },
+}
+codec!(enum Job {
+    0 = Review { warehouse, place, from },
+    1 = Release { warehouse, from },
+    2 = Watch { task },
+});
+
+impl Job {
+    /// Writes the key. A job replaces one that does the same, and so begins again.
+    pub fn key(&self, key: &mut Vec<u8>) {
+        match self {
+            Self::Review { place, .. } => (tag::SWITCHES, *place).encode_key(key),
+            Self::Release { warehouse, .. } => (tag::PLANS, *warehouse).encode_key(key),
+            Self::Watch { task } => (tag::TASKS, *task).encode_key(key),
+        }
+    }
+}
+
+/// Adds a job that runs at this time.
+pub fn begin(store: &mut dyn WriteStore, due_us: u64, job: Job) {
+    removal::begin_at(store, due_us, &Removal::Maintenance(job));
+}
+
+/// Removes a job.
+pub fn cancel(store: &mut dyn WriteStore, job: Job) {
+    let mut key = Vec::new();
+    job.key(&mut key);
+    store.delete_job(&key);
+}
+
+/// Runs a job.
+pub fn run(store: &mut dyn WriteStore, now_us: u64, job: Job) {
+    match job {
+        Job::Review { warehouse, place, from } => {
+            if let Some(from) = review(store, now_us, (warehouse, place), from) {
+                begin(store, 0, Job::Review { warehouse, place, from });
+            }
+        }
+        Job::Release { warehouse, from } => {
+            if let Some(from) = release(store, now_us, warehouse, from) {
+                begin(store, 0, Job::Release { warehouse, from });
+            }
+        }
+        Job::Watch { task } => watch(store, now_us, task),
+    }
+}
+
+/// Returns the position of the next step.
+fn review(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    (warehouse, place): (u64, u64),
+    (parent, name, mut table): Position,
+) -> Option<Position> {
+    let warehouse = WAREHOUSES.get(store, &warehouse)?;
+    let levels = match place == warehouse.id {
+        true => Vec::new(),
+        false => live_namespace(store, place)?.levels,
+    };
+    let (from, all) = ((warehouse.id, parent, name), NAMESPACE_NAMES.prefix(&warehouse.id));
+    let found: Vec<_> = NAMESPACE_NAMES.scan_from(store, &from, &all).take(STEP_ROWS + 1).collect();
+    let mut left = STEP_ROWS;
+    for (key, id) in found {
+        let first = Some(std::mem::take(&mut table)).filter(|_| key == from).unwrap_or_default();
+        let (_, parent, name) = key;
+        if left == 0 {
+            return Some((parent, name, first));
+        }
+        left -= 1;
+        let namespace = live_namespace(store, id).filter(|one| one.levels.starts_with(&levels));
+        let Some(namespace) = namespace else { continue };
+        let around = Settings::of(store, &warehouse, &namespace);
+        let names = OBJECT_NAMES.scan_from(store, &name_key(id, &first), &OBJECT_NAMES.prefix(&id));
+        for ((.., table), entry) in names.take(left + 1).collect::<Vec<_>>() {
+            if left == 0 {
+                return Some((parent, name, table));
+            }
+            left -= 1;
+            if let Some(object) = OBJECTS.get(store, &entry.id) {
+                let settings = around.table(store, object.id);
+                due::review(store, now_us, &settings, &namespace, &object);
+            }
+        }
+    }
+    None
+}
+
+/// Returns the table at which the next step begins.
+fn release(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, from: u64) -> Option<u64> {
+    let plans = PLANS.scan_from(store, &(warehouse, from, 0), &PLANS.prefix(&warehouse));
+    let mut plans: Vec<_> = plans.take(STEP_ROWS + 1).collect();
+    let next = plans.split_off(plans.len().min(STEP_ROWS)).pop();
+    for ((_, table, work), plan) in plans {
+        // A running expiry may have read the moments before the change.
+        if work == Work::Expire as u8 && (plan.is_held || plan.task.is_some()) {
+            due::arrived(store, now_us, table);
+        }
+    }
+    next.map(|((_, table, _), _)| table)
+}
+
+fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
+    let Some(mut task) = TASKS.get(store, &number).filter(|task| task.is_open()) else { return };
+    let since_us = if task.state == State::Running { task.lease_us.1 } else { task.due_us };
+    let tally = TALLIES.get(store, &(task.warehouse, task.work as u8)).unwrap_or_default();
+    let is_queued = task.state == State::Waiting && tally.running > 0;
+    let patience_us = if is_queued { QUEUED_US_MAX } else { PATIENCE_US };
+    if now_us < since_us.saturating_add(patience_us) {
+        let next_us = if is_queued { now_us } else { since_us };
+        return begin(store, next_us.saturating_add(PATIENCE_US), Job::Watch { task: number });
+    }
+    let seconds = patience_us / SECOND_US;
+    task.message = match task.work {
+        _ if queue::control(store).is_paused => "Maintenance was paused".to_owned(),
+        Work::Expire => "Its statement was ended before the last round. Run it again".to_owned(),
+        Work::Clean => format!(
+            "No worker has taken it within {seconds} seconds. Check that one runs and is not busy"
+        ),
+        Work::Merge => format!(
+            "No worker with an engine has taken it within {seconds} seconds. Give a worker an \
+             engine: see docs/lake-workers.md"
+        ),
+    };
+    queue::count(store, &task, |tally| tally.failed += 1);
+    queue::end(store, now_us, number, &task, State::Failed);
+}

@@ -1,0 +1,355 @@
+//! The records and commands of maintenance. The golden tests fix the bytes.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 46 | `0` | [`Control`] |
+//! | 47 | warehouse id, id of a warehouse, namespace, table or view | [`Switch`] |
+//! | 48 | [`Slot`] | [`Plan`] |
+//! | 49 | number of a task | [`Task`] |
+//! | 50 | warehouse id, [`Work`], time, number of a task | index of tag 49 |
+//! | 51 | 1 if ordered, position | number of an ended task |
+//! | 52 | warehouse id, [`Work`] | [`Tally`] |
+
+use quorate_guest::{Index, IndexedTable, Table, codec, versioned};
+
+use crate::iceberg::state::command::Swap;
+use crate::shared::keys::tag;
+
+/// The state of all maintenance, under the key 0.
+pub const CONTROL: Table<u8, Control> = Table::new(tag::MAINTENANCE);
+/// The switches that properties alone do not tell.
+pub const SWITCHES: Table<(u64, u64), Switch> = Table::new(tag::SWITCHES);
+/// The plans of scheduled work.
+pub const PLANS: Table<Slot, Plan> = Table::new(tag::PLANS);
+/// Open and ended tasks by number.
+pub const TASKS: IndexedTable<u64, Task> = IndexedTable::new(tag::TASKS, &[&QUEUE]);
+/// The tasks that workers can get, by the time from which they can.
+pub const QUEUE: Index<u64, Task, (u64, u8, u64)> =
+    Index::new(tag::TASK_QUEUE, |_, task| Some((task.warehouse, task.work as u8, task.turn_us()?)));
+/// The numbers of the last ended tasks.
+pub const ENDED: Table<(u8, u64), u64> = Table::new(tag::ENDED_TASKS);
+/// The counts of tasks.
+pub const TALLIES: Table<(u64, u8), Tally> = Table::new(tag::TALLIES);
+
+/// The due time of a task that waits for a commit.
+pub const NEVER: u64 = u64::MAX;
+
+/// The id of a warehouse, that of a table or else 0, and a [`Work`].
+pub type Slot = (u64, u64, u8);
+
+/// The kind of a task.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Work {
+    /// Removes old snapshots from a table.
+    #[default]
+    Expire = 0,
+    /// Deletes the files that nothing needs.
+    Clean = 1,
+    /// Merges the small files of a table.
+    Merge = 2,
+}
+codec!(enum Work { 0 = Expire, 1 = Clean, 2 = Merge });
+
+impl Work {
+    /// All kinds, in the order of their numbers.
+    pub const ALL: [Self; 3] = [Self::Expire, Self::Clean, Self::Merge];
+
+    /// Returns the name in statements and relations.
+    pub fn name(self) -> &'static str {
+        ["expire", "clean", "merge"][self as usize]
+    }
+}
+
+/// The state of all maintenance.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Control {
+    /// True after `PAUSE MAINTENANCE`.
+    pub is_paused: bool,
+    /// The highest number of a task.
+    pub last_task: u64,
+    /// The numbers of scheduled and of ordered tasks that have ended.
+    pub ended: (u64, u64),
+}
+versioned!(struct Control { 1 = { is_paused, last_task, ended } });
+
+/// The switch of a catalog, database, table or view. The property `maintenance` = `on` counts only
+/// with this row: earlier releases stored it for anybody, and without an effect.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Switch {
+    /// Its own value. That of a live one is only stored if it is on.
+    pub own: Option<bool>,
+    /// The value that the databases of a purged table had at its drop. They may be gone since.
+    pub around: Option<bool>,
+}
+versioned!(struct Switch { 1 = { own, around } });
+
+/// The files of a table.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Load {
+    /// The number of data files.
+    pub files: u64,
+    /// The size of all files.
+    pub bytes: u64,
+    /// The number of delete files.
+    pub deletes: u64,
+}
+codec!(struct Load { files, bytes, deletes });
+
+/// The facts that one scheduled task leaves for the next of its kind.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Plan {
+    /// The number of the open task.
+    pub task: Option<u64>,
+    /// The time at which the last one was done; 0 for none.
+    pub done_us: u64,
+    /// True if the last expiry has kept snapshots for moments.
+    pub is_held: bool,
+    /// The files that the last merge has left.
+    pub merged: Load,
+    /// The number of merges in a row that gained nothing.
+    pub futile: u32,
+    /// The files when the running merge began, and the number of the next snapshot in the history.
+    pub began: (Load, u64),
+}
+versioned!(struct Plan { 1 = { task, done_us, is_held, merged, futile, began } });
+
+/// The state of a task.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum State {
+    /// No worker has it.
+    #[default]
+    Waiting,
+    /// A worker has a lease, which may have ended.
+    Running,
+    /// It has ended with success.
+    Done,
+    /// It has ended without.
+    Failed,
+}
+codec!(enum State { 0 = Waiting, 1 = Running, 2 = Done, 3 = Failed });
+
+/// The wishes of `ALTER TABLE .. EXECUTE`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Order {
+    /// The number of the user.
+    pub user: u64,
+    /// `older_than`.
+    pub before_us: Option<u64>,
+    /// `retain_last`.
+    pub keep: Option<u32>,
+    /// The arguments of a merge as a JSON object.
+    pub arguments: Option<String>,
+}
+versioned!(struct Order { 1 = { user, before_us, keep, arguments } });
+
+/// The table of a task. The names serve once it is dropped.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Subject {
+    /// The id of the table.
+    pub id: u64,
+    /// The id of its namespace.
+    pub namespace: u64,
+    /// The levels of its namespace.
+    pub levels: Vec<String>,
+    /// Its name.
+    pub name: String,
+}
+codec!(struct Subject { id, namespace, levels, name });
+
+/// A task.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Task {
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The table; `None` for the whole catalog.
+    pub table: Option<Subject>,
+    /// The kind.
+    pub work: Work,
+    /// The wishes of a user; `None` if the task is scheduled.
+    pub order: Option<Order>,
+    /// The state.
+    pub state: State,
+    /// The time from which it has something to do, or [`NEVER`].
+    pub due_us: u64,
+    /// The end of the pause after an attempt without success. No commit shortens it.
+    pub rest_us: u64,
+    /// The time at which more is due because of changes while it ran.
+    pub again_us: Option<u64>,
+    /// The number of attempts, which is that of the last lease.
+    pub lease: u64,
+    /// The length of that lease, and its end.
+    pub lease_us: (u64, u64),
+    /// The name of the last worker.
+    pub worker: String,
+    /// The number of failures in a row.
+    pub failures: u64,
+    /// The beginning of the last attempt.
+    pub started_us: Option<u64>,
+    /// The end of the last attempt.
+    pub ended_us: Option<u64>,
+    /// The number of deleted or merged files.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
+    /// The number of expired snapshots.
+    pub snapshots: u64,
+    /// The error of the last attempt, or a remark.
+    pub message: String,
+}
+versioned!(struct Task { 1 = {
+    warehouse, table, work, order, state, due_us, rest_us, again_us, lease, lease_us, worker,
+    failures, started_us, ended_us, files, bytes, snapshots, message,
+} });
+
+impl Task {
+    /// Returns whether the task has not ended.
+    pub fn is_open(&self) -> bool {
+        matches!(self.state, State::Waiting | State::Running)
+    }
+
+    /// Returns the key of its plan.
+    pub fn slot(&self) -> Slot {
+        (self.warehouse, self.table.as_ref().map_or(0, |table| table.id), self.work as u8)
+    }
+
+    /// Returns the time from which a worker can get the task. A new order comes before all others.
+    /// An ordered expiry runs in the statement of its user.
+    pub fn turn_us(&self) -> Option<u64> {
+        let is_ordered = self.order.is_some();
+        match self.state {
+            State::Done | State::Failed => None,
+            _ if is_ordered && self.work == Work::Expire => None,
+            State::Running => Some(self.lease_us.1),
+            State::Waiting if is_ordered && self.lease == 0 => Some(0),
+            State::Waiting => Some(self.due_us),
+        }
+    }
+}
+
+/// The counts of one kind of tasks in a catalog.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Tally {
+    /// The number of running tasks.
+    pub running: u64,
+    /// The running clean.
+    pub cleaning: Option<u64>,
+    /// The number of open tasks that keep failing.
+    pub failing: u64,
+    /// The number of tasks that were done.
+    pub done: u64,
+    /// The number of failed attempts.
+    pub failed: u64,
+    /// The number of deleted or merged files.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
+}
+versioned!(struct Tally { 1 = { running, cleaning, failing, done, failed, files, bytes } });
+
+/// A command of maintenance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    /// Pauses all maintenance, or resumes it.
+    Pause(bool),
+    /// Gives a worker the task that has waited longest.
+    Claim(Claim),
+    /// Extends a lease.
+    Renew(Lease),
+    /// Ends an attempt.
+    Finish(Lease, Report),
+    /// Commits a part of an expiry, or all.
+    Expire(Lease, Round),
+    /// Adds an ordered task.
+    Order {
+        /// Its number, which must be free. The statement that follows names it.
+        number: u64,
+        /// The id of the table.
+        table: u64,
+        /// The kind.
+        work: Work,
+        /// The wishes.
+        order: Order,
+        /// The first round of an expiry.
+        round: Option<Round>,
+    },
+}
+codec!(enum Step {
+    0 = Pause(is_paused),
+    1 = Claim(claim),
+    2 = Renew(lease),
+    3 = Finish(lease, report),
+    4 = Expire(lease, round),
+    5 = Order { number, table, work, order, round },
+});
+
+/// The request of a worker for a task.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Claim {
+    /// Its name.
+    pub worker: String,
+    /// The kinds that it can do.
+    pub kinds: Vec<Work>,
+    /// The length of the lease.
+    pub lease_us: u64,
+    /// The ids of the warehouses whose tasks it does not want.
+    pub skip: Vec<u64>,
+}
+versioned!(struct Claim { 1 = { worker, kinds, lease_us, skip } });
+
+/// An attempt at a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lease {
+    /// The number of the task.
+    pub task: u64,
+    /// The number of the attempt.
+    pub lease: u64,
+}
+codec!(struct Lease { task, lease });
+
+/// The way in which an attempt ends.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Ending {
+    /// The work is done.
+    #[default]
+    Done,
+    /// It has failed.
+    Failed,
+    /// It has lost against a writer.
+    Yielded,
+    /// The cluster does not own the warehouse.
+    Skipped,
+}
+codec!(enum Ending { 0 = Done, 1 = Failed, 2 = Yielded, 3 = Skipped });
+
+/// The result of an attempt.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The way in which it ends.
+    pub ending: Ending,
+    /// The error, or a remark.
+    pub message: String,
+    /// The number of deleted or merged files.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
+    /// The time after which more can be done.
+    pub again_after_us: Option<u64>,
+}
+versioned!(struct Report { 1 = { ending, message, files, bytes, again_after_us } });
+
+/// One commit of an expiry.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Round {
+    /// The commit; `None` if nothing expires.
+    pub swap: Option<Box<Swap>>,
+    /// True if more can expire at once.
+    pub is_partial: bool,
+    /// The time at which more can expire.
+    pub next_us: Option<u64>,
+    /// The number of snapshots that stay only because moments need them.
+    pub held: u64,
+}
+versioned!(struct Round { 1 = { swap, is_partial, next_us, held } });
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,44 @@
+//! Refuses to bring files back to life while a worker may be deleting them.
+//!
+//! A worker decides by its last look at the tables. So it does not notice that an old metadata
+//! file, or a purged table, was registered since.
+
+use quorate_guest::ReadStore;
+
+use super::model::{TALLIES, TASKS, Work};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
+use crate::iceberg::state::model::Pointer;
+use crate::iceberg::state::owners::{self, Part};
+use crate::iceberg::state::removal;
+
+/// Checks a registered document whose table or view has this `location`.
+///
+/// # Errors
+/// Fails while a clean of the catalog has a lease, unless the files are safe from it: the folder is
+/// that of no known table, or the document is the newest of a live or recoverable one.
+pub fn check(
+    store: &dyn ReadStore,
+    (now_us, warehouse): (u64, u64),
+    document: &Pointer,
+    location: &str,
+) -> Result<(), Refusal> {
+    let running = TALLIES.get(store, &(warehouse, Work::Clean as u8)).and_then(|it| it.cleaning);
+    let has_lease =
+        |number: &u64| TASKS.get(store, number).is_some_and(|it| now_us < it.lease_us.1);
+    let Some(number) = running.filter(has_lease) else { return Ok(()) };
+    let is_newest = |id: &u64| {
+        let object =
+            OBJECTS.get(store, id).or_else(|| Some(removal::dropped(store, *id)?.1.object));
+        DEFINITIONS.contains(store, id) && object.is_some_and(|it| it.metadata == *document)
+    };
+    let known = owners::overlapping(store, Part::Locations, location, "");
+    if known.is_empty() || known.iter().any(is_newest) {
+        return Ok(());
+    }
+    let message = format!(
+        "Task {number} is deleting unused files, perhaps those that this metadata file names. Try \
+         again when it has ended: see quorate.maintenance. PAUSE MAINTENANCE ends it early"
+    );
+    Err(Refusal::new(Reason::Busy, message))
+}

@@ -1,0 +1,349 @@
+//! The properties of maintenance. Of a table, its databases and its catalog, the nearest counts.
+
+use std::borrow::Cow;
+
+use quorate_guest::{ReadStore, WriteStore};
+use quorate_sql::ObjectPrivilege;
+
+use self::doubts::{Doubt, Spared};
+use super::SECOND_US;
+use super::model::{SWITCHES, Switch};
+use crate::iceberg::format::metadata::{FOREVER, Origin, Policy, Summary};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES};
+use crate::iceberg::state::model::{Kind, Namespace, Object, Properties, Warehouse};
+use crate::shared::duration;
+use crate::shared::grants::{ALL, Access, Securable};
+
+pub(crate) mod doubts;
+
+/// The property that switches maintenance on or off.
+pub const SWITCH: &str = "maintenance";
+/// The property with the time that the slowest writer takes.
+pub const LONGEST_WRITE: &str = "maintenance.longest-write";
+const INTERVAL: &str = "maintenance.interval";
+const CLEAN_INTERVAL: &str = "maintenance.clean-interval";
+const FILE_AGE: &str = "maintenance.min-file-age";
+const SMALL_FILES: &str = "maintenance.min-small-files";
+const LONGEST_PAUSE: &str = "maintenance.longest-pause";
+const SNAPSHOT_AGE: &str = "history.expire.max-snapshot-age-ms";
+const SNAPSHOTS_KEPT: &str = "history.expire.min-snapshots-to-keep";
+const REF_AGE: &str = "history.expire.max-ref-age-ms";
+const FILE_BYTES: &str = "write.target-file-size-bytes";
+/// The properties that only a catalog has, because a clean is for all of it.
+const OF_CATALOG: [&str; 3] = [CLEAN_INTERVAL, FILE_AGE, LONGEST_WRITE];
+/// The properties that decide which snapshots expire.
+const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
+
+const HOUR_US: u64 = 3600 * SECOND_US;
+const DAY_US: u64 = 24 * HOUR_US;
+/// The longest pause of a streaming writer while its property is not understood: a century.
+const UNCLEAR_PAUSE_US: u64 = 36_500 * DAY_US;
+/// The number of switches that are read to learn that a catalog has none that is on.
+const SWITCHES_MAX: usize = 256;
+
+/// The settings of a table, a database or a catalog.
+pub struct Settings<'a> {
+    /// The catalog.
+    pub warehouse: &'a Warehouse,
+    /// The ids and properties of the table and its databases, the nearest first.
+    inner: Vec<(u64, Cow<'a, Properties>)>,
+}
+
+impl<'a> Settings<'a> {
+    /// Returns the settings of a catalog.
+    pub fn of_catalog(warehouse: &'a Warehouse) -> Self {
+        Self { warehouse, inner: Vec::new() }
+    }
+
+    /// Reads the settings of a database.
+    pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, namespace: &'a Namespace) -> Self {
+        let parent = |one: &Namespace| {
+            (one.parent != one.warehouse).then(|| NAMESPACES.get(store, &one.parent)).flatten()
+        };
+        let outer = std::iter::successors(parent(namespace), parent);
+        let mut inner = vec![(namespace.id, Cow::Borrowed(&namespace.properties))];
+        inner.extend(outer.map(|one| (one.id, Cow::Owned(one.properties))));
+        Self { warehouse, inner }
+    }
+
+    /// Returns the settings of a table with these properties in this database.
+    pub fn with<'s>(&'s self, id: u64, properties: Cow<'s, Properties>) -> Settings<'s> {
+        let outer = self.inner.iter().map(|(id, properties)| (*id, Cow::Borrowed(&**properties)));
+        let inner = [(id, properties)].into_iter().chain(outer).collect();
+        Settings { warehouse: self.warehouse, inner }
+    }
+
+    /// Reads the settings of a table in this database.
+    pub fn table(&self, store: &dyn ReadStore, id: u64) -> Settings<'_> {
+        self.with(id, Cow::Owned(DEFINITIONS.get(store, &id).unwrap_or_default().properties))
+    }
+
+    /// Returns the properties of the table, database or catalog itself.
+    pub fn own(&self) -> &Properties {
+        self.inner.first().map_or(&self.warehouse.properties, |(_, properties)| properties)
+    }
+
+    /// Returns whether maintenance is on.
+    pub fn is_on(&self, store: &dyn ReadStore) -> bool {
+        let Warehouse { id, properties, .. } = self.warehouse;
+        self.inner_switch(store).or_else(|| switch(store, (*id, *id), properties)).unwrap_or(false)
+    }
+
+    /// Returns what is spared for properties that the catalog cannot follow, at any level.
+    fn spared(&self) -> Spared {
+        let inner = self.inner.iter().map(|(_, own)| doubts::spared(own, false));
+        inner.fold(doubts::spared(&self.warehouse.properties, true), Spared::max)
+    }
+
+    /// Returns the doubts that spare something, the nearest first.
+    pub(crate) fn doubts(&self) -> impl Iterator<Item = (&str, Doubt)> {
+        let inner = self.inner.iter().flat_map(|(_, own)| doubts::all(own, false));
+        inner.chain(doubts::all(&self.warehouse.properties, true))
+    }
+
+    /// Returns whether it is unclear which files must stay. No switch counts then.
+    pub(crate) fn is_unclear(&self) -> bool {
+        self.spared() == Spared::Everything
+    }
+
+    /// Returns the nearest switch below the catalog, or `off` if it is unclear what must stay.
+    pub fn inner_switch(&self, store: &dyn ReadStore) -> Option<bool> {
+        if self.is_unclear() {
+            return Some(false);
+        }
+        self.inner.iter().find_map(|(id, own)| switch(store, (self.warehouse.id, *id), own))
+    }
+
+    /// Returns the nearest valid value.
+    fn find<T>(&self, name: &str, read: impl Fn(&str) -> Option<T>) -> Option<T> {
+        let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
+        let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
+        all.filter_map(|properties| properties.get(name)).find_map(|value| read(value))
+    }
+
+    /// Returns the nearest value of a property that is `true` or `false`.
+    pub fn is_true(&self, name: &str) -> Option<bool> {
+        self.find(name, |value| value.to_ascii_lowercase().parse().ok())
+    }
+
+    fn number(&self, name: &str) -> Option<i64> {
+        self.find(name, |value| value.parse().ok().filter(|number| *number > 0))
+    }
+
+    /// Returns the least time between two expiries or merges of a table.
+    pub fn interval_us(&self) -> u64 {
+        self.find(INTERVAL, time_us).unwrap_or(HOUR_US)
+    }
+
+    /// Returns the least time between two cleans.
+    pub fn clean_interval_us(&self) -> u64 {
+        self.find(CLEAN_INTERVAL, time_us).unwrap_or(DAY_US)
+    }
+
+    /// Returns the time that the slowest writer takes.
+    pub fn longest_write_us(&self) -> u64 {
+        self.find(LONGEST_WRITE, time_us).unwrap_or(DAY_US)
+    }
+
+    /// Returns the age below which no file is deleted.
+    pub fn file_age_us(&self) -> u64 {
+        self.find(FILE_AGE, time_us).unwrap_or(3 * DAY_US).max(self.longest_write_us())
+    }
+
+    /// Returns the time after which a streaming writer counts as ended.
+    pub(crate) fn pause_us(&self) -> u64 {
+        // Cleans by hand go on, and a writer that is forgotten does not come back.
+        if self.doubts().any(|(_, doubt)| doubt.is_about(LONGEST_PAUSE)) {
+            return UNCLEAR_PAUSE_US;
+        }
+        self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)
+    }
+
+    /// Returns the number of small files and delete files from which a table needs merging.
+    pub fn small_files(&self) -> u64 {
+        self.number(SMALL_FILES).map_or(50, i64::unsigned_abs)
+    }
+
+    /// Returns the size from which a file is not small: three quarters of the target, as in Spark.
+    pub fn small_bytes(&self) -> u64 {
+        (self.number(FILE_BYTES).map_or(512 << 20, i64::unsigned_abs) / 4 * 3).max(1)
+    }
+
+    /// Returns the nearest limit of expiry. One that cannot be read keeps everything: it may have
+    /// come with a registered table, and have been meant to keep more than the next one.
+    fn limit(&self, name: &str, least: i64) -> Option<i64> {
+        self.find(name, |value| {
+            Some(value.parse().ok().filter(|number| *number >= least).unwrap_or(FOREVER))
+        })
+    }
+
+    /// Returns the limits of expiry. The defaults are those of Iceberg.
+    pub fn policy(&self) -> Policy {
+        let ms = |us: u64| (us / 1000).cast_signed();
+        let keep = self.limit(SNAPSHOTS_KEPT, 1).unwrap_or(1);
+        let spared = (self.spared() >= Spared::Snapshots).then_some(FOREVER);
+        Policy {
+            age_ms: spared.or(self.limit(SNAPSHOT_AGE, 0)).unwrap_or(ms(5 * DAY_US)),
+            keep: u32::try_from(keep).unwrap_or(u32::MAX),
+            ref_age_ms: spared.or(self.limit(REF_AGE, 0)).unwrap_or(FOREVER),
+            pause_ms: ms(self.pause_us()),
+        }
+    }
+}
+
+/// Reads a duration above zero.
+pub fn time_us(text: &str) -> Option<u64> {
+    duration::parse("", text).ok().filter(|us| *us > 0)
+}
+
+fn flag(value: &str) -> Option<bool> {
+    let is = |word: &str| value.eq_ignore_ascii_case(word);
+    (is("on") || is("off")).then(|| is("on"))
+}
+
+/// Returns the switch that one place has.
+pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -> Option<bool> {
+    let is_catalog = key.0 == key.1;
+    if doubts::switches_off(properties, is_catalog) {
+        return Some(false);
+    }
+    let is_on = flag(properties.get(SWITCH)?)?;
+    let is_set = || SWITCHES.get(store, &key).is_some_and(|row| row.own == Some(true));
+    (!is_on || is_set()).then_some(is_on)
+}
+
+/// Records the value that a place was given; `None` if the property was removed.
+pub fn set_switch(store: &mut dyn WriteStore, key: (u64, u64), value: Option<&str>) {
+    if value.and_then(flag) == Some(true) {
+        SWITCHES.put(store, &key, &Switch { own: Some(true), around: None });
+    } else if SWITCHES.contains(store, &key) {
+        SWITCHES.delete(store, &key);
+    }
+}
+
+/// Returns whether maintenance may be on anywhere in a catalog.
+pub fn is_used(store: &dyn ReadStore, warehouse: u64) -> bool {
+    let mut rows = SWITCHES.scan_prefix(store, &warehouse).enumerate();
+    rows.any(|(count, (_, row))| count == SWITCHES_MAX || row.own.or(row.around) == Some(true))
+}
+
+/// Returns whether a property belongs to maintenance.
+pub fn is_setting(name: &str) -> bool {
+    [SWITCH, INTERVAL, SMALL_FILES].contains(&name)
+        || OF_EXPIRY.contains(&name)
+        || OF_CATALOG.contains(&name)
+}
+
+/// Checks the properties that a catalog gets. `all` are those that it has then.
+///
+/// # Errors
+/// Fails if the files of a running writer could be deleted.
+pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> {
+    let (age, write) = (all.get(FILE_AGE), all.get(LONGEST_WRITE).map_or("1d", String::as_str));
+    match age.filter(|_| set.contains_key(FILE_AGE) || set.contains_key(LONGEST_WRITE)) {
+        Some(age) if time_us(age).is_some_and(|us| us < time_us(write).unwrap_or(DAY_US)) => {
+            let message = format!(
+                "{FILE_AGE} = {age} is below {LONGEST_WRITE} = {write}, so files of running \
+                 writers could be deleted. Raise the first, or lower the second if no writer takes \
+                 that long"
+            );
+            Err(Refusal::new(Reason::Argument, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks the properties that a database gets.
+///
+/// # Errors
+/// Fails if the caller may not switch maintenance on or let snapshots expire.
+pub fn check_database(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    set: &Properties,
+) -> Result<(), Refusal> {
+    // Its switch also reaches the databases in it, even those of later times.
+    let tables = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
+    set.iter()
+        .try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))?;
+    let may_alter = |on: Securable| access.may(ObjectPrivilege::Alter, on);
+    match OF_EXPIRY.iter().find(|name| set.contains_key(**name)) {
+        Some(name) if !may_alter(Securable::catalog(warehouse.id)) && !may_alter(tables) => {
+            let message = format!(
+                "Access denied; {name} lets snapshots expire, so for a database you need ALTER on \
+                 CATALOG {} or on all its tables. Or set it on each table",
+                warehouse.name
+            );
+            Err(Refusal::new(Reason::Denied, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks the properties that a commit sets. A registered document may have any.
+///
+/// # Errors
+/// As [`check_database`].
+pub fn check_commit(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    object: &Object,
+    summary: &Summary,
+) -> Result<(), Refusal> {
+    if is_registered(summary) {
+        return Ok(());
+    }
+    let mut set =
+        summary.properties.iter().filter_map(|one| Some((&*one.name, one.value.as_deref()?)));
+    set.try_for_each(|one| check_inner(access, warehouse, object.securable(warehouse.id), one))
+}
+
+/// Returns whether a document comes from elsewhere. It switches nothing on.
+pub fn is_registered(summary: &Summary) -> bool {
+    summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
+}
+
+/// Checks a property below the catalog. The catalog itself keeps it in any case.
+///
+/// # Errors
+/// Fails if it looks like a setting and is not followed.
+pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
+    let doubt = Doubt::of(name, value, false);
+    doubt.map_or(Ok(()), |doubt| Err(Refusal::new(Reason::Argument, doubt.warning(name))))
+}
+
+/// Checks that the caller may set a property below the catalog.
+fn check_inner(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    tables: Securable,
+    (name, value): (&str, &str),
+) -> Result<(), Refusal> {
+    match name == SWITCH && flag(value) == Some(true) {
+        true => check_deletion(access, warehouse, tables, "switch it on"),
+        false => Ok(()),
+    }
+}
+
+/// Checks that the caller may have files of `tables` deleted: it must be able to switch maintenance
+/// on for the whole catalog, or to drop them with their files.
+pub(crate) fn check_deletion(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    tables: Securable,
+    wish: &str,
+) -> Result<(), Refusal> {
+    if access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse.id))
+        || access.may(ObjectPrivilege::Drop, tables)
+    {
+        return Ok(());
+    }
+    let message = format!(
+        "Access denied; maintenance deletes files, so to {wish} you need ALTER on CATALOG {} \
+         or DROP on {}",
+        warehouse.name,
+        if tables.object == ALL { "all its tables" } else { "the table" },
+    );
+    Err(Refusal::new(Reason::Denied, message))
+}

@@ -1,0 +1,217 @@
+//! Properties that look like settings, but that the catalog cannot follow: a misspelt name, an
+//! unreadable value, or a wrong place.
+//!
+//! Iceberg leaves properties free, so they are kept. Their writer may have meant to protect
+//! something, so maintenance deletes nothing that such a setting could have kept.
+
+use quorate_sql::limits::NEAR_CHARS_MAX;
+
+use super::{
+    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, LONGEST_WRITE, OF_CATALOG, OF_EXPIRY,
+    REF_AGE, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
+};
+use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, check_value};
+use crate::iceberg::state::model::Properties;
+use crate::iceberg::state::moments::RETENTION;
+use crate::shared::duration;
+
+/// The number of wrong letters up to which a name is taken for that of a setting.
+const SLIPS_MAX: usize = 2;
+/// The number of names in one place that are compared with those of settings. Commits of other
+/// users and jobs for a whole catalog do that, and must not run out of fuel.
+const EXAMINED_MAX: usize = 64;
+
+/// What maintenance leaves alone because of a doubt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Spared {
+    Nothing,
+    Snapshots,
+    Everything,
+}
+
+/// A property that the catalog cannot follow.
+pub(crate) struct Doubt {
+    spared: Spared,
+    /// The setting that the writer may have meant.
+    setting: Option<&'static str>,
+    advice: String,
+}
+
+/// Returns the setting that a name spells or misspells.
+pub(crate) fn resembled(name: &str) -> Option<&'static str> {
+    let start = name.get(..3)?;
+    let others = [SWITCH, INTERVAL, SMALL_FILES, RETENTION, CHECK_APPENDS, MERGE_APPENDS];
+    others.into_iter().chain(OF_CATALOG).chain(OF_EXPIRY).find(|right| {
+        start.eq_ignore_ascii_case(&right[..3])
+            && is_near(name.as_bytes(), right.as_bytes(), SLIPS_MAX)
+    })
+}
+
+/// Returns whether at most so many wrong, missing, extra or swapped letters make the difference.
+/// Each commit asks this many times, and the whole edit distance would cost more than the commit.
+fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
+    if name.len().abs_diff(right.len()) > slips {
+        return false;
+    }
+    let same = name.iter().zip(right).take_while(|(a, b)| a.to_ascii_lowercase() == **b).count();
+    let (name, right) = (&name[same..], &right[same..]);
+    let rest = |own: usize, other: usize| is_near(&name[own..], &right[other..], slips - 1);
+    match (name, right) {
+        ([], _) | (_, []) => true,
+        _ if slips == 0 => false,
+        ([a, b, ..], [c, d, ..]) if [*b, *a].eq_ignore_ascii_case(&[*c, *d]) && rest(2, 2) => true,
+        _ => rest(1, 1) || rest(1, 0) || rest(0, 1),
+    }
+}
+
+/// Returns whether a change of this property can change what maintenance does.
+pub(crate) fn matters(name: &str) -> bool {
+    resembled(name).is_some() || is_about_deletion(name)
+}
+
+fn is_about_deletion(name: &str) -> bool {
+    name == GC || ["maintenance.", "history."].iter().any(|start| name.starts_with(start))
+}
+
+/// Returns whether a value could be an age, a number or a refusal.
+fn could_limit(value: &str) -> bool {
+    let words = ["off", "false", "no", "none", "never", "disabled", "forever"];
+    value.contains(|c: char| c.is_ascii_digit())
+        || words.iter().any(|word| word.eq_ignore_ascii_case(value.trim()))
+}
+
+/// Returns the values of a setting, unless this is one of them.
+fn wanted(setting: &str, value: &str) -> Option<&'static str> {
+    let time = "a whole number above 0 with ms, s, m, h, d or w, such as 12h";
+    let (fits, wanted) = match setting {
+        SWITCH => (flag(value).is_some(), "on or off"),
+        SMALL_FILES => (value.parse::<i64>().is_ok_and(|n| n > 0), "a whole number above 0"),
+        INTERVAL | CLEAN_INTERVAL | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE => {
+            (time_us(value).is_some(), time)
+        }
+        RETENTION => (duration::parse("", value).is_ok(), time),
+        CHECK_APPENDS | MERGE_APPENDS => {
+            (value.to_ascii_lowercase().parse::<bool>().is_ok(), "true or false")
+        }
+        _ => (check_value(setting, value).is_ok(), "a whole number above 0"),
+    };
+    (!fits).then_some(wanted)
+}
+
+impl Doubt {
+    /// Examines a property of a catalog, or of a database, table or view.
+    pub(crate) fn of(name: &str, value: &str, is_catalog: bool) -> Option<Self> {
+        // Statements cannot remove a property of a table, but they can make it empty.
+        if value.is_empty() {
+            return None;
+        }
+        let Some(setting) = resembled(name) else {
+            return (is_catalog && is_about_deletion(name) && could_limit(value)).then(|| Self {
+                spared: Spared::Everything,
+                setting: None,
+                advice: "catalogs have no such setting".to_owned(),
+            });
+        };
+        let wanted = wanted(setting, value);
+        if name != setting && wanted.is_some() && !could_limit(value) {
+            return None;
+        }
+        let advice = if !is_catalog && setting == RETENTION {
+            format!("set {SNAPSHOT_AGE} instead, or use ALTER CATALOG")
+        } else if !is_catalog && OF_CATALOG.contains(&setting) {
+            "set it with ALTER CATALOG".to_owned()
+        } else if name != setting {
+            format!("did you mean {setting}?")
+        } else {
+            format!("use {}", wanted?)
+        };
+        let spared = match setting {
+            SWITCH if flag(value) == Some(true) => Spared::Nothing,
+            RETENTION if !is_catalog => Spared::Snapshots,
+            SNAPSHOT_AGE | SNAPSHOTS_KEPT | REF_AGE => Spared::Snapshots,
+            SWITCH | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE | RETENTION => Spared::Everything,
+            _ => Spared::Nothing,
+        };
+        Some(Self { spared, setting: Some(setting), advice })
+    }
+
+    /// Returns whether the writer may have meant this setting.
+    pub(crate) fn is_about(&self, setting: &str) -> bool {
+        self.setting == Some(setting)
+    }
+
+    /// Returns the warning for the statement that sets the property.
+    pub(crate) fn warning(&self, name: &str) -> String {
+        let name: String = name.chars().take(NEAR_CHARS_MAX).collect();
+        let effect = match self.spared {
+            Spared::Nothing => "has no effect",
+            Spared::Snapshots => "is not understood, so no snapshot expires here",
+            Spared::Everything => "is not understood, so maintenance is off here",
+        };
+        let until = if self.spared == Spared::Nothing { "" } else { " until you make it empty" };
+        format!("Property '{name}' is kept but {effect}{until}: {}", self.advice)
+    }
+}
+
+/// Returns the doubts of a place that spare something, with the names of their properties. A right
+/// setting beside one does not end it, because it may be the value that was to be replaced.
+pub(super) fn all(own: &Properties, is_catalog: bool) -> impl Iterator<Item = (&str, Doubt)> {
+    let alike = own.iter().filter(|(name, value)| {
+        let start = name.as_bytes().first_chunk::<3>().map(|it| it.map(|c| c.to_ascii_lowercase()));
+        matches!(start.as_ref(), Some(b"mai" | b"his" | b"gc.")) && !value.is_empty()
+    });
+    alike.take(EXAMINED_MAX + 1).enumerate().filter_map(move |(count, (name, value))| {
+        let doubt = match count {
+            // The rest may have any setting. This one spares the most.
+            EXAMINED_MAX => Doubt {
+                spared: Spared::Everything,
+                setting: Some(LONGEST_PAUSE),
+                advice: format!("more than {EXAMINED_MAX} names begin like settings"),
+            },
+            _ => Doubt::of(name, value, is_catalog)?,
+        };
+        (doubt.spared > Spared::Nothing).then_some((name.as_str(), doubt))
+    })
+}
+
+/// Returns whether a place has a doubt that turns maintenance off.
+pub(super) fn switches_off(own: &Properties, is_catalog: bool) -> bool {
+    all(own, is_catalog).any(|(_, doubt)| doubt.spared == Spared::Everything)
+}
+
+/// Returns what the doubts of a place spare there and below it, whatever nearer settings say.
+pub(super) fn spared(own: &Properties, is_catalog: bool) -> Spared {
+    // A limit of expiry that cannot be read keeps everything by itself, unless a nearer one counts.
+    let others = all(own, is_catalog).filter(|(name, doubt)| {
+        let is_limit =
+            doubt.is_about(name) && [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE].contains(name);
+        !is_limit && !doubt.is_about(SWITCH)
+    });
+    others.map(|(_, doubt)| doubt.spared).max().unwrap_or(Spared::Nothing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_that_are_too_many_to_examine_spare_everything() {
+        let with = |start: &str, count: usize| {
+            let own = (0..count).map(|number| (format!("{start}.job-{number}"), "x".to_owned()));
+            spared(&own.collect(), false)
+        };
+        assert_eq!(with("comment", 1000), Spared::Nothing);
+        assert_eq!(with("maintenance", EXAMINED_MAX), Spared::Nothing);
+        assert_eq!(with("maintenance", EXAMINED_MAX + 1), Spared::Everything);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn nearness_is_that_of_the_edit_distance(name in "[abcA]{0,6}", right in "[abc]{0,6}") {
+            let distance = strsim::osa_distance(&name.to_ascii_lowercase(), &right);
+            for slips in 0..=SLIPS_MAX {
+                assert_eq!(is_near(name.as_bytes(), right.as_bytes(), slips), distance <= slips);
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! The earlier states of a catalog. A *moment* is the state after all commands with one LSN.
+//!
+//! While a catalog has a retention or a tag, a [`Recorder`] stores the earlier value of each
+//! changed name, namespace, object and definition as an *undo row*. The value at a moment is that
+//! of the first undo row after it, or else the present one. [`Past`] is a store that reads so, and
+//! the code for the present works on it unchanged.
+//!
+//! The branches and properties of a table are only in its document. So a commit carries their
+//! earlier values, which become undo rows too. [`table_at`] puts them into the newest document, in
+//! which [`keep`] has left all that they refer to. [`prune`] removes the rows that no moment needs.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 32 | warehouse id | [`Journal`] |
+//! | 33 | warehouse id, name | [`Tag`] |
+//! | 34 | warehouse id, LSN, name | index of tag 33 and of held backups: the time of the moment |
+//! | 35 | changed key, LSN of the change | [`Undo`] |
+//! | 36 | warehouse id, LSN, changed key | index of tag 35: the time of the change |
+//! | 37 | object id, [`line`](Held::line) | [`Held`] |
+//! | 38 | warehouse id, object id | LSN before which the table is erased |
+//! | 39 | object id, history id, part | none: only a changed key, for the parts of a document |
+
+use quorate_guest::{Table, versioned};
+
+use super::model::{Kind, Object};
+use crate::shared::keys::{Tail, tag};
+use crate::shared::model::Stamp;
+
+mod past;
+pub mod prune;
+mod resolve;
+pub mod shown;
+mod tables;
+pub mod undo;
+
+pub use past::{Changed, Past, changed};
+pub(crate) use resolve::has_changed;
+pub use resolve::{Moment, is_kept, resolve};
+pub(crate) use tables::{NO_JOURNAL, REFS_TOLD_MAX, records_at};
+pub use tables::{held_until, keep, may_remove, needed, newest, record_commit, table_at};
+pub use undo::Recorder;
+
+/// The property of a catalog with the time for which it keeps all moments.
+pub const RETENTION: &str = "history.retention";
+
+/// The journals by warehouse. A warehouse without history has none.
+pub const JOURNALS: Table<u64, Journal> = Table::new(tag::JOURNALS);
+/// The tags by warehouse and name.
+pub const TAGS: Table<(u64, String), Tag> = Table::new(tag::TAGS);
+/// The times of the tags by warehouse, LSN and name.
+pub const TAG_ORDER: Table<(u64, u64, String), u64> = Table::new(tag::TAG_ORDER);
+/// The undo rows by [`undo::key`].
+pub const UNDO: Table<Tail, Undo> = Table::new(tag::UNDO);
+/// The times of the undo rows by warehouse, LSN and changed key.
+pub const UNDO_ORDER: Table<(u64, u64, Tail), u64> = Table::new(tag::UNDO_ORDER);
+/// The documents that only moments need, by object id and line.
+pub const HELD: Table<(u64, u64), Held> = Table::new(tag::HELD);
+/// The LSNs before which no moment has a table, by warehouse and object id.
+pub const ERASED: Table<(u64, u64), u64> = Table::new(tag::ERASED);
+
+/// The extent of the history of a warehouse.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Journal {
+    /// The time for which all moments are kept, in microseconds; 0 if only those of tags are.
+    pub retention_us: u64,
+    /// The lowest LSN and the earliest time that the retention keeps. They only grow.
+    pub floor: Stamp,
+    /// The number of tags.
+    pub tags: u64,
+    /// The highest LSN of a tag or a held backup.
+    pub last_tag: Option<u64>,
+    /// The LSN of the last change of tags, retention or erasures.
+    pub version: u64,
+    /// The LSN and the changed key of the next undo row that a job examines.
+    pub swept: (u64, Vec<u8>),
+    /// True if there is such a job.
+    pub has_job: bool,
+}
+versioned!(struct Journal { 1 = { retention_us, floor, tags, last_tag, version, swept, has_job } });
+
+impl Journal {
+    /// Returns whether any moment is kept. If not, jobs are removing the rest.
+    pub fn is_on(&self) -> bool {
+        self.retention_us > 0 || self.last_tag.is_some()
+    }
+}
+
+/// A moment that is kept under a name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Tag {
+    /// The moment.
+    pub at: Stamp,
+    /// The name of the user who created the tag.
+    pub user: String,
+    /// The time of creation.
+    pub created: Stamp,
+}
+versioned!(struct Tag { 1 = { at, user, created } });
+
+/// The value of a key before a change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Undo {
+    /// The time of the change, in microseconds since 1970.
+    pub time_us: u64,
+    /// The stored bytes, or `None` if the key did not exist.
+    pub value: Option<Vec<u8>>,
+}
+versioned!(struct Undo { 1 = { time_us, value } });
+
+/// A table that was dropped or got another history, or an earlier version of a view.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Held {
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The levels of the namespace.
+    pub levels: Vec<String>,
+    /// The last record.
+    pub object: Object,
+}
+versioned!(struct Held { 1 = { warehouse, levels, object } });
+
+impl Held {
+    /// Returns the number that all records of an object share for which one document serves.
+    pub fn line(object: &Object) -> u64 {
+        if object.kind == Kind::Table { object.history.0 } else { object.version }
+    }
+}

@@ -1,0 +1,193 @@
+//! Finds the moment that a tag, a time or a position names.
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{Context, Key, ReadStore, requests};
+
+use super::undo::{decoded, has_tag};
+use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
+use crate::iceberg::format::names::is_possible;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::model::Warehouse;
+use crate::shared::calendar::{parse_datetime, timestamp_text};
+use crate::shared::model::Stamp;
+
+/// A moment that is kept.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Moment {
+    /// The LSN, and a time at which the catalog had this state.
+    pub at: Stamp,
+    /// The tag that named it.
+    pub tag: Option<String>,
+}
+
+/// Returns the moment that a tag, a time or a position names. Only for `evaluate`, `relation` and
+/// `scan`. The caller must see the warehouse.
+///
+/// # Errors
+/// Fails if the text is none of these, or if the moment is not kept.
+pub fn resolve(
+    context: &Context,
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    text: &str,
+) -> Result<Moment, Refusal> {
+    let Warehouse { id, name, .. } = warehouse;
+    let missing = |why: String| {
+        Refusal::new(Reason::NoWarehouse, format!("Moment {name}@{text} does not exist: {why}"))
+    };
+    if text.starts_with(|c: char| !c.is_ascii_digit()) {
+        let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.to_owned())));
+        let tag = tag.flatten().map(|tag| Moment { at: tag.at, tag: Some(text.to_owned()) });
+        return tag
+            .ok_or_else(|| missing(format!("there is no such tag. See SHOW TAGS FROM {name}")));
+    }
+    let (now, retained) = (Stamp::of(context), retained(store, *id));
+    let gone = || {
+        missing(match &retained {
+            Some(journal) => format!(
+                "it is before the retention, which reaches back to {} UTC",
+                timestamp_text(journal.earliest_us(now.time_us))
+            ),
+            None => format!("the catalog keeps only the moments of tags. Set '{RETENTION}'"),
+        })
+    };
+    let future = || missing("it is in the future".to_owned());
+    if let Some((generation, lsn)) = position(text) {
+        let lsn = match generation == requests::generation(store) {
+            true => Some(lsn).filter(|lsn| *lsn <= now.lsn).ok_or_else(future)?,
+            false => requests::lsn_of(store, generation, lsn)
+                .ok_or_else(|| missing("it is not in the history of this cluster".to_owned()))?,
+        };
+        let time_us = time_of(store, *id, lsn, now.time_us).ok_or_else(gone)?;
+        return Ok(Moment { at: Stamp { lsn, time_us }, tag: None });
+    }
+    let Some(time_us) = time(text) else {
+        let message = format!(
+            "Invalid moment '{text}': write a tag, a time such as 2026-12-01T00:00:00Z, or a \
+             position such as 1:4711"
+        );
+        return Err(Refusal::new(Reason::Invalid, message));
+    };
+    if time_us > now.time_us {
+        return Err(future());
+    }
+    let journal = retained.as_ref().filter(|journal| journal.earliest_us(now.time_us) <= time_us);
+    let lsn = lsn_at(store, *id, (journal.ok_or_else(gone)?.floor.lsn, now.lsn), time_us);
+    Ok(Moment { at: Stamp { lsn, time_us }, tag: None })
+}
+
+/// Returns whether the rows of a moment still exist. A command that uses a moment checks this.
+pub fn is_kept(store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
+    retained(store, warehouse).is_some_and(|journal| journal.floor.lsn <= lsn)
+        || has_tag(store, warehouse, lsn, lsn.saturating_add(1))
+}
+
+/// Returns whether a change of a warehouse after a kept moment is recorded.
+pub(crate) fn has_changed(store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
+    change(store, warehouse, lsn, false).is_some()
+}
+
+fn retained(store: &dyn ReadStore, warehouse: u64) -> Option<Journal> {
+    JOURNALS.get(store, &warehouse).filter(|journal| journal.retention_us > 0)
+}
+
+impl Journal {
+    /// Returns the earliest time that clients can name.
+    pub fn earliest_us(&self, now_us: u64) -> u64 {
+        self.floor.time_us.max(now_us.saturating_sub(self.retention_us))
+    }
+}
+
+/// Returns a time at which a warehouse had the state of an LSN, if clients can name that.
+fn time_of(store: &dyn ReadStore, warehouse: u64, lsn: u64, now_us: u64) -> Option<u64> {
+    if let Some((_, time_us)) = TAG_ORDER.scan_prefix(store, &(warehouse, lsn)).next() {
+        return Some(time_us);
+    }
+    let journal = retained(store, warehouse).filter(|journal| journal.floor.lsn <= lsn)?;
+    let next = change(store, warehouse, lsn, false);
+    let is_retained = |next: Stamp| next.time_us > now_us.saturating_sub(journal.retention_us);
+    let last_us = change(store, warehouse, lsn, true).map_or(0, |last| last.time_us);
+    next.is_none_or(is_retained).then(|| last_us.max(journal.floor.time_us))
+}
+
+/// Returns the first recorded change after an LSN or, with `reverse`, the last one up to it.
+fn change(store: &dyn ReadStore, warehouse: u64, lsn: u64, reverse: bool) -> Option<Stamp> {
+    let (all, after) = (UNDO_ORDER.prefix(&warehouse), UNDO_ORDER.prefix(&(warehouse, lsn + 1)));
+    let mut page = match reverse {
+        true => store.scan(&all, &after, true, 1),
+        false => store.scan(&after, &prefix_end(&all), false, 1),
+    };
+    let (key, time) = page.pairs.pop()?;
+    let lsn = u64::decode_key(&mut &key[all.len()..]).expect("stored keys decode");
+    Some(Stamp { lsn, time_us: decoded(&time) })
+}
+
+/// Returns the LSN of the last change up to a time, but none outside of `low` to `high`. The time
+/// of the log never goes back, so bisection finds it.
+pub fn lsn_at(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    (mut low, mut high): (u64, u64),
+    time_us: u64,
+) -> u64 {
+    while low < high {
+        let middle = low + (high - low) / 2;
+        match change(store, warehouse, middle, false) {
+            Some(next) if next.time_us <= time_us => low = next.lsn.min(high),
+            _ => high = middle,
+        }
+    }
+    low
+}
+
+/// Reads `generation:lsn`.
+fn position(text: &str) -> Option<(u64, u64)> {
+    let (generation, lsn) = text.split_once(':')?;
+    Some((generation.parse().ok()?, lsn.parse().ok()?))
+}
+
+/// Reads a date or a time of RFC 3339 as microseconds since 1970. Without an offset, it is in UTC.
+/// A query turns the `+` of an offset into a blank.
+fn time(text: &str) -> Option<u64> {
+    const DATE_BYTES: usize = "2026-12-01T".len();
+    let text = text.strip_suffix(['Z', 'z']).unwrap_or(text);
+    let sign = text.get(DATE_BYTES..).and_then(|clock| clock.find(['+', '-', ' ']));
+    let (local, offset) = text.split_at(sign.map_or(text.len(), |at| DATE_BYTES + at));
+    let (whole, fraction) = local.split_once(['.', ',']).unwrap_or((local, ""));
+    let offset = match offset.split_at_checked(1) {
+        None => 0,
+        Some((sign, size)) => {
+            let seconds = parse_datetime(&format!("1970-01-01 {size}:00"))?;
+            if sign == "-" { -seconds } else { seconds }
+        }
+    };
+    let is_valid = whole.contains('-') && fraction.bytes().all(|byte| byte.is_ascii_digit());
+    let seconds = parse_datetime(whole).filter(|_| is_valid)? - offset;
+    let micros: u64 = format!("{fraction:0<6.6}").parse().ok()?;
+    Some(u64::try_from(seconds).unwrap_or(0) * 1_000_000 + micros)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_has_an_offset_or_is_in_utc() {
+        const NOON_US: u64 = 1_767_268_800_000_000;
+        for text in [
+            "2026-01-01T12:00:00Z",
+            "2026-01-01 12:00:00",
+            "2026-01-01T13:30:00+01:30",
+            "2026-01-01T13:00:00 01:00",
+            "2026-01-01T07:00:00.000-05:00",
+        ] {
+            assert_eq!(time(text), Some(NOON_US), "{text}");
+        }
+        assert_eq!(time("2026-01-01T12:00:00,0000019Z"), Some(NOON_US + 1));
+        assert_eq!(time("2026-01-02"), Some(NOON_US + 43_200_000_000));
+        for text in ["", "20260101", "2026-13-01", "2026-01-01T12:00:00+1", "2026-01-01é", "4711"]
+        {
+            assert_eq!(time(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! A moment as a client sees it: a catalog of its own, under the name that the client has used.
+
+use quorate_guest::{Codec, Context, Key, Page, ReadStore, requests};
+use quorate_sql::ObjectPrivilege;
+
+use super::undo::decoded;
+use super::{Moment, Past, newest, resolve, table_at};
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::metadata::properties::{GC, PATHS};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{self, OBJECTS};
+use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
+use crate::shared::grants::{ALL, Access, Securable};
+use crate::shared::keys::{GRANTS, tag};
+
+/// The text between the catalog and the position in the prefix of a moment.
+const AT: &str = "-at-";
+/// The folder in that of a table which moments show as its location. It is not hidden, so that a
+/// clean removes the files of refused writes.
+const FENCE: &str = "quorate-moment";
+
+/// The store with which clients read a moment. It has only one catalog.
+pub struct Shown<'a> {
+    /// The state at the moment.
+    pub past: Past<'a>,
+    /// The catalog, with the name of the moment.
+    pub warehouse: Warehouse,
+    moment: Moment,
+    catalog: String,
+    context: &'a Context,
+}
+
+impl<'a> Shown<'a> {
+    /// Returns the moment that `catalog@moment` or a [`prefix`](Self::prefix) names. Returns `None`
+    /// for any other name, and for that of a catalog.
+    ///
+    /// # Errors
+    /// Fails if the caller has no privilege in the catalog, or if the moment is not kept.
+    pub fn open(
+        context: &'a Context,
+        store: &'a dyn ReadStore,
+        name: &str,
+    ) -> Result<Option<Self>, Refusal> {
+        let Some((mut warehouse, text, tag)) = split(store, name) else { return Ok(None) };
+        let on = Securable::catalog(warehouse.id);
+        Access::new(context, store).check_seen(on, &warehouse.name)?;
+        let tagged = tag.map(|tag| resolve(context, store, &warehouse, tag)).transpose()?;
+        let moment = resolve(context, store, &warehouse, &text);
+        if let Some(Moment { at, tag: Some(tag) }) = tagged
+            && !moment.as_ref().is_ok_and(|moment| moment.at.lsn == at.lsn)
+        {
+            let message = format!("The tag {tag} names another moment now. Connect again");
+            return Err(Refusal::new(Reason::NoWarehouse, message));
+        }
+        let moment = moment?;
+        // In the name of a session's database, a dot ends the catalog.
+        let catalog = std::mem::replace(&mut warehouse.name, name.replace('.', ","));
+        let past = Past::new(store, warehouse.id, moment.at.lsn);
+        Ok(Some(Self { past, warehouse, moment, catalog, context }))
+    }
+
+    /// Returns the name that stays with this moment. No client encodes any of its characters.
+    pub fn prefix(&self) -> String {
+        let generation = requests::generation(self.past.present);
+        let tag = self.moment.tag.as_ref().map_or(String::new(), |tag| format!("-{tag}"));
+        format!("{}{AT}{generation}-{}{tag}", self.catalog, self.past.lsn)
+    }
+
+    /// Returns the document from which a table or view of the moment is read.
+    pub fn source(&self, then: &Object) -> Pointer {
+        newest(self.past.present, then).metadata
+    }
+
+    /// Returns a table as it was. `document` is the JSON of its [`source`](Self::source).
+    ///
+    /// # Errors
+    /// Fails if that is damaged or lacks something of that time.
+    pub fn table<'d>(&self, then: &Object, document: &'d [u8]) -> Result<Table<'d>, Refusal> {
+        table_at(&self.past, then, Table::parse(document)?)
+    }
+
+    /// Returns a table or view as the object of privileges today, if it is in another database now.
+    fn moved(&self, id: u64, database: u64) -> Option<Securable> {
+        let store = self.past.present;
+        let held = || super::HELD.scan_prefix(store, &id).last().map(|(_, held)| held.object);
+        let today = OBJECTS.get(store, &id).or_else(held)?;
+        (today.namespace != database).then(|| today.securable(self.warehouse.id))
+    }
+
+    /// Returns the grant on a table or view, which has moved with it.
+    fn grant(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let (on, grantee) = <(Securable, u64)>::decode_key(&mut &key[1..]).ok()?;
+        let today = (![0, ALL].contains(&on.object)).then(|| self.moved(on.object, on.database));
+        let key = (today.flatten().unwrap_or(on), grantee);
+        GRANTS.get(self.past.present, &key).map(|grant| grant.pack())
+    }
+
+    /// Returns false for the name or record of a table or view that has moved to a database where
+    /// the caller may not read it. Privileges on all tables of the earlier one must not open it.
+    fn may_read(&self, key: &[u8], value: &[u8]) -> bool {
+        let access = Access::new(self.context, self.past.present);
+        let today = match key.split_first() {
+            _ if access.is_full() => None,
+            Some((&tag::LAKE_OBJECTS, _)) => {
+                let then: Object = decoded(value);
+                self.moved(then.id, then.namespace)
+            }
+            Some((&tag::LAKE_OBJECT_NAMES, mut rest)) => {
+                let namespace = u64::decode_key(&mut rest).expect("stored keys decode");
+                self.moved(decoded::<Entry>(value).id, namespace)
+            }
+            _ => None,
+        };
+        today.is_none_or(|on| access.may(ObjectPrivilege::Select, on))
+    }
+}
+
+/// Changes a table of a moment so that engines delete no file. They remove orphans without
+/// a commit, and all later files are orphans to them. Spark obeys the property, and Trino lists the
+/// location. An unchanged table needs this too: it may change while an engine has it in its cache.
+pub(crate) fn fence(table: &mut Table<'_>) {
+    table.location = format!("{}/{FENCE}", table.location);
+    table.properties.retain(|name, _| !PATHS.contains(&name.as_str()));
+    table.properties.insert(GC.to_owned(), "false".to_owned());
+}
+
+/// Checks that a new folder is not the location of a table at a moment, which a user may have
+/// copied from an engine's `SHOW CREATE TABLE`.
+pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
+    let below = url.strip_prefix(&warehouse.location).unwrap_or_default();
+    // The first folder is in no table, and a database may have this name.
+    if below.split('/').skip(2).all(|name| name != FENCE) {
+        return Ok(());
+    }
+    let message = format!(
+        "Cannot use {url}: engines that read a moment may delete all files in a folder {FENCE}. \
+         Choose another location"
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}
+
+/// Returns the refusal for a change, if `name` is that of a moment.
+pub fn read_only(store: &dyn ReadStore, name: &str) -> Option<Refusal> {
+    let (Warehouse { name: catalog, .. }, ..) = split(store, name)?;
+    let message = format!(
+        "{name} is a moment, which can only be read. Change the catalog {catalog}, or use RESTORE"
+    );
+    Some(Refusal::new(Reason::Denied, message))
+}
+
+/// Returns the catalog and the moment in a name, and the tag in a prefix.
+fn split<'n>(store: &dyn ReadStore, name: &'n str) -> Option<(Warehouse, String, Option<&'n str>)> {
+    let of_prefix = || {
+        let (catalog, rest) = name.split_once(AT)?;
+        let mut parts = rest.splitn(3, '-');
+        let mut number = || parts.next()?.parse::<u64>().ok();
+        Some((catalog, format!("{}:{}", number()?, number()?), parts.next()))
+    };
+    let of_name = || name.rsplit_once('@').map(|(catalog, text)| (catalog, text.to_owned(), None));
+    // The name of a tag may look like the end of a prefix.
+    let find = |(catalog, text, tag)| Some((keys::warehouse(store, catalog)?, text, tag));
+    let found = of_name().and_then(find).or_else(|| find(of_prefix()?));
+    found.filter(|_| keys::warehouse_id(store, name).is_none())
+}
+
+impl ReadStore for Shown<'_> {
+    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+        match key.first() {
+            Some(&tag::WAREHOUSE_NAMES) => Some(self.warehouse.id.pack()),
+            Some(&tag::WAREHOUSES) => Some(self.warehouse.pack()),
+            Some(&tag::RECENT) => None,
+            Some(&tag::GRANTS) => self.grant(key),
+            _ => self.past.get(key).filter(|value| self.may_read(key, value)),
+        }
+    }
+
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        keys.iter().map(|key| self.get(key)).collect()
+    }
+
+    fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let mut page = self.past.scan(low, high, reverse, max_rows);
+        page.pairs.retain(|(key, value)| self.may_read(key, value));
+        page
+    }
+}

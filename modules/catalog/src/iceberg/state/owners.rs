@@ -1,0 +1,258 @@
+//! The index of folders and their owners, for all catalogs together.
+//!
+//! A database owns its folder, in which its tables and nested databases get theirs. A table or view
+//! owns its location, its earlier locations, and the folders that its properties name. It keeps
+//! them while it can be recovered or waits to be purged. A staged table owns them before it exists.
+//!
+//! [`apply`](mod@crate::iceberg::apply) decides who may take a folder. Several owners can still have the
+//! same one: tables may share a data path, a table may be created again in the folder of its
+//! dropped namesake, and the catalog 1.0.0 allowed more.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{ReadStore, WriteStore, codec, versioned};
+
+use super::holds;
+use super::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
+use crate::iceberg::format::folders::is_in;
+use crate::shared::keys::Tail;
+
+pub mod databases;
+pub mod migration;
+
+/// The number of owners that one search reads. Callers refuse a folder that overlaps with so many.
+pub const OVERLAPS_MAX: usize = 1000;
+
+/// The folders of a database, table or view. Its id is the key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Owner {
+    /// The id of the warehouse. The folders are free as soon as that is dropped.
+    pub warehouse: u64,
+    /// The kind and state of the owner.
+    pub holder: Holder,
+    /// The folders, the oldest first.
+    pub folders: Vec<Folder>,
+}
+versioned!(struct Owner { 1 = { warehouse, holder, folders } });
+
+/// The kind and state of an owner.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Holder {
+    /// A namespace.
+    Database,
+    /// A table or view that exists.
+    Live,
+    /// A table or view that can be recovered or waits to be purged.
+    Dropped {
+        /// The levels of its namespace.
+        levels: Vec<String>,
+        /// Its name.
+        name: String,
+    },
+    /// A table that a client will create with a commit.
+    Staged {
+        /// The id of its namespace.
+        namespace: u64,
+        /// Its name.
+        name: String,
+        /// Its UUID.
+        uuid: String,
+        /// The number of the user who staged it.
+        user: u64,
+    },
+}
+codec!(enum Holder {
+    0 = Database,
+    1 = Live,
+    2 = Dropped { levels, name },
+    3 = Staged { namespace, name, uuid, user },
+});
+
+/// A folder of an owner.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Folder {
+    /// The URL in normal form.
+    pub url: String,
+    /// The use of the folder.
+    pub role: Role,
+    /// True if the catalog has checked that the owner may have it. Only such a path is opened by
+    /// the keys of a table.
+    pub is_checked: bool,
+    /// The time at which a client chose the folder for a table or view. `None` if the catalog made
+    /// it up, or if it came with the table's files.
+    pub chosen_us: Option<u64>,
+}
+codec!(struct Folder { url, role, is_checked, chosen_us });
+
+/// The use of a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// The location.
+    Location,
+    /// An earlier location.
+    Earlier,
+    /// A path for data files.
+    Data,
+    /// The path for metadata files.
+    Metadata,
+    /// An earlier path.
+    EarlierPath,
+}
+codec!(enum Role { 0 = Location, 1 = Earlier, 2 = Data, 3 = Metadata, 4 = EarlierPath });
+
+/// A part of the index. A search in one part passes over none of the rows of the others. Never
+/// change or reuse a number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    /// The present and earlier folders of databases.
+    Databases = 0,
+    /// The present and earlier locations of tables and views.
+    Locations = 1,
+    /// The present and earlier paths of tables and views.
+    Paths = 2,
+}
+
+impl Folder {
+    /// Returns whether a property names or named the folder.
+    pub fn is_path(&self) -> bool {
+        !matches!(self.role, Role::Location | Role::Earlier)
+    }
+}
+
+impl Owner {
+    /// Returns the location.
+    pub fn location(&self) -> &str {
+        let found = self.folders.iter().find(|folder| folder.role == Role::Location);
+        found.map_or("", |folder| &folder.url)
+    }
+
+    /// Returns whether a folder is a present or earlier location, or lies in one.
+    pub fn contains(&self, url: &str) -> bool {
+        let mut locations = self.folders.iter().filter(|folder| !folder.is_path());
+        locations.any(|folder| folder.url == url || is_in(url, &folder.url))
+    }
+
+    /// Makes a folder the location. The present one becomes an earlier one.
+    pub fn move_to(&mut self, url: &str, is_checked: bool, chosen_us: Option<u64>) {
+        self.folders.retain(|folder| folder.is_path() || folder.url != url);
+        for folder in self.folders.iter_mut().filter(|folder| folder.role == Role::Location) {
+            folder.role = Role::Earlier;
+        }
+        let (url, role) = (url.to_owned(), Role::Location);
+        self.folders.push(Folder { url, role, is_checked, chosen_us });
+    }
+
+    /// Returns the key of a folder in the index.
+    pub fn key(&self, id: u64, folder: &Folder) -> Tail {
+        let part = match self.holder {
+            Holder::Database => Part::Databases,
+            _ if folder.is_path() => Part::Paths,
+            _ => Part::Locations,
+        };
+        Tail([&prefix(part, &folder.url).0[..], &[0], &id.to_be_bytes()].concat())
+    }
+}
+
+/// Returns the beginning of the keys of a folder and of all folders in it.
+pub fn prefix(part: Part, url: &str) -> Tail {
+    Tail([&[part as u8][..], url.as_bytes(), b"/"].concat())
+}
+
+/// Stores an owner or, with `None`, removes it.
+pub fn save(store: &mut dyn WriteStore, id: u64, owner: Option<&Owner>) {
+    let keys = |owner: Option<&Owner>| -> BTreeSet<Tail> {
+        let owners = owner.into_iter();
+        owners.flat_map(|owner| owner.folders.iter().map(|one| owner.key(id, one))).collect()
+    };
+    let (old, new) = (keys(OWNERS.get(store, &id).as_ref()), keys(owner));
+    old.difference(&new).for_each(|key| FOLDER_OWNERS.delete(store, key));
+    new.difference(&old).for_each(|key| FOLDER_OWNERS.put(store, key, &id));
+    match owner {
+        Some(owner) => OWNERS.put(store, &id, owner),
+        None => {
+            OWNERS.delete(store, &id);
+            holds::forget(store, id);
+        }
+    }
+}
+
+/// Changes the state of an owner. It keeps its folders.
+pub fn set_holder(store: &mut dyn WriteStore, id: u64, holder: Holder) {
+    if let Some(owner) = OWNERS.get(store, &id) {
+        OWNERS.put(store, &id, &Owner { holder, ..owner });
+    }
+}
+
+/// Returns an owner, unless its catalog was dropped.
+pub fn find(store: &dyn ReadStore, id: u64) -> Option<Owner> {
+    OWNERS.get(store, &id).filter(|owner| WAREHOUSES.contains(store, &owner.warehouse))
+}
+
+fn scan(store: &dyn ReadStore, prefix: Tail) -> impl Iterator<Item = u64> {
+    FOLDER_OWNERS.scan_prefix(store, &prefix).map(|(_, id)| id).take(OVERLAPS_MAX)
+}
+
+/// Returns the owners of a folder and of the folders in it.
+pub fn within(store: &dyn ReadStore, part: Part, url: &str) -> Vec<u64> {
+    scan(store, prefix(part, url)).collect()
+}
+
+/// Returns the owners of exactly this folder.
+pub(crate) fn at<'s>(
+    store: &'s dyn ReadStore,
+    part: Part,
+    url: &str,
+) -> impl Iterator<Item = u64> + use<'s> {
+    let Tail(mut exact) = prefix(part, url);
+    exact.push(0);
+    scan(store, Tail(exact))
+}
+
+/// Returns the record of a folder that one of its owners has.
+pub fn exactly(store: &dyn ReadStore, part: Part, url: &str) -> Option<Folder> {
+    let owner = at(store, part, url).find_map(|id| find(store, id))?;
+    owner.folders.into_iter().find(|folder| folder.url == url)
+}
+
+/// Returns the folders around a folder with their owners, the innermost first. Leaves out `floor`
+/// and the folders around that.
+pub fn around<'u>(
+    store: &dyn ReadStore,
+    part: Part,
+    url: &'u str,
+    floor: &str,
+) -> Vec<(&'u str, u64)> {
+    let ends = url.rmatch_indices('/').map(|(at, _)| at).take_while(|at| *at > floor.len());
+    let folders = ends.map(|end| &url[..end]).take_while(|folder| !folder.ends_with('/'));
+    let owners = folders.flat_map(|folder| at(store, part, folder).map(move |id| (folder, id)));
+    owners.take(OVERLAPS_MAX).collect()
+}
+
+/// Returns the owners of the folders that overlap with one, as [`around`] and [`within`] do.
+pub fn overlapping(store: &dyn ReadStore, part: Part, url: &str, floor: &str) -> Vec<u64> {
+    let outer = around(store, part, url, floor).into_iter().map(|(_, id)| id);
+    outer.chain(within(store, part, url)).collect()
+}
+
+/// Returns the paths of a table that its keys open: those that it has for itself, in its warehouse
+/// but outside of its locations.
+pub fn own_paths(store: &dyn ReadStore, id: u64, warehouse: &str) -> Vec<String> {
+    let Some(owner) = OWNERS.get(store, &id) else { return Vec::new() };
+    let is_alone = |url: &str| {
+        let floor = databases::around(store, url).map_or(warehouse, |(folder, _)| folder);
+        overlapping(store, Part::Paths, url, floor).iter().all(|other| *other == id)
+    };
+    let paths = owner.folders.iter().filter(|folder| folder.is_path() && folder.is_checked);
+    let paths = paths.map(|folder| &folder.url);
+    let paths = paths.filter(|url| is_in(url, warehouse) && !owner.contains(url) && is_alone(url));
+    paths.cloned().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the range of the keys that follow that of a folder and lie in the same folder.
+pub(crate) fn after(owner: &Owner, id: u64, folder: &Folder) -> (Vec<u8>, Vec<u8>) {
+    let stored = FOLDER_OWNERS.stored_key(&owner.key(id, folder));
+    // A zero and the id follow the folder.
+    let end = prefix_end(&stored[..stored.len() - 1 - size_of::<u64>()]);
+    ([&stored[..], &[0]].concat(), end)
+}

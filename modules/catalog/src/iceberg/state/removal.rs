@@ -1,0 +1,277 @@
+//! Removes rows that are no longer needed, in steps.
+//!
+//! A dropped table can be recovered for a day. Then a job removes its rows: a history may have many
+//! thousands of them, and removing them at once would stop all other commands. A table that was
+//! dropped with `purge` leaves one row, which says that its folder can be deleted. All this
+//! waits as long as a moment needs the table.
+
+use quorate_guest::{Codec, DecodeError, Failure, Job, Key, ReadStore, WriteStore, codec};
+
+use super::appends::COUNTS;
+use super::history;
+use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, RECENT, STAGED};
+use super::maintenance::{due, jobs};
+use super::model::{Dropped, Object};
+use super::moments::{HELD, Recorder, prune};
+use super::owners::{self, Holder};
+use super::rules::bindings;
+use crate::shared::digest::digest;
+use crate::shared::grants;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+use crate::shared::refusal::unknown_job;
+
+pub mod content;
+
+pub use crate::shared::model::RECOVERABLE_US;
+
+/// The time for which the catalog knows that the files of a table were to be purged, in
+/// microseconds: 90 days. `quorate lake clean` deletes them in this time.
+const PURGED_US: u64 = 90 * RECOVERABLE_US;
+/// The time for which a staged table keeps its folders, in microseconds: three days. After that,
+/// `quorate lake clean` takes its first files for garbage.
+pub const STAGED_US: u64 = 3 * RECOVERABLE_US;
+/// The number of rows that one step removes.
+const STEP_ROWS: usize = 256;
+/// The number of expired snapshots that one job removes, in steps.
+const JOB_SNAPSHOTS: usize = 1000;
+
+/// The work of a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Removal {
+    /// Ends the time in which a dropped object can be recovered.
+    Dropped {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The levels of the namespace.
+        levels: Vec<String>,
+        /// The name.
+        name: String,
+        /// The id of the object.
+        id: u64,
+    },
+    /// Removes a whole history.
+    History {
+        /// The id of the history.
+        history: u64,
+    },
+    /// Removes snapshots from a history.
+    Snapshots {
+        /// The id of the history.
+        history: u64,
+        /// The ids of the snapshots.
+        ids: Vec<i64>,
+        /// The number that the next snapshot of the history had when these expired.
+        end: u64,
+    },
+    /// Drops what is in dropped warehouses and namespaces.
+    Content,
+    /// Frees the folders of a staged table that was never created.
+    Staged {
+        /// The id of the staged table.
+        id: u64,
+    },
+    /// Removes the undo rows that no moment needs.
+    Moments {
+        /// The id of the warehouse.
+        warehouse: u64,
+    },
+    /// Removes a whole history of a table, unless a moment needs it.
+    UnheldHistory {
+        /// The id of the table.
+        id: u64,
+        /// The id of the history.
+        history: u64,
+    },
+    /// Does a job of maintenance.
+    Maintenance(jobs::Job),
+    /// Allows to uninstall a commit rule, unless a binding uses it.
+    Rule {
+        /// The name and version.
+        rule: String,
+    },
+}
+codec!(enum Removal {
+    0 = Dropped { warehouse, levels, name, id },
+    1 = History { history },
+    2 = Snapshots { history, ids, end },
+    3 = Content,
+    4 = Staged { id },
+    5 = Moments { warehouse },
+    6 = UnheldHistory { id, history },
+    13 = Maintenance(job),
+    16 = Rule { rule },
+});
+
+impl Removal {
+    /// Returns the removal of the history that a table or view has.
+    pub fn history_of(object: &Object) -> Self {
+        Self::UnheldHistory { id: object.id, history: object.history.0 }
+    }
+
+    /// Returns the key of the job. It must differ from those of the internal catalog, which have
+    /// 16 bytes.
+    fn key(&self) -> Vec<u8> {
+        let mut key = Vec::new();
+        match self {
+            Removal::Dropped { id, .. } => (tag::DROPPED, *id).encode_key(&mut key),
+            Removal::Moments { warehouse } => (tag::JOURNALS, *warehouse).encode_key(&mut key),
+            Removal::History { history } | Removal::UnheldHistory { history, .. } => {
+                (tag::HISTORY, *history).encode_key(&mut key)
+            }
+            Removal::Snapshots { history, ids, end } => {
+                let first = ids.first().copied().unwrap_or_default();
+                (tag::SNAPSHOTS, *history, *end, first).encode_key(&mut key);
+            }
+            Removal::Staged { id } => (tag::STAGED, *id).encode_key(&mut key),
+            Removal::Maintenance(job) => job.key(&mut key),
+            Removal::Rule { rule } => {
+                key.push(tag::BINDING_RULES);
+                key.extend(digest(rule.as_bytes()));
+            }
+            Removal::Content => key.push(tag::DROPPED_PLACES),
+        }
+        key
+    }
+}
+
+/// Adds a job that runs as soon as the waiting commands have run.
+pub fn begin(store: &mut dyn WriteStore, removal: &Removal) {
+    begin_at(store, 0, removal);
+}
+
+/// Adds a job that runs at this time.
+pub fn begin_at(store: &mut dyn WriteStore, due_us: u64, removal: &Removal) {
+    store.put_job(&Job { key: removal.key(), due_us, payload: removal.pack() });
+}
+
+/// Removes the job that would end the time in which an object can be recovered.
+pub fn cancel(store: &mut dyn WriteStore, id: u64) {
+    let mut key = Vec::new();
+    (tag::DROPPED, id).encode_key(&mut key);
+    store.delete_job(&key);
+}
+
+/// Frees the folders of a staged table.
+pub fn unstage(store: &mut dyn WriteStore, id: u64) {
+    let holder = OWNERS.get(store, &id).map(|owner| owner.holder);
+    if let Some(Holder::Staged { namespace, name, user, .. }) = holder {
+        STAGED.delete(store, &(namespace, name, user, id));
+        owners::save(store, id, None);
+        store.delete_job(&Removal::Staged { id }.key());
+    }
+}
+
+/// Forgets a dropped table or view and frees its folders. Its files are not purged.
+pub fn forget(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), dropped: &Dropped) {
+    let (warehouse, .., id) = *key;
+    end_recovery(store, warehouse, dropped);
+    DROPPED.delete(store, key);
+    owners::save(store, id, None);
+    due::forgotten(store, warehouse, id);
+    cancel(store, id);
+}
+
+/// Removes the rows that only the recovery of a table or view needs.
+fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
+    DEFINITIONS.delete(store, &object.id);
+    RECENT.delete(store, &object.id);
+    COUNTS.delete(store, &object.id);
+    bindings::forget(store, warehouse, object.id);
+    grants::removal::begin(store, &object.securable(warehouse).content());
+    begin(store, &Removal::history_of(object));
+}
+
+/// The key of a dropped table or view.
+type DroppedKey = (u64, Levels, String, u64);
+
+/// Returns the dropped table or view with this id.
+pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> {
+    let owner = OWNERS.get(store, &id)?;
+    let Holder::Dropped { levels, name } = owner.holder else { return None };
+    let key = (owner.warehouse, Levels(levels), name, id);
+    DROPPED.get(store, &key).map(|dropped| (key, dropped))
+}
+
+/// Ends the time in which a table or view can be recovered or, after that, be purged.
+pub fn end(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
+    if !dropped.purge || !DEFINITIONS.contains(store, &key.3) {
+        return forget(store, &key, dropped);
+    }
+    let (warehouse, Levels(levels), name, id) = key;
+    // A moment may have kept the table for longer than that.
+    let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
+    begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
+    end_recovery(store, warehouse, dropped);
+    due::littered(store, now.time_us, warehouse);
+}
+
+/// Continues the removals that have waited because a moment needed this record.
+pub fn resume(store: &mut dyn WriteStore, held: &Object) {
+    let dropped = dropped(store, held.id).filter(|_| DEFINITIONS.contains(store, &held.id));
+    let last = dropped.as_ref().map(|(_, dropped)| dropped.object.clone());
+    if last.or_else(|| OBJECTS.get(store, &held.id)).is_none_or(|it| it.history.0 != held.history.0)
+    {
+        begin(store, &Removal::history_of(held));
+    }
+    if let Some(((warehouse, Levels(levels), name, id), Dropped { at, .. })) = dropped {
+        let removal = Removal::Dropped { warehouse, levels, name, id };
+        begin_at(store, at.time_us + RECOVERABLE_US, &removal);
+    }
+}
+
+/// Adds jobs that remove expired snapshots from a history. `end` is the number that its next
+/// snapshot will have.
+pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64]) {
+    for ids in ids.chunks(JOB_SNAPSHOTS) {
+        begin(store, &Removal::Snapshots { history, ids: ids.to_vec(), end });
+    }
+}
+
+/// Runs a job at the time `now`.
+///
+/// # Errors
+/// Fails if the payload is not one of these jobs.
+pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
+    run(store, now, payload).map_err(|_| unknown_job())
+}
+
+/// Works as [`run_job`].
+///
+/// # Errors
+/// Says why the payload cannot be decoded.
+pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), DecodeError> {
+    let removal = Removal::unpack(payload)?;
+    if let Removal::Rule { rule } = &removal {
+        bindings::release(store, rule);
+    }
+    let store = &mut Recorder::new(store, now);
+    match removal {
+        Removal::Dropped { warehouse, levels, name, id } => {
+            let key = (warehouse, Levels(levels), name, id);
+            let Some(dropped) = DROPPED.get(store, &key) else { return Ok(()) };
+            if HELD.scan_prefix(store, &id).next().is_none() || !DEFINITIONS.contains(store, &id) {
+                end(store, now, key, &dropped);
+            }
+        }
+        Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
+        Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
+        Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
+        Removal::History { history } | Removal::UnheldHistory { history, .. } => {
+            if history::remove_first(store, history, STEP_ROWS) {
+                begin(store, &Removal::History { history });
+            }
+        }
+        Removal::Snapshots { history, mut ids, end } => {
+            let later = ids.split_off(ids.len().min(STEP_ROWS));
+            if !later.is_empty() {
+                begin(store, &Removal::Snapshots { history, ids: later, end });
+            }
+            history::remove(store, history, &ids, end);
+        }
+        Removal::Rule { .. } => {}
+        Removal::Staged { id } => unstage(store, id),
+        Removal::Content => content::remove(store, now, None),
+    }
+    Ok(())
+}

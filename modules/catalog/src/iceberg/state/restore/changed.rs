@@ -1,0 +1,72 @@
+//! Finds the tables, views and databases that may have changed since a moment.
+//!
+//! There are three ways, and the first one that stays within its limit counts: the changes since
+//! the moment, the objects that have undo rows, and the content of the restored part.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::ReadStore;
+
+use super::COMPARED_MAX;
+use crate::iceberg::state::keys::{self, NAMESPACE_NAMES, OBJECT_NAMES};
+use crate::iceberg::state::moments::{self, Past, UNDO, undo};
+use crate::shared::keys::{Tail, tag};
+
+/// The number of pages of changes that are read. A page has about 200 commits.
+const PAGES_MAX: usize = 16;
+/// The number of scans among the undo rows. An object takes up to two.
+const SCANS_MAX: usize = 6000;
+
+/// Returns ids among which are those of all that has changed in or below the namespace with the
+/// levels `top`. Returns `None` if they are too many.
+pub fn ids(past: &Past<'_>, top: &[String]) -> Option<BTreeSet<u64>> {
+    let known = in_changes(past).or_else(|| with_undo_rows(past));
+    known.filter(|ids| ids.len() <= COMPARED_MAX).or_else(|| content(past, top))
+}
+
+fn in_changes(past: &Past<'_>) -> Option<BTreeSet<u64>> {
+    let (mut ids, mut cursor) = (BTreeSet::new(), None::<Vec<u8>>);
+    for _ in 0..PAGES_MAX {
+        let part = moments::changed(past, cursor.as_deref());
+        ids.extend(part.namespaces.into_iter().chain(part.objects));
+        if part.is_last {
+            return Some(ids);
+        }
+        cursor = Some(part.cursor);
+    }
+    None
+}
+
+/// Jumps from object to object, however many rows each has. Also finds those of other catalogs.
+fn with_undo_rows(past: &Past<'_>) -> Option<BTreeSet<u64>> {
+    let (mut ids, mut scans) = (BTreeSet::new(), 0..SCANS_MAX);
+    for tag in [tag::NAMESPACES, tag::LAKE_OBJECTS] {
+        let end = UNDO.stored_key(&Tail(vec![tag + 1]));
+        let mut from = UNDO.stored_key(&Tail(vec![tag]));
+        while let Some((stored, _)) = past.present.scan(&from, &end, false, 1).pairs.pop() {
+            scans.next()?;
+            let (key, lsn) = undo::split(&stored)?;
+            ids.extend((lsn > past.lsn).then(|| undo::id_in(key)));
+            let next = if lsn > past.lsn { u64::MAX } else { past.lsn + 1 };
+            from = UNDO.stored_key(&undo::key(key, next));
+        }
+    }
+    Some(ids)
+}
+
+fn content(past: &Past<'_>, top: &[String]) -> Option<BTreeSet<u64>> {
+    let (mut ids, warehouse) = (BTreeSet::new(), past.warehouse);
+    for store in [past.present, past as &dyn ReadStore] {
+        let mut parents = Vec::from_iter(keys::below(store, (warehouse, warehouse), top));
+        while let Some(parent) = parents.pop() {
+            let nested = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, parent));
+            parents.extend(nested.take(COMPARED_MAX).map(|(_, id)| id));
+            let objects = OBJECT_NAMES.scan_prefix(store, &parent).take(COMPARED_MAX);
+            ids.extend(objects.map(|(_, entry)| entry.id).chain([parent]));
+            if ids.len() > COMPARED_MAX {
+                return None;
+            }
+        }
+    }
+    Some(ids)
+}

@@ -1,0 +1,121 @@
+//! The tags that restores create, and the jobs that remove them and the drafts.
+
+use quorate_guest::{Codec, Context, Job, Key, ReadStore, Table, WriteStore, codec};
+
+use super::model::{DRAFTS, RESTORES};
+use crate::iceberg::apply;
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::moments::{TAG_ORDER, TAGS};
+use crate::shared::keys::tag;
+
+/// The time without a step after which a restore is given up, in microseconds: an hour.
+pub const IDLE_US: u64 = 3_600_000_000;
+/// The time for which a restore can be undone in any case, in microseconds: seven days.
+pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
+
+/// The tags that restores have created, by warehouse, name of the user and name of the tag. They
+/// count for their user, and not for the catalog. The value is true for the tag of an undo.
+pub(crate) const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
+
+/// The work of a job. The tags differ from those of [`Removal`](crate::iceberg::state::removal::Removal).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Ending {
+    /// Gives up a restore.
+    Restore {
+        /// Its number.
+        number: u64,
+    },
+    /// Drops the tag with which a restore can be undone.
+    Undo {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The moment before the restore.
+        lsn: u64,
+    },
+}
+codec!(enum Ending { 10 = Restore { number }, 11 = Undo { warehouse, lsn } });
+
+impl Ending {
+    /// Returns the key of the job.
+    pub fn key(&self) -> Vec<u8> {
+        let mut key = vec![tag::RESTORES];
+        match *self {
+            Self::Restore { number } => number.encode_key(&mut key),
+            Self::Undo { warehouse, lsn } => (warehouse, lsn).encode_key(&mut key),
+        }
+        key
+    }
+
+    /// Adds the job, or gives it another time.
+    pub fn plan(&self, store: &mut dyn WriteStore, due_us: u64) {
+        store.put_job(&Job { key: self.key(), due_us, payload: self.pack() });
+    }
+
+    /// Returns the name of the tag. It gets a suffix if a user has taken this one.
+    pub fn tag(&self) -> String {
+        match self {
+            Self::Restore { number } => format!("running_restore_{number}"),
+            Self::Undo { lsn, .. } => format!("before_restore_{lsn}"),
+        }
+    }
+
+    /// Returns whether the tag exists with this moment. A user may have dropped or replaced it.
+    pub fn has_tag(&self, store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bool {
+        self.find_tag(store, warehouse, lsn).is_some()
+    }
+
+    /// Returns a name for the tag that no other one has.
+    pub(crate) fn free_tag(&self, store: &dyn ReadStore, warehouse: u64) -> String {
+        let others = (2_u64..).map(|number| format!("{}-{number}", self.tag()));
+        let mut names = std::iter::once(self.tag()).chain(others);
+        let free = names.find(|name| !TAGS.contains(store, &(warehouse, name.clone())));
+        free.expect("the number of tags has a limit")
+    }
+
+    /// Returns the name of the tag, if it exists with this moment.
+    pub(crate) fn find_tag(
+        &self,
+        store: &dyn ReadStore,
+        warehouse: u64,
+        lsn: u64,
+    ) -> Option<String> {
+        let (plain, suffixed) = (self.tag(), format!("{}-", self.tag()));
+        let is_of_restore = |name: &String| {
+            let user = TAGS.get(store, &(warehouse, name.clone())).map(|tag| tag.user);
+            user.is_some_and(|user| RESTORE_TAGS.contains(store, &(warehouse, user, name.clone())))
+        };
+        let names = TAG_ORDER.scan_prefix(store, &(warehouse, lsn)).map(|((.., name), _)| name);
+        // The tags of earlier releases have the plain name, and no row in `RESTORE_TAGS`.
+        names.filter(|it| *it == plain || it.starts_with(&suffixed) && is_of_restore(it)).max()
+    }
+
+    /// Removes the rows. Returns the warehouse in which the caller must drop the tag.
+    pub fn clear(&self, store: &mut dyn WriteStore) -> Option<u64> {
+        self.finish(store).map(|(warehouse, _)| warehouse)
+    }
+
+    /// Works as [`clear`](Self::clear), and also returns the name of the tag.
+    pub(crate) fn finish(&self, store: &mut dyn WriteStore) -> Option<(u64, String)> {
+        let (warehouse, lsn) = match *self {
+            Self::Undo { warehouse, lsn } => (warehouse, lsn),
+            Self::Restore { number } => {
+                let restore = RESTORES.get(store, &number)?;
+                RESTORES.delete(store, &number);
+                DRAFTS.delete_prefix(store, &number);
+                (restore.warehouse, restore.at.lsn)
+            }
+        };
+        self.find_tag(store, warehouse, lsn).map(|name| (warehouse, name))
+    }
+}
+
+/// Runs a job. Returns false if it is none of a restore.
+pub fn run_job(context: &Context, store: &mut dyn WriteStore, payload: &[u8]) -> bool {
+    let Ok(ending) = Ending::unpack(payload) else { return false };
+    if let Some((warehouse, name)) = ending.finish(store) {
+        let action = Action::DropTag { warehouse, name };
+        // The host may drop any tag, and this one exists.
+        let _ = apply::run(context, store, Command { action, client: Client::Sql });
+    }
+    true
+}

@@ -1,0 +1,366 @@
+//! Compares a part of a catalog with the same part at a moment. Reads no document.
+//!
+//! Tables and views are matched by their ids. Databases are matched by their names, because one
+//! that is created again has another id.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{Codec, ReadStore};
+
+use super::model::{Reach, Restore, Rewound};
+use super::{CHANGED_MAX, COMPARED_MAX, changed, too_large};
+use crate::iceberg::format::metadata::properties::restored;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
+use crate::iceberg::state::model::{Namespace, Object, Properties};
+use crate::iceberg::state::moments::{self, ERASED, Past};
+use crate::iceberg::state::removal;
+use crate::shared::digest::digest;
+use crate::shared::grants::{Access, Securable};
+
+/// The number of erased tables among which those are sought that a warning names.
+const ERASED_MAX: usize = 256;
+/// The reason why a dropped table or view cannot come back.
+const LOST: &str = "it was dropped, and a registered table has its folder now. Restore the other \
+                    tables one by one";
+
+/// The differences between the present and a moment.
+pub struct Plan {
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The databases that differ, each before those in it.
+    pub databases: Vec<Database>,
+    /// The tables and views that may differ.
+    pub items: Vec<Item>,
+    /// The tables that stay as they are, because they were erased from the moment.
+    erased: Vec<Placed>,
+}
+
+/// A database that differs from the moment.
+pub struct Database {
+    /// Its levels.
+    pub levels: Vec<String>,
+    /// Its record, unless it must be brought back.
+    pub now: Option<Namespace>,
+    /// The properties that it gets, unless it must be dropped.
+    pub wanted: Option<Properties>,
+    /// The privileges that decide who sees it: those of the moment's database, if there was one.
+    pub on: Securable,
+    /// The differences from the moment that remain.
+    pub warnings: Vec<String>,
+}
+
+/// A table or view with the levels of its namespace.
+#[derive(Clone)]
+pub struct Placed {
+    /// The record.
+    pub object: Object,
+    /// The levels.
+    pub levels: Vec<String>,
+}
+
+/// A table or view that may differ from the moment.
+pub struct Item {
+    /// The object as it is, or as it was dropped.
+    pub now: Placed,
+    /// True if it is dropped.
+    pub is_dropped: bool,
+    /// The object at the moment, if it existed.
+    pub then: Option<Placed>,
+    /// True if its document must be read: to give it the content of the moment, or to find its
+    /// files before it comes back.
+    pub rewinds: bool,
+    /// The reason why it cannot be restored.
+    pub obstacle: Option<String>,
+}
+
+impl Placed {
+    /// Returns the name with the levels of the namespace.
+    pub fn name(&self) -> String {
+        dotted(&self.levels, Some(&self.object.name))
+    }
+
+    fn live(store: &dyn ReadStore, warehouse: u64, id: u64) -> Option<Self> {
+        let object = OBJECTS.get(store, &id)?;
+        let namespace = NAMESPACES.get(store, &object.namespace)?;
+        let is_live = namespace.warehouse == warehouse && keys::is_attached(store, &namespace);
+        is_live.then_some(Self { object, levels: namespace.levels })
+    }
+
+    fn dropped(store: &dyn ReadStore, id: u64) -> Option<Self> {
+        let ((_, Levels(levels), ..), dropped) = removal::dropped(store, id)?;
+        DEFINITIONS.contains(store, &id).then_some(Self { object: dropped.object, levels })
+    }
+
+    fn is_at(&self, other: &Self) -> bool {
+        self.levels == other.levels && self.object.name == other.object.name
+    }
+}
+
+impl Item {
+    /// Returns the id of the object.
+    pub fn id(&self) -> u64 {
+        self.now.object.id
+    }
+
+    /// Returns whether an object that exists gets another name.
+    pub fn is_renamed(&self) -> bool {
+        !self.is_dropped && self.then.as_ref().is_some_and(|then| !then.is_at(&self.now))
+    }
+
+    /// Returns whether the object is dropped, brought back or renamed.
+    pub fn changes_name(&self) -> bool {
+        self.is_dropped || self.then.is_none() || self.is_renamed()
+    }
+
+    /// Returns whether the state alone shows that the object changes.
+    pub fn surely_changes(&self) -> bool {
+        let is_other = |then: &Placed| then.object.current != self.now.object.current;
+        self.changes_name() || self.rewinds && self.then.as_ref().is_some_and(is_other)
+    }
+
+    /// Returns the name that the object had at the moment, or else the present one.
+    pub fn name(&self) -> String {
+        self.then.as_ref().unwrap_or(&self.now).name()
+    }
+
+    /// Returns the refusal of the whole restore because of this object.
+    pub fn refusal(&self, reason: Reason, why: &str) -> Refusal {
+        let (kind, name) = (self.now.object.kind.name(), self.name());
+        Refusal::new(reason, format!("Cannot restore {kind} {name}: {why}"))
+    }
+}
+
+impl Plan {
+    /// Compares the present with the moment of a restore.
+    ///
+    /// # Errors
+    /// Fails if the moment is no longer kept, or if too much has changed since.
+    pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
+        let warehouse = restore.warehouse;
+        if !moments::is_kept(store, warehouse, restore.at.lsn) {
+            let message = "Cannot restore: the moment is no longer kept. Nothing was restored";
+            return Err(Refusal::new(Reason::NoWarehouse, message));
+        }
+        let past = Past::new(store, warehouse, restore.at.lsn);
+        let (Reach::Table { levels, .. } | Reach::Below(levels)) = &restore.reach;
+        let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
+        let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
+        if places.any(|(_, place)| overlaps(&place.levels)) {
+            let message = "Cannot restore yet: the tables of a dropped database are still being \
+                           dropped one by one. Try again in a few seconds";
+            return Err(Refusal::new(Reason::Busy, message));
+        }
+        let sides = Sides { now: store, past: &past, warehouse };
+        let (items, mut names) = match &restore.reach {
+            Reach::Table { levels, name } => (sides.table(levels, name)?, BTreeSet::new()),
+            Reach::Below(levels) => sides.below(levels)?,
+        };
+        // The databases around something that comes back are brought back, but not changed.
+        let mut around = BTreeSet::new();
+        let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
+        let homes = items.iter().filter_map(|item| Some(&item.then.as_ref()?.levels));
+        for levels in homes.chain(kept).collect::<BTreeSet<_>>() {
+            around.extend((1..=levels.len()).map(|end| levels[..end].to_vec()));
+        }
+        around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
+        names.append(&mut around);
+        let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
+        let is_below = matches!(restore.reach, Reach::Below(_));
+        let erased = ERASED.scan_prefix(store, &warehouse).take(ERASED_MAX);
+        let erased = erased.filter(|(_, lsn)| is_below && restore.at.lsn < *lsn);
+        let erased = erased.filter_map(|((_, id), _)| Placed::live(store, warehouse, id));
+        let erased = erased.filter(|table| table.levels.starts_with(levels)).collect();
+        Ok(Self { warehouse, databases, items, erased })
+    }
+
+    /// Returns whether anything changes besides the content of tables and views.
+    pub fn changes_names(&self) -> bool {
+        self.databases.iter().any(Database::differs) || self.items.iter().any(Item::changes_name)
+    }
+
+    /// Returns the differences from the moment that remain, each with the name of its object.
+    pub fn warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
+        let erased = ["it stays as it is now, because it was erased from the history".to_owned()];
+        let erased = self.erased.iter().map(|table| (table.name(), &erased[..]));
+        let databases =
+            self.databases.iter().map(|it| (dotted(&it.levels, None), &it.warnings[..]));
+        let items = self.items.iter();
+        let items = items.filter_map(|it| Some((it.name(), &drafts.get(&it.id())?.warnings[..])));
+        let all = erased.chain(databases).chain(items);
+        all.flat_map(|(name, texts)| texts.iter().map(move |text| format!("{name}: {text}")))
+            .collect()
+    }
+
+    /// Returns a digest that changes with each change of the compared objects.
+    pub fn digest(&self) -> [u8; 16] {
+        let mut bytes = Vec::new();
+        for Database { levels, now, .. } in &self.databases {
+            bytes.extend([levels.pack(), now.pack()].concat());
+        }
+        for item in &self.items {
+            bytes.extend(
+                [item.id(), item.now.object.version, item.is_dropped.into()].to_vec().pack(),
+            );
+        }
+        digest(&bytes)
+    }
+
+    /// Removes what the caller may not see. Returns whether any of it would change.
+    fn hide(&mut self, access: &Access<'_>) -> bool {
+        let warehouse = self.warehouse;
+        self.erased.retain(|table| access.sees(table.object.securable(warehouse)));
+        // Another database may have the name now.
+        let sees = |Database { on, now, .. }: &Database| {
+            let now = now.as_ref().map_or(*on, |now| Securable::database(warehouse, now.id));
+            access.sees(*on) && access.sees(now)
+        };
+        self.databases.retain(|database| database.differs() || sees(database));
+        let count = self.databases.len() + self.items.len();
+        self.databases.retain(sees);
+        self.items.retain(|item| access.sees(item.now.object.securable(warehouse)));
+        self.databases.len() + self.items.len() < count
+    }
+
+    /// Checks that the caller sees all differences, and that each can be undone. Afterwards the
+    /// plan has only what the caller sees.
+    ///
+    /// # Errors
+    /// Fails with the first obstacle, or if too many objects are sure to change.
+    pub fn check(&mut self, access: &Access<'_>) -> Result<(), Refusal> {
+        if self.hide(access) {
+            let message = "Access denied; the restore would change objects on which you have no \
+                           privilege. Restore single tables, or ask an administrator";
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        let databases = self.databases.iter().filter(|database| database.differs()).count();
+        if databases + self.items.iter().filter(|item| item.surely_changes()).count() > CHANGED_MAX
+        {
+            return Err(too_large(CHANGED_MAX, "have changed"));
+        }
+        let mut obstacles = self.items.iter().filter_map(|one| Some((one, one.obstacle.as_ref()?)));
+        obstacles.next().map_or(Ok(()), |(item, why)| Err(item.refusal(Reason::Argument, why)))
+    }
+}
+
+/// A catalog at present and at a moment.
+struct Sides<'a> {
+    now: &'a dyn ReadStore,
+    past: &'a Past<'a>,
+    warehouse: u64,
+}
+
+impl Sides<'_> {
+    fn then_database(&self, levels: &[String]) -> Option<Namespace> {
+        keys::namespace(self.past, self.warehouse, levels)
+    }
+
+    fn database(&self, levels: Vec<String>) -> Option<Database> {
+        let now = keys::namespace(self.now, self.warehouse, &levels);
+        let then = self.then_database(&levels);
+        let on = Securable::database(self.warehouse, then.as_ref().or(now.as_ref())?.id);
+        let mut warnings = Vec::new();
+        let wanted = then.map(|then| {
+            let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));
+            restored(&last.as_ref().unwrap_or(&then).properties, &then.properties, &mut warnings)
+        });
+        let database = Database { levels, now, wanted, on, warnings };
+        (database.differs() || !database.warnings.is_empty()).then_some(database)
+    }
+
+    /// Compares one object. Returns `None` if it is as it was, or if it was erased.
+    fn item(&self, id: u64) -> Option<Item> {
+        if self.past.is_erased(id) {
+            return None;
+        }
+        let then = Placed::live(self.past, self.warehouse, id);
+        let (now, is_dropped, obstacle) = match Placed::live(self.now, self.warehouse, id) {
+            Some(now) => (now, false, None),
+            None => match (then.as_ref()?, Placed::dropped(self.now, id)) {
+                (_, Some(dropped)) => (dropped, true, None),
+                (then, None) => (then.clone(), true, Some(LOST.to_owned())),
+            },
+        };
+        let rewinds = is_dropped
+            || then.as_ref().is_some_and(|then| then.object.metadata != now.object.metadata);
+        let item = Item { now, is_dropped, then, rewinds, obstacle };
+        (item.changes_name() || item.rewinds).then_some(item)
+    }
+
+    /// Compares the object that had a name at the moment, or else the one that has it now.
+    fn table(&self, levels: &[String], name: &str) -> Result<Vec<Item>, Refusal> {
+        let find = |store: &dyn ReadStore, levels: &[String], name: &str| {
+            Some(keys::entry(store, keys::namespace_id(store, self.warehouse, levels)?, name)?.id)
+        };
+        let holder = find(self.now, levels, name);
+        let Some(id) = find(self.past, levels, name).or(holder) else {
+            let name = dotted(levels, Some(name));
+            let message = format!("Table '{name}' exists neither now nor at that moment");
+            return Err(Refusal::new(Reason::NoTable, message));
+        };
+        if self.past.is_erased(id) {
+            let name = dotted(levels, Some(name));
+            let message = format!("Cannot restore table {name}: it was erased from the history");
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        let mut items: Vec<_> = self.item(id).into_iter().collect();
+        // Another object gives the name up. It keeps its content.
+        let other = holder.filter(|holder| *holder != id).and_then(|holder| self.item(holder));
+        items.extend(other.map(|other| Item { rewinds: false, ..other }));
+        let ids: Vec<_> = items.iter().map(Item::id).collect();
+        for item in &mut items {
+            let holder =
+                item.then.as_ref().and_then(|at| find(self.now, &at.levels, &at.object.name));
+            if holder.is_some_and(|holder| !ids.contains(&holder)) {
+                let why = "another table or view has that name now. Rename that one, or restore \
+                           the database";
+                item.obstacle.get_or_insert_with(|| why.to_owned());
+            }
+        }
+        Ok(items)
+    }
+
+    /// Compares all that is in a database or the catalog. Also returns the levels of the databases
+    /// that may differ.
+    fn below(&self, top: &[String]) -> Result<(Vec<Item>, BTreeSet<Vec<String>>), Refusal> {
+        let ids = changed::ids(self.past, top);
+        let ids = ids.ok_or_else(|| too_large(COMPARED_MAX, "may have changed"))?;
+        let (mut items, mut names) = (BTreeMap::new(), BTreeSet::new());
+        for id in ids {
+            let Some(mut item) = self.item(id) else {
+                let records =
+                    [self.now, self.past as &dyn ReadStore].map(|store| NAMESPACES.get(store, &id));
+                let records = records.into_iter().flatten();
+                let levels =
+                    records.filter(|it| it.warehouse == self.warehouse).map(|it| it.levels);
+                names.extend(levels.filter(|levels| levels.starts_with(top)));
+                continue;
+            };
+            let is_inside = !item.is_dropped && item.now.levels.starts_with(top);
+            let was_inside = item.then.as_ref().map(|then| then.levels.starts_with(top));
+            let moved = match was_inside {
+                Some(false) | None if !is_inside => continue,
+                Some(true) if !is_inside && !item.is_dropped => Some("out of"),
+                Some(false) => Some("into"),
+                _ => None,
+            };
+            if let Some(way) = moved {
+                item.obstacle = Some(format!(
+                    "it has moved {way} {} and is {} now. Restore that table first, or the catalog",
+                    dotted(top, None),
+                    item.now.name()
+                ));
+            }
+            items.insert(id, item);
+        }
+        Ok((items.into_values().collect(), names))
+    }
+}
+
+impl Database {
+    /// Returns whether the restore changes the database.
+    pub fn differs(&self) -> bool {
+        self.now.as_ref().map(|now| &now.properties) != self.wanted.as_ref()
+    }
+}

@@ -1,0 +1,83 @@
+//! The rule `rule.append-only=on`: a table loses no rows. Its files may be merged, and its
+//! snapshots may expire.
+
+use std::collections::BTreeMap;
+
+use super::{Check, FullCase, FullRule, Values};
+use crate::iceberg::format::metadata::{Need, SnapshotSummary, Summary};
+use crate::iceberg::state::history;
+use crate::iceberg::state::model::Kind;
+
+/// The number of stored snapshots over which `main` can advance at once.
+const ADVANCE_MAX: usize = 1000;
+
+pub(super) const RULE: FullRule = FullRule {
+    property: "rule.append-only",
+    values: Values::One("on"),
+    by_default: false,
+    is_guard: true,
+    check: Check::Full(check),
+};
+
+fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
+    if case.object.kind != Kind::Table || case.before.is_none() {
+        return Ok(());
+    }
+    if case.after.is_none() {
+        return Err("the rows of the table must stay".to_owned());
+    }
+    let Some(summary) = case.summary else { return Ok(()) };
+    if case.is_replaced {
+        let why = || "another history would replace the rows".to_owned();
+        return case.object.current.map_or(Ok(()), |_| Err(why()));
+    }
+    summary.added.iter().try_for_each(keeps_rows)?;
+    match case.object.current {
+        old if old == summary.current && jumps(summary) => {
+            Err("a branch cannot go back or to another line".to_owned())
+        }
+        Some(old) => descends(case, summary, old),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether a branch moves to a snapshot that is not its new child.
+pub(super) fn jumps(summary: &Summary) -> bool {
+    let updates = summary.effects.as_ref().is_some_and(|it| it.needs.contains(&Need::Update));
+    // A snapshot that overwrites has the same need.
+    let is_plain =
+        |one: &SnapshotSummary| matches!(&*one.operation, "append" | "replace" | "delete");
+    updates && summary.added.iter().all(is_plain)
+}
+
+fn keeps_rows(snapshot: &SnapshotSummary) -> Result<(), String> {
+    let SnapshotSummary { id, operation, deleted_records, .. } = snapshot;
+    match (operation.as_str(), deleted_records.unwrap_or(0)) {
+        ("append", 0) | ("replace", _) => Ok(()),
+        ("append", rows) => Err(format!("snapshot {id} deletes {rows} rows")),
+        _ => Err(format!("snapshot {id} has the operation {operation}, and may remove rows")),
+    }
+}
+
+/// Checks that the new snapshot of `main` has all rows of the `old` one.
+fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), String> {
+    let added: BTreeMap<_, _> = summary.added.iter().map(|one| (one.id, one.parent_id)).collect();
+    let mut at = summary.current;
+    for _ in 0..=added.len() + ADVANCE_MAX {
+        let Some(id) = at else { break };
+        if id == old {
+            return Ok(());
+        }
+        at = match added.get(&id) {
+            Some(parent) => *parent,
+            None => {
+                let Some(found) = history::find(case.store, case.object.history.0, id) else {
+                    break;
+                };
+                keeps_rows(&found.snapshot)?;
+                found.snapshot.parent_id
+            }
+        };
+    }
+    Err(format!("main must stay at snapshot {old}, or advance from it"))
+}

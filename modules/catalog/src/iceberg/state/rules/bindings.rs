@@ -1,0 +1,145 @@
+//! Bindings: the rows that let an installed rule judge the changes in a catalog, database or table.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 60 | name in small letters | [`Binding`] |
+//! | 61 | warehouse id, id of the place, name | index of tag 60 |
+//! | 62 | rule, name | index of tag 60: the uses of a rule |
+
+use std::collections::BTreeSet;
+
+use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, versioned};
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::iceberg::state::model::Properties;
+use crate::iceberg::state::removal::{self, Removal};
+use crate::shared::grants::Securable;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+
+/// The bindings by name.
+pub const BINDINGS: IndexedTable<String, Binding> =
+    IndexedTable::new(tag::BINDINGS, &[&BY_PLACE, &BY_RULE]);
+/// The bindings by warehouse and place.
+pub const BY_PLACE: Index<String, Binding, (u64, u64)> =
+    Index::new(tag::BINDING_PLACES, |_, binding| Some((binding.warehouse, binding.place)));
+/// The bindings by rule.
+pub const BY_RULE: Index<String, Binding, String> =
+    Index::new(tag::BINDING_RULES, |_, binding| Some(binding.rule.clone()));
+
+/// The use of an installed rule.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Binding {
+    /// The rule, as `name@version`.
+    pub rule: String,
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The id of the warehouse, namespace, table or view whose changes the rule judges.
+    pub place: u64,
+    /// The settings of the rule.
+    pub settings: Properties,
+    /// True if the rule warns and does not refuse.
+    pub warns: bool,
+    /// The name of the user who changed the binding last.
+    pub user: String,
+    /// The time of that change.
+    pub changed: Stamp,
+}
+versioned!(struct Binding { 1 = { rule, warehouse, place, settings, warns, user, changed } });
+
+/// The change of a binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the fields are those of a binding")]
+pub enum Edit {
+    /// Creates it.
+    Create { rule: String, warehouse: u64, place: u64, settings: Properties, warns: bool },
+    /// Changes what is given. An empty value removes a setting.
+    Alter { rule: Option<String>, settings: Properties, warns: Option<bool> },
+    /// Drops it.
+    Drop,
+}
+codec!(enum Edit {
+    0 = Create { rule, warehouse, place, settings, warns },
+    1 = Alter { rule, settings, warns },
+    2 = Drop,
+});
+
+/// The present place of a binding.
+pub struct Located {
+    /// The catalog, database, table or view.
+    pub on: Securable,
+    /// The name of the catalog.
+    pub catalog: String,
+    /// The levels of the namespace; empty for a catalog.
+    pub levels: Vec<String>,
+    /// The name of the table or view.
+    pub name: Option<String>,
+    /// True if the table or view is dropped.
+    pub is_dropped: bool,
+}
+
+impl Located {
+    /// Returns the name with that of the catalog.
+    pub fn full_name(&self) -> String {
+        match self.levels.is_empty() {
+            true => self.catalog.clone(),
+            false => format!("{}.{}", self.catalog, dotted(&self.levels, self.name.as_deref())),
+        }
+    }
+}
+
+/// Finds a place. Returns `None` if it is gone, or if a job is about to drop it.
+pub fn locate(store: &dyn ReadStore, warehouse: u64, place: u64) -> Option<Located> {
+    let catalog = WAREHOUSES.get(store, &warehouse)?.name;
+    let (on, levels, name, is_dropped) = if place == warehouse {
+        (Securable::catalog(warehouse), Vec::new(), None, false)
+    } else if let Some(namespace) = NAMESPACES.get(store, &place) {
+        (Securable::database(warehouse, place), namespace.levels, None, false)
+    } else if let Some(object) = OBJECTS.get(store, &place) {
+        let levels = NAMESPACES.get(store, &object.namespace)?.levels;
+        (object.securable(warehouse), levels, Some(object.name), false)
+    } else {
+        let ((_, levels, name, _), dropped) = removal::dropped(store, place)?;
+        (dropped.object.securable(warehouse), levels.0, Some(name), true)
+    };
+    Some(Located { on, catalog, levels, name, is_dropped })
+}
+
+/// Returns the names of all bindings in a warehouse.
+pub fn in_warehouse(store: &dyn ReadStore, warehouse: u64) -> impl Iterator<Item = String> {
+    BY_PLACE.keys_prefix(store, &warehouse)
+}
+
+/// Returns the bindings of these places. Reads once if the warehouse has none.
+pub(crate) fn of(
+    store: &dyn ReadStore,
+    warehouse: u64,
+    places: impl Iterator<Item = u64>,
+) -> Vec<(String, Binding)> {
+    if in_warehouse(store, warehouse).next().is_none() {
+        return Vec::new();
+    }
+    let names = places.flat_map(|place| BY_PLACE.keys(store, &(warehouse, place)));
+    let names: BTreeSet<_> = names.collect();
+    names.into_iter().filter_map(|name| BINDINGS.get(store, &name).map(|one| (name, one))).collect()
+}
+
+/// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of
+/// a command cannot release a rule, so a job does.
+pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
+    let names: Vec<_> = match place == warehouse {
+        true => in_warehouse(store, warehouse).collect(),
+        false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
+    };
+    let gone = names.iter().filter_map(|name| BINDINGS.delete(store, name));
+    let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();
+    rules.into_iter().for_each(|rule| removal::begin(store, &Removal::Rule { rule }));
+}
+
+/// Allows to uninstall a rule, unless a binding uses it.
+pub fn release(store: &mut dyn WriteStore, rule: &str) {
+    if BY_RULE.first(store, &rule.to_owned()).is_none() {
+        rules::release(store, rule);
+    }
+}

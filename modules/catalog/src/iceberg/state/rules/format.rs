@@ -1,0 +1,25 @@
+//! The rule `rule.max-format-version=N`: no table gets a version that some engines cannot read.
+
+use super::{Check, FullCase, FullRule, Values};
+use crate::iceberg::state::model::Kind;
+
+pub(super) const RULE: FullRule = FullRule {
+    property: "rule.max-format-version",
+    values: Values::Many {
+        called: "1, 2, 3",
+        is_valid: |value| matches!(value, "1" | "2" | "3"),
+        is_weaker: |new, old| new > old,
+    },
+    by_default: false,
+    is_guard: false,
+    check: Check::Full(check),
+};
+
+fn check(case: &FullCase<'_>, value: &str) -> Result<(), String> {
+    let Some(after) = case.after.filter(|_| case.object.kind == Kind::Table) else { return Ok(()) };
+    let had = case.earlier_here().map_or(0, |before| before.format);
+    match after.format > had.max(value.parse().unwrap_or(u64::MAX)) {
+        true => Err(format!("format version {} is higher than {value}", after.format)),
+        false => Ok(()),
+    }
+}

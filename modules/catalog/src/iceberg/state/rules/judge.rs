@@ -1,0 +1,161 @@
+//! Asks all rules that hold for a change.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::Context;
+use quorate_guest::rules::{self, Verdict};
+
+use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::model::Properties;
+
+/// The size of the JSON that all rules get in one call of the catalog, in bytes. The catalog pays
+/// for the fuel with which they read it.
+const JSON_BYTES_MAX: usize = 6 << 20;
+/// The length of a reason, in characters.
+const REASON_CHARS_MAX: usize = 500;
+
+/// The objection of a rule to a change.
+pub struct Objection {
+    /// The name of a binding, or the switch of a built-in rule.
+    pub rule: String,
+    /// The reason.
+    pub reason: String,
+    /// True if the change passes nevertheless.
+    pub warns: bool,
+    /// True if the rule gave no verdict.
+    pub has_failed: bool,
+}
+
+impl Objection {
+    /// Returns the text of the error or warning.
+    pub fn message(&self, case: &FullCase<'_>) -> String {
+        let (Self { rule, reason, .. }, side) = (self, case.named());
+        let name = dotted(side.levels, Some(side.name));
+        let verb = match (self.has_failed, self.warns) {
+            (true, _) => "cannot judge",
+            (_, true) => "warns of",
+            _ => "forbids",
+        };
+        format!("Commit rule {rule} {verb} this change of {name}: {reason}")
+    }
+}
+
+/// The judge of the changes of one command.
+#[derive(Default)]
+pub struct Judge {
+    /// The size of the JSON that rules have got.
+    pub(crate) bytes: usize,
+    /// The reasons of the bindings whose rules have failed. They are not asked again, because an
+    /// endless one would use up the fuel of the catalog.
+    failed: BTreeMap<String, String>,
+}
+
+impl Judge {
+    /// Returns the objections to a change, up to the first that refuses it. `switches` are those of
+    /// the place that the object has after it, and `left` those of the place that it leaves.
+    pub fn objections(
+        &mut self,
+        context: &Context,
+        case: &FullCase<'_>,
+        (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
+    ) -> Vec<Objection> {
+        let own = &case.ruling().definition.properties;
+        let built_in =
+            |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
+        let mut found: Vec<_> = super::all().filter_map(built_in).collect();
+        let unknown = switches.unknown(&case.named().definition.properties);
+        found.extend(unknown.into_iter().map(|(name, value)| {
+            Objection {
+                rule: plain(&format!("{name}={value}")),
+                reason:
+                    "this version of the catalog lacks it. Activate one that has it, or set the \
+                     property to off"
+                        .to_owned(),
+                warns: true,
+                has_failed: true,
+            }
+        }));
+        let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
+        let mut change = None;
+        for (name, binding) in
+            bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]))
+        {
+            if found.iter().any(|objection| !objection.warns) {
+                break;
+            }
+            let change = change.get_or_insert_with(|| {
+                let roles = context.caller.roles.iter().filter_map(|role| context.name_of(*role));
+                json::change(case, &context.caller.name, &roles.collect::<Vec<_>>())
+            });
+            let verdict = match self.failed.get(&name) {
+                Some(why) => Verdict::Failed(why.clone()),
+                None => self.ask(case, change, &binding.rule, &binding.settings),
+            };
+            let (reason, has_failed) = match verdict {
+                Verdict::Accepted => continue,
+                Verdict::Refused(reason) => (plain(&reason), false),
+                Verdict::Failed(why) => {
+                    let reason = format!(
+                        "{} failed: {}. ALTER or DROP COMMIT RULE {name} ends this",
+                        binding.rule,
+                        plain(&why)
+                    );
+                    self.failed.insert(name.clone(), why);
+                    (reason, true)
+                }
+            };
+            found.push(Objection { rule: name, reason, warns: binding.warns, has_failed });
+        }
+        found
+    }
+
+    /// Runs an installed rule.
+    pub(crate) fn ask(
+        &mut self,
+        case: &FullCase<'_>,
+        change: &str,
+        rule: &str,
+        settings: &Properties,
+    ) -> Verdict {
+        self.bytes += change.len();
+        if self.bytes > JSON_BYTES_MAX {
+            let why = "the command has too many or too wide tables for its rules; split it";
+            return Verdict::Failed(why.to_owned());
+        }
+        let settings: Vec<_> = settings.clone().into_iter().collect();
+        rules::judge(case.store, rule, change, &settings)
+    }
+}
+
+impl FullRule {
+    /// Returns the objection to a change if the property has this value. A recovery is not judged:
+    /// nobody can mend a dropped table, and after a day it is lost.
+    pub(crate) fn objection(
+        &self,
+        case: &FullCase<'_>,
+        switches: &Switches<'_>,
+        value: Option<&str>,
+    ) -> Option<Objection> {
+        let setting = self.setting(value).filter(|_| case.operation != Operation::Recover)?;
+        let verdict = match self.check {
+            Check::Full(check) => check(case, setting.value),
+            Check::Plain(check) => check(&Case {
+                warehouse: case.warehouse,
+                after: case.after?.definition,
+                namespace: &switches.inherited()?,
+                object: case.object,
+                before: case.before.map(|side| side.definition),
+                summary: case.summary,
+            }),
+        };
+        let reason = plain(&verdict.err()?);
+        let rule = format!("{}={}", self.property, setting.value);
+        Some(Objection { rule, reason, warns: setting.warns, has_failed: false })
+    }
+}
+
+/// Returns the beginning of a user's text, on one line and without commands for a terminal.
+pub(crate) fn plain(text: &str) -> String {
+    text.chars().take(REASON_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c }).collect()
+}

@@ -1,0 +1,27 @@
+//! The rule `rule.naming=snake_case`: names of tables, views and new columns and nested fields
+//! have small letters, digits and `_` only.
+
+use super::{Case, Rule};
+use crate::iceberg::format::names::is_snake_case;
+
+pub(super) const RULE: Rule =
+    Rule { property: "rule.naming", on: "snake_case", by_default: false, check };
+
+fn check(case: &Case<'_>) -> Result<(), String> {
+    let is_named = case.before.is_none() || case.summary.is_none();
+    if is_named && !is_snake_case(&case.object.name) {
+        return Err(format!("{} is not in snake_case", case.object.name));
+    }
+    let effects = case.summary.and_then(|summary| summary.effects.as_ref());
+    let irregular = match effects {
+        Some(effects) => effects.irregular_names.first(),
+        None if case.before.is_none() && case.summary.is_none() => {
+            case.after.columns.iter().map(|one| &one.name).find(|name| !is_snake_case(name))
+        }
+        None => None,
+    };
+    match irregular {
+        Some(name) => Err(format!("column {name} is not in snake_case")),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,182 @@
+//! The properties that switch rules on around a table or namespace, and the exceptions from them.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::ReadStore;
+use quorate_sql::ObjectPrivilege;
+
+use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
+use crate::shared::grants::{Access, Securable};
+
+/// The namespaces around a table or namespace, the nearest first, and their warehouse.
+pub struct Switches<'a> {
+    warehouse: &'a Warehouse,
+    namespaces: Vec<Namespace>,
+}
+
+impl<'a> Switches<'a> {
+    /// Reads the switches for something in a namespace, or directly in the warehouse.
+    pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, inner: Option<Namespace>) -> Self {
+        Self { warehouse, namespaces: lineage(store, inner) }
+    }
+
+    /// Returns the nearest namespace with the rules that it inherits among its properties.
+    pub fn inherited(&self) -> Option<Namespace> {
+        let (nearest, outer) = self.namespaces.split_first()?;
+        let mut nearest = nearest.clone();
+        let all = outer.iter().flat_map(|namespace| &namespace.properties);
+        for (name, value) in all.filter(|(name, _)| name.starts_with(PREFIX)) {
+            nearest.properties.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+        Some(nearest)
+    }
+
+    /// Returns the ids of the namespaces and of the warehouse.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = u64> {
+        self.namespaces.iter().map(|one| one.id).chain([self.warehouse.id])
+    }
+
+    fn around(&self) -> impl Iterator<Item = &Properties> {
+        self.namespaces.iter().map(|one| &one.properties).chain([&self.warehouse.properties])
+    }
+
+    /// Returns the value of a property that counts for a table with its `own` properties.
+    pub(crate) fn value<'s>(&'s self, own: &'s Properties, property: &str) -> Option<&'s str> {
+        [own].into_iter().chain(self.around()).find_map(|all| all.get(property)).map(String::as_str)
+    }
+
+    /// Returns the switches that count and are on, and whose rules this catalog lacks.
+    pub(crate) fn unknown<'s>(&'s self, own: &'s Properties) -> BTreeSet<(&'s str, &'s str)> {
+        let all = [own].into_iter().chain(self.around()).flat_map(unknown);
+        let all = all.map(|(name, value)| (name.as_str(), value.as_str()));
+        all.filter(|(name, value)| self.value(own, name) == Some(*value)).collect()
+    }
+
+    /// Returns whether a rule that forbids drops is on here.
+    pub(crate) fn is_guarded(&self) -> bool {
+        let none = Properties::new();
+        let mut guards = FULL_RULES.iter().filter(|rule| rule.is_guard);
+        guards.any(|rule| rule.setting(self.value(&none, rule.property)).is_some())
+    }
+
+    /// Checks the change of the properties of a namespace.
+    ///
+    /// # Errors
+    /// Fails if they weaken a rule, and the caller lacks `ALTER` wherever that is stricter.
+    pub fn check_namespace(
+        &self,
+        access: &Access<'_>,
+        before: Option<&Properties>,
+        after: &Properties,
+    ) -> Result<(), Refusal> {
+        self.check(access, before, after, false)
+    }
+
+    /// Checks the change of the properties of a table or view. `before` is `None` if it is new in
+    /// its namespace.
+    ///
+    /// # Errors
+    /// As [`check_namespace`](Self::check_namespace). An override of the catalog counts too.
+    pub fn check_object(
+        &self,
+        access: &Access<'_>,
+        before: Option<&Properties>,
+        after: &Properties,
+    ) -> Result<(), Refusal> {
+        self.check(access, before, after, true)
+    }
+
+    /// Checks that a table or view with its `own` properties may move from here to another place.
+    ///
+    /// # Errors
+    /// Fails if it could be dropped there and not here, unless the caller may make that exception.
+    /// A stricter value of its own does not help, because that can be removed after the move.
+    pub fn check_departure(
+        &self,
+        access: &Access<'_>,
+        own: &Properties,
+        to: &Switches<'_>,
+    ) -> Result<(), Refusal> {
+        let none = Properties::new();
+        for rule in FULL_RULES.iter().filter(|rule| rule.is_guard) {
+            let new = to.value(&none, rule.property).unwrap_or(OFF);
+            let old = own.get(rule.property).map(String::as_str);
+            if old.is_none() || is_weaker(rule.property, Some(new), old) {
+                self.check_exception(access, rule.property, new)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check(
+        &self,
+        access: &Access<'_>,
+        before: Option<&Properties>,
+        after: &Properties,
+        is_object: bool,
+    ) -> Result<(), Refusal> {
+        let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
+        let mut names: BTreeSet<&str> = switches_in(after).map(|(name, _)| &**name).collect();
+        names.extend(super::all().map(|rule| -> &str { rule.property }));
+        for property in names {
+            let old = before.and_then(|old| old.get(property)).map(String::as_str);
+            let new = after.get(property).map(String::as_str);
+            if old == new {
+                continue;
+            }
+            let given = |start: &str| {
+                let value = properties.get(&format!("{start}{property}"));
+                value.filter(|_| is_object).map(String::as_str)
+            };
+            let forced = given(TABLE_OVERRIDE);
+            if forced.is_some() && is_weaker(property, Some(new.unwrap_or(OFF)), forced) {
+                check_alter(access, property, Securable::catalog(*id), catalog)?;
+            }
+            let is_given = new == forced.or(given(TABLE_DEFAULT)) && before.is_none();
+            let is_tightened = old.is_some() && !is_weaker(property, new, old);
+            if let Some(new) = new.filter(|_| !is_given && !is_tightened) {
+                self.check_exception(access, property, new)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the caller may let a value count here. The rule holds because of all places up
+    /// to the nearest one that allows as much.
+    fn check_exception(
+        &self,
+        access: &Access<'_>,
+        property: &str,
+        new: &str,
+    ) -> Result<(), Refusal> {
+        let Warehouse { id, name: catalog, properties, .. } = self.warehouse;
+        for namespace in &self.namespaces {
+            let Some(value) = namespace.properties.get(property) else { continue };
+            if !is_weaker(property, Some(new), Some(value)) {
+                return Ok(());
+            }
+            let on = Securable::database(*id, namespace.id);
+            check_alter(access, property, on, &dotted(&namespace.levels, None))?;
+        }
+        match is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
+            true => check_alter(access, property, Securable::catalog(*id), catalog),
+            false => Ok(()),
+        }
+    }
+}
+
+fn check_alter(
+    access: &Access<'_>,
+    property: &str,
+    on: Securable,
+    name: &str,
+) -> Result<(), Refusal> {
+    access.check(ObjectPrivilege::Alter, on, name).map_err(|denied| {
+        let why = format!("Commit rule {property} is set on {}", on.called(name));
+        Refusal::new(Reason::Denied, format!("{why}. {}", denied.0))
+    })
+}
