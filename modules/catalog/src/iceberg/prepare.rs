@@ -28,7 +28,6 @@ mod create;
 mod documents;
 mod expiry;
 mod foreign;
-pub(super) mod given;
 pub(crate) mod holds;
 mod load;
 mod metadata;
@@ -39,8 +38,10 @@ mod source;
 mod staging;
 mod transaction;
 
+pub use crate::iceberg::state::given::{
+    TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given,
+};
 pub use documents::obsolete_documents;
-pub use given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;
 

@@ -5,6 +5,7 @@ pub mod appends;
 pub mod changes;
 pub mod command;
 pub mod delegation;
+pub mod given;
 pub mod history;
 pub mod holds;
 pub mod keys;

@@ -13,8 +13,8 @@ use crate::iceberg::format::metadata::properties::PATHS;
 use crate::iceberg::format::metadata::{Effects, Origin, Path};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
 use crate::iceberg::state::delegation::{gives_keys, is_nameable};
+use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
 use crate::iceberg::state::holds;
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,

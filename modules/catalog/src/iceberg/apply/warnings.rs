@@ -3,8 +3,8 @@
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
-use crate::iceberg::prepare::given::{for_tables, switches_on};
 use crate::iceberg::state::command::Action;
+use crate::iceberg::state::given::{for_tables, switches_on};
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
 use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
 

@@ -1,6 +1,5 @@
 //! New tables and views.
 
-use super::given::{given, with_given};
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
@@ -9,6 +8,7 @@ use crate::iceberg::format::names::check_name;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::given::{given, with_given};
 use crate::iceberg::state::model::Kind;
 use crate::iceberg::state::owners::databases;
 

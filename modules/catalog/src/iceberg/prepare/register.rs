@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use super::given::given;
 use super::metadata::{Before, Metadata, SHRINK, effects};
 use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::format::folders::is_in;
@@ -13,6 +12,7 @@ use crate::iceberg::format::metadata::{
 use crate::iceberg::format::names::{check_name, document_number};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys::{self, DEFINITIONS};
 use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};

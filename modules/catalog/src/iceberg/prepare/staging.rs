@@ -4,13 +4,13 @@ use quorate_guest::documents::delete_after_command;
 
 use super::commit::Step;
 use super::create::{LOGGED_BYTES_MAX, staged_document};
-use super::given::given;
 use super::metadata::{Before, Metadata, effects};
 use super::{Place, Scope};
 use crate::iceberg::format::metadata::{Commit, Origin};
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::Target;
+use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Kind;
 use crate::iceberg::state::outcome::LIFETIME_US;

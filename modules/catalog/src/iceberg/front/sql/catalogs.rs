@@ -11,6 +11,7 @@ use crate::iceberg::format::metadata::properties::COMMENT;
 use crate::iceberg::prepare;
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::delegation::PROPERTY;
+use crate::iceberg::state::given::for_tables;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Properties, Warehouse};
 use crate::shared::grants::{Access, Securable};
@@ -119,7 +120,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
 }
 
 fn is_of_service(key: &str) -> bool {
-    let first = prepare::given::for_tables(key).unwrap_or(key).split('.').next();
+    let first = for_tables(key).unwrap_or(key).split('.').next();
     first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
 }
 

@@ -8,7 +8,7 @@ use quorate_sql::ObjectPrivilege;
 use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
 use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
 use crate::shared::grants::{Access, Securable};
 
