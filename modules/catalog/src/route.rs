@@ -84,9 +84,7 @@ pub fn run_job(
     if starrocks::empty_bin(store, context.time_us, key) {
         return Ok(());
     }
-    if removal::run_job(store, key)
-        || iceberg::state::restore::ending::run_job(context, store, payload)
-    {
+    if removal::run_job(store, key) || iceberg::apply::restore::run_job(context, store, payload) {
         return Ok(());
     }
     match payload {

@@ -10,7 +10,6 @@ use std::cell::RefCell;
 
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
-use super::prepare::Place;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::answer;
@@ -20,7 +19,7 @@ use crate::iceberg::state::command::{Action, Client, Command, Named};
 use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
-use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Warehouse};
+use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
 use crate::shared::grants::{Access, Securable};
@@ -35,7 +34,7 @@ mod moments;
 mod names;
 mod objects;
 mod privileges;
-mod restore;
+pub(crate) mod restore;
 mod rules;
 mod tenure;
 mod warnings;

@@ -1,6 +1,8 @@
 //! Iceberg's documents, names and URLs, as functions without a store or a clock.
 
+pub mod appends;
 pub mod folders;
+pub mod maintenance;
 pub mod metadata;
 pub mod names;
 pub mod random;

@@ -17,7 +17,7 @@ use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Client, Command, Target};
 use crate::iceberg::state::keys::{self, NAMESPACES, WAREHOUSES};
-use crate::iceberg::state::model::{Kind, Namespace, Object, Pointer, Warehouse};
+use crate::iceberg::state::model::{Kind, Object, Pointer, Warehouse};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::sql;
@@ -41,6 +41,7 @@ mod transaction;
 pub use crate::iceberg::state::given::{
     TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given,
 };
+pub use crate::iceberg::state::model::Place;
 pub use documents::obsolete_documents;
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;
@@ -60,21 +61,6 @@ pub struct Scope<'a> {
     pub store: &'a dyn ReadStore,
     /// The documents that were read for the request so far.
     pub documents: &'a [Document],
-}
-
-/// A namespace with its warehouse.
-pub struct Place {
-    /// The warehouse.
-    pub warehouse: Warehouse,
-    /// The namespace.
-    pub namespace: Namespace,
-}
-
-impl Place {
-    /// Returns the name of an object in the namespace, as messages show it.
-    pub fn full_name(&self, name: &str) -> String {
-        dotted(&self.namespace.levels, Some(name))
-    }
 }
 
 /// The next step of a request.

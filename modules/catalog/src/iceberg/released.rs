@@ -1,6 +1,6 @@
 //! The paths by which other crates reach the items of the layers. The layers do not use them.
 
-pub use super::format::{folders, metadata, names, refusal};
+pub use super::format::{metadata, names, refusal};
 pub use super::front::{http, inventory, sql};
 pub use super::state::{answer, changes, command, delegation, history, keys, model, outcome};
 pub use super::state::{owners, removal};
@@ -10,6 +10,12 @@ pub use crate::shared::digest;
 pub mod appends {
     pub use crate::iceberg::prepare::appends::*;
     pub use crate::iceberg::state::appends as model;
+}
+
+/// The URLs of folders.
+pub mod folders {
+    pub use crate::iceberg::format::folders::*;
+    pub use crate::iceberg::state::owners::check_warehouse;
 }
 
 /// The tasks that expire snapshots, merge small files and delete garbage.
@@ -27,7 +33,13 @@ pub mod moments {
 /// `RESTORE`: gives a table, a database or a catalog the content of a moment.
 pub mod restore {
     pub use crate::iceberg::front::restore::steps;
-    pub use crate::iceberg::state::restore::*;
+    pub use crate::iceberg::state::restore::{CHANGED_MAX, answer, model, plan, too_large};
+
+    /// The tags that restores create, and the jobs that remove them and the drafts.
+    pub mod ending {
+        pub use crate::iceberg::apply::restore::run_job;
+        pub use crate::iceberg::state::restore::ending::*;
+    }
 }
 
 /// Conditions that each change of a table or view must fulfil.

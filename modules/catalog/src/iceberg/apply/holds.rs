@@ -5,12 +5,12 @@ use quorate_sql::SystemPrivilege;
 
 use super::{Change, Event};
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::maintenance::statements::check_worker;
 use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
 use crate::iceberg::state::holds::{
     BACKUP_MOMENT, BACKUPS, BackupHold, Care, ESTATES, Estate, Observed,
 };
 use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
+use crate::iceberg::state::maintenance::leases::check_worker;
 use crate::iceberg::state::maintenance::{due, queue};
 use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::migration;

@@ -5,7 +5,7 @@ use quorate_sql::ObjectPrivilege;
 
 use super::Change;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::state::maintenance::leases::check_worker;
 use crate::iceberg::state::maintenance::model::{Order, Round, Step, Task, Work};
 use crate::iceberg::state::maintenance::settings::{Settings, check_deletion};
 use crate::iceberg::state::maintenance::{leases, queue};

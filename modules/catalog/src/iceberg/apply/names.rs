@@ -3,7 +3,6 @@
 use quorate_guest::{HttpAnswer, ReadStore};
 
 use super::{Change, Event, Place};
-use crate::iceberg::format::folders;
 use crate::iceberg::format::names::{check_levels, dotted};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{
@@ -12,7 +11,7 @@ use crate::iceberg::state::keys::{
 use crate::iceberg::state::maintenance::{due, settings};
 use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
 use crate::iceberg::state::owners::databases::{self, LOCATION};
-use crate::iceberg::state::owners::migration;
+use crate::iceberg::state::owners::{check_warehouse, migration};
 use crate::iceberg::state::removal::content;
 use crate::iceberg::state::rules::{Switches, bindings, guards};
 use crate::iceberg::state::{answer, rules};
@@ -34,7 +33,7 @@ impl Change<'_> {
             let message = format!("Catalog already exists: {name}");
             return Err(Refusal::new(Reason::NamespaceExists, message));
         }
-        folders::check_warehouse(self.store, &location)?;
+        check_warehouse(self.store, &location)?;
         check(&properties)?;
         settings::check_catalog(&properties, &properties)?;
         let warehouse =

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::Reply;
 use quorate_guest::roles::ROOT_ROLE;
+use quorate_guest::{Codec, Context, Reply, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
 use super::moments::TAGS_MAX;
 use super::{Change, Event};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::restore::steps;
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::state::command::{Action, Named, Swap, Target};
+use crate::iceberg::state::command::{Action, Client, Command, Named, Swap, Target};
 use crate::iceberg::state::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::JOURNALS;
@@ -21,7 +19,7 @@ use crate::iceberg::state::restore::model::{
     DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
 };
 use crate::iceberg::state::restore::plan::{Database, Item, Placed, Plan};
-use crate::iceberg::state::restore::{CHANGED_MAX, answer, too_large};
+use crate::iceberg::state::restore::{CHANGED_MAX, answer, draft, running, too_large};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 
@@ -35,7 +33,7 @@ impl Change<'_> {
     pub(super) fn restore(&mut self, step: Step) -> Result<Reply, Refusal> {
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
-        let mut restore = first.map_or_else(|| steps::running(&self.scope(), number), Ok)?;
+        let mut restore = first.map_or_else(|| running(self.context, self.store, number), Ok)?;
         let warehouse = self.warehouse(restore.warehouse)?;
         let ending = Ending::Restore { number };
         if let Some(end) = last {
@@ -63,10 +61,6 @@ impl Change<'_> {
         }
         ending.plan(self.store, time_us + IDLE_US);
         Ok(Reply::done())
-    }
-
-    fn scope(&self) -> Scope<'_> {
-        Scope { context: self.context, store: self.store, documents: &[] }
     }
 
     /// Checks that the caller can begin a restore in steps.
@@ -101,7 +95,7 @@ impl Change<'_> {
         plan.check(&self.access())?;
         let mut drafts: BTreeMap<_, _> = fresh.into_iter().map(|one| (one.id, one)).collect();
         for item in plan.items.iter().filter(|item| item.rewinds) {
-            let stored = || steps::draft(&self.scope(), warehouse, stored?, item);
+            let stored = || draft(self.context, self.store, warehouse, stored?, item);
             let draft = drafts.remove(&item.id()).or_else(stored).ok_or_else(outdated)?;
             drafts.insert(item.id(), draft);
         }
@@ -279,4 +273,15 @@ impl Change<'_> {
 
 fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {
     Named { id: object.id, namespace: object.namespace, name: object.name.clone() }
+}
+
+/// Runs a job. Returns false if it is none of a restore.
+pub fn run_job(context: &Context, store: &mut dyn WriteStore, payload: &[u8]) -> bool {
+    let Ok(ending) = Ending::unpack(payload) else { return false };
+    if let Some((warehouse, name)) = ending.finish(store) {
+        let action = Action::DropTag { warehouse, name };
+        // The host may drop any tag, and this one exists.
+        let _ = super::run(context, store, Command { action, client: Client::Sql });
+    }
+    true
 }

@@ -1,11 +1,8 @@
 //! The URLs of folders: their normal form, and the default folders of databases, tables and views.
 //! [`owners`](crate::iceberg::state::owners) knows whose they are.
 
-use quorate_guest::ReadStore;
-
 use super::random::Random;
 use super::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::WAREHOUSES;
 use crate::shared::digest;
 
 /// The maximum length of the URL of a folder, in bytes. S3 allows 1024 for a key, and the names of
@@ -152,25 +149,6 @@ pub fn is_in(url: &str, folder: &str) -> bool {
 pub fn outside(location: &str, warehouse: &str) -> Refusal {
     let message = format!("Invalid location: {location} is not in the warehouse {warehouse}");
     Refusal::new(Reason::Argument, message)
-}
-
-/// Fails if the folder of a new warehouse overlaps with that of another one. Both are in normal
-/// form.
-///
-/// # Errors
-/// Names the other warehouse.
-pub fn check_warehouse(store: &dyn ReadStore, folder: &str) -> Result<(), Refusal> {
-    let overlaps = |other: &str| other == folder || is_in(other, folder) || is_in(folder, other);
-    match WAREHOUSES.iter(store).find(|(_, other)| overlaps(&other.location)) {
-        None => Ok(()),
-        Some((_, other)) => {
-            let message = format!(
-                "Invalid location: {folder} overlaps with the warehouse of catalog '{}'",
-                other.name
-            );
-            Err(Refusal::new(Reason::Argument, message))
-        }
-    }
 }
 
 #[cfg(test)]

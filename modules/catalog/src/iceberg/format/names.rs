@@ -1,5 +1,7 @@
 //! The rules for names of namespaces, tables and views.
 
+use quorate_guest::percent_encode;
+
 use super::refusal::{Reason, Refusal};
 use crate::shared::names::is_system;
 
@@ -9,6 +11,8 @@ const NAME_BYTES_MAX: usize = 1000;
 const LEVELS_MAX: usize = 32;
 /// The end of the name under which SQL shows the history of a table.
 const HISTORY: &str = "$snapshots";
+/// The separator of the levels of a namespace in a URL.
+const SEPARATOR: char = '\u{1f}';
 
 /// Checks the name of a new table or view.
 ///
@@ -86,4 +90,14 @@ pub fn document_number(location: &str) -> Option<u64> {
 pub fn is_snake_case(name: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
     name.chars().all(is_plain) && !name.starts_with(|c: char| c.is_ascii_digit())
+}
+
+/// Returns the levels of a decoded namespace.
+pub fn levels(namespace: &str) -> Vec<String> {
+    namespace.split(SEPARATOR).map(str::to_owned).collect()
+}
+
+/// Encodes the levels of a namespace as a part of a path.
+pub fn encode_levels(levels: &[String]) -> String {
+    percent_encode(levels.join(&SEPARATOR.to_string()).as_bytes())
 }

@@ -7,8 +7,8 @@ use quorate_guest::{ErrorCode, Failure, codec, errors};
 
 use super::metadata;
 use super::names::dotted;
-use crate::iceberg::state::model::Kind;
 use crate::shared::grants::Denied;
+use crate::shared::model::Kind;
 
 /// A refusal.
 #[derive(Debug, Clone, PartialEq, Eq)]

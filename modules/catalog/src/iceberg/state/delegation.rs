@@ -10,11 +10,10 @@ use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
-use super::model::{Kind, Object, Warehouse};
+use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
 use crate::iceberg::format::folders::{Spelling, is_in};
-use crate::iceberg::front::http::path;
-use crate::iceberg::prepare::Place;
+use crate::iceberg::format::names::encode_levels;
 use crate::shared::grants::{ALL, Access, Securable};
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
@@ -137,7 +136,7 @@ impl Keys {
         let renewal = format!(
             "v1/{}/namespaces/{}/tables/{}/credentials",
             percent_encode(warehouse.name.as_bytes()),
-            path::encode_levels(&namespace.levels),
+            encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
         Some(Self { folders, writes, renewal, spelling: Spelling::default() })

@@ -23,6 +23,7 @@
 use quorate_guest::{Table, versioned};
 
 use super::model::{Kind, Object};
+pub use crate::iceberg::format::maintenance::RETENTION;
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
 
@@ -39,9 +40,6 @@ pub use resolve::{Moment, is_kept, resolve};
 pub(crate) use tables::{NO_JOURNAL, REFS_TOLD_MAX, records_at};
 pub use tables::{held_until, keep, may_remove, needed, newest, record_commit, table_at};
 pub use undo::Recorder;
-
-/// The property of a catalog with the time for which it keeps all moments.
-pub const RETENTION: &str = "history.retention";
 
 /// The journals by warehouse. A warehouse without history has none.
 pub const JOURNALS: Table<u64, Journal> = Table::new(tag::JOURNALS);

@@ -16,6 +16,7 @@ use quorate_guest::{ReadStore, WriteStore, codec, versioned};
 use super::holds;
 use super::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
 use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::keys::Tail;
 
 pub mod databases;
@@ -255,4 +256,23 @@ pub(crate) fn after(owner: &Owner, id: u64, folder: &Folder) -> (Vec<u8>, Vec<u8
     // A zero and the id follow the folder.
     let end = prefix_end(&stored[..stored.len() - 1 - size_of::<u64>()]);
     ([&stored[..], &[0]].concat(), end)
+}
+
+/// Fails if the folder of a new warehouse overlaps with that of another one. Both are in normal
+/// form.
+///
+/// # Errors
+/// Names the other warehouse.
+pub fn check_warehouse(store: &dyn ReadStore, folder: &str) -> Result<(), Refusal> {
+    let overlaps = |other: &str| other == folder || is_in(other, folder) || is_in(folder, other);
+    match WAREHOUSES.iter(store).find(|(_, other)| overlaps(&other.location)) {
+        None => Ok(()),
+        Some((_, other)) => {
+            let message = format!(
+                "Invalid location: {folder} overlaps with the warehouse of catalog '{}'",
+                other.name
+            );
+            Err(Refusal::new(Reason::Argument, message))
+        }
+    }
 }

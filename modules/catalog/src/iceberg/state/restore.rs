@@ -9,6 +9,13 @@
 //!
 //! [`explain`] shows the plan. [`ending`] removes the drafts and tags of a restore.
 
+use quorate_guest::{Context, ReadStore};
+
+use self::ending::IDLE_US;
+use self::model::{DRAFTS, RESTORES, Restore, Rewound, Stored};
+use self::plan::Item;
+use super::maintenance::settings::Settings;
+use super::model::Warehouse;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 
 pub mod answer;
@@ -30,4 +37,41 @@ pub fn too_large(limit: usize, what: &str) -> Refusal {
          moment. Keep the moment with CREATE TAG, and restore databases or tables one by one"
     );
     Refusal::new(Reason::TooLarge, message)
+}
+
+/// Returns a restore of the caller that has begun.
+///
+/// # Errors
+/// Fails if there is none with this number.
+pub(crate) fn running(
+    context: &Context,
+    store: &dyn ReadStore,
+    number: u64,
+) -> Result<Restore, Refusal> {
+    let found = RESTORES.get(store, &number);
+    found.filter(|restore| restore.user == context.caller.id).ok_or_else(|| unknown(number))
+}
+
+pub(crate) fn unknown(number: u64) -> Refusal {
+    let message = format!(
+        "You have no restore {number}: it has ended, or it was given up and has changed nothing. \
+         quorate.changes lists the restores that have ended"
+    );
+    Refusal::new(Reason::Argument, message)
+}
+
+/// Returns the draft for an object, unless the object has changed since, or the document is so old
+/// that a clean-up may take it for garbage.
+pub(crate) fn draft(
+    context: &Context,
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    number: u64,
+    item: &Item,
+) -> Option<Rewound> {
+    let Stored { time_us, rewound } = DRAFTS.get(store, &(number, item.id()))?;
+    let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
+    let is_young = context.time_us.saturating_sub(time_us) <= age_max_us;
+    let is_current = rewound.version == item.now.object.version;
+    (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
 }

@@ -7,7 +7,7 @@ use super::error::{Error, Result, ensure, invalid};
 use super::mapping::{MAPPING, Mapping};
 use super::schema::{Index, Schema};
 use super::table::Table;
-use crate::iceberg::state::maintenance::settings::doubts::resembled;
+use crate::iceberg::format::maintenance::resembled;
 
 mod values;
 

@@ -3,12 +3,10 @@
 //! The raw path is split at `/` before its parts are decoded, because names may contain an encoded
 //! `/`. The levels of a namespace are separated by the byte `1F`, which no name contains.
 
-use quorate_guest::{HttpRequest, percent_decode, percent_encode};
+use quorate_guest::{HttpRequest, percent_decode};
 
+pub use crate::iceberg::format::names::{encode_levels, levels};
 use crate::iceberg::format::refusal::{Reason, Refusal};
-
-/// The separator of the levels of a namespace.
-const SEPARATOR: char = '\u{1f}';
 
 /// Decodes a part of a path. Java's clients write `+` for a blank; others encode a real `+`.
 ///
@@ -32,16 +30,6 @@ pub(super) fn raw_parameter<'a>(request: &'a HttpRequest, name: &str) -> Option<
 fn text(bytes: Vec<u8>) -> Result<String, Refusal> {
     let invalid = |_| Refusal::new(Reason::Invalid, "the path or the query is not UTF-8");
     String::from_utf8(bytes).map_err(invalid)
-}
-
-/// Returns the levels of a decoded namespace.
-pub fn levels(namespace: &str) -> Vec<String> {
-    namespace.split(SEPARATOR).map(str::to_owned).collect()
-}
-
-/// Encodes the levels of a namespace as a part of a path.
-pub fn encode_levels(levels: &[String]) -> String {
-    percent_encode(levels.join(&SEPARATOR.to_string()).as_bytes())
 }
 
 /// Returns the value of a parameter in the query; `None` if the query does not have it.

@@ -1,7 +1,7 @@
 //! Evaluates the statements of workers, and those that pause them.
 
 use quorate_guest::{Evaluation, Failure, Reply};
-use quorate_sql::{Property, SystemPrivilege, TaskLease, TaskStatement};
+use quorate_sql::{Property, TaskLease, TaskStatement};
 
 use super::execute;
 use crate::iceberg::state::command::{Action, Client, Command};
@@ -10,11 +10,11 @@ use crate::iceberg::state::maintenance::model::{Claim, Ending, Lease, Report, St
 use crate::iceberg::state::maintenance::settings::time_us;
 use crate::iceberg::state::maintenance::{SECOND_US, leases};
 use crate::shared::duration;
-use crate::shared::grants::{Access, Denied};
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 
 pub use super::execute::execute;
+pub use crate::iceberg::state::maintenance::leases::check_worker;
 
 /// The length of a lease if the worker names none, and the longest one.
 const LEASE_US: u64 = 60 * SECOND_US;
@@ -22,14 +22,6 @@ const LEASE_US_MAX: u64 = 24 * 60 * LEASE_US;
 /// The length of a worker's name and of a message, in characters. The rest is left out.
 const NAME_CHARS_MAX: usize = 200;
 const MESSAGE_CHARS_MAX: usize = 2000;
-
-/// Checks that the caller may work for all catalogs.
-///
-/// # Errors
-/// Fails unless it may do everything with their objects, or has `OPERATE`.
-pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
-    if access.is_full() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
-}
 
 /// Evaluates a statement that names no table.
 ///

@@ -14,15 +14,11 @@ use crate::iceberg::prepare;
 use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{self, Past};
-use crate::iceberg::state::restore::ending::IDLE_US;
-use crate::iceberg::state::restore::model::{
-    DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
-};
+use crate::iceberg::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
 use crate::iceberg::state::restore::plan::{Item, Plan};
-use crate::iceberg::state::restore::{CHANGED_MAX, answer, too_large};
+use crate::iceberg::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
@@ -103,31 +99,17 @@ fn begin(
 /// # Errors
 /// Fails if there is none with this number.
 pub fn running(scope: &prepare::Scope<'_>, number: u64) -> Result<Restore, Refusal> {
-    let found = RESTORES.get(scope.store, &number);
-    found.filter(|restore| restore.user == scope.context.caller.id).ok_or_else(|| unknown(number))
+    restore::running(scope.context, scope.store, number)
 }
 
-fn unknown(number: u64) -> Refusal {
-    let message = format!(
-        "You have no restore {number}: it has ended, or it was given up and has changed nothing. \
-         quorate.changes lists the restores that have ended"
-    );
-    Refusal::new(Reason::Argument, message)
-}
-
-/// Returns the draft for an object, unless the object has changed since, or the document is so old
-/// that a clean-up may take it for garbage.
+/// Returns the draft for an object, unless it is outdated.
 pub fn draft(
     scope: &prepare::Scope<'_>,
     warehouse: &Warehouse,
     number: u64,
     item: &Item,
 ) -> Option<Rewound> {
-    let Stored { time_us, rewound } = DRAFTS.get(scope.store, &(number, item.id()))?;
-    let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
-    let is_young = scope.context.time_us.saturating_sub(time_us) <= age_max_us;
-    let is_current = rewound.version == item.now.object.version;
-    (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
+    restore::draft(scope.context, scope.store, warehouse, number, item)
 }
 
 /// Prepares the next documents. If they are the last ones, the command also ends the restore.

@@ -8,12 +8,12 @@ use super::jobs::{self, Job};
 use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
 use super::queue::{self, subject};
 use super::settings::{self, SWITCH, Settings, doubts};
+use crate::iceberg::format::maintenance::resembled;
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::metadata::{Size, Summary};
-use crate::iceberg::prepare::Place;
 use crate::iceberg::state::history;
 use crate::iceberg::state::keys::{DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
-use crate::iceberg::state::model::{Kind, Namespace, Object, Properties, Warehouse};
+use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 
 /// The number of times that merges without a gain double the files that the next one waits for.
 const DOUBLINGS_MAX: u32 = 10;
@@ -36,7 +36,7 @@ pub fn committed(
     }
     let around = Settings::of(store, warehouse, namespace);
     let settings = around.with(object.id, Cow::Borrowed(properties));
-    let is_changed = summary.properties.iter().any(|one| doubts::resembled(&one.name).is_some());
+    let is_changed = summary.properties.iter().any(|one| resembled(&one.name).is_some());
     if is_changed || settings::is_registered(summary) || settings.is_on(store) {
         review(store, object.changed.time_us, &settings, namespace, object);
     }

@@ -4,6 +4,7 @@
 //! counts until another worker has got the task. A repeated result changes nothing.
 
 use quorate_guest::{ReadStore, Reply, Value, WriteStore};
+use quorate_sql::SystemPrivilege;
 use serde_json::json;
 
 use super::jobs::{self, Job, PATIENCE_US};
@@ -17,6 +18,7 @@ use super::{SECOND_US, due};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{HISTORY, WAREHOUSES};
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
+use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
 
 /// The number of tasks without work that one claim removes.
@@ -393,4 +395,12 @@ pub fn order(
     queue::save(store, number, Some(task));
     jobs::begin(store, now_us + PATIENCE_US, Job::Watch { task: number });
     Ok(())
+}
+
+/// Checks that the caller may work for all catalogs.
+///
+/// # Errors
+/// Fails unless it may do everything with their objects, or has `OPERATE`.
+pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
+    if access.is_full() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
 }

@@ -8,6 +8,11 @@ use quorate_sql::ObjectPrivilege;
 use self::doubts::{Doubt, Spared};
 use super::SECOND_US;
 use super::model::{SWITCHES, Switch};
+use crate::iceberg::format::maintenance::{
+    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, OF_CATALOG, OF_EXPIRY, REF_AGE, SMALL_FILES,
+    SNAPSHOT_AGE, SNAPSHOTS_KEPT,
+};
+pub use crate::iceberg::format::maintenance::{LONGEST_WRITE, SWITCH};
 use crate::iceberg::format::metadata::{FOREVER, Origin, Policy, Summary};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES};
@@ -17,23 +22,7 @@ use crate::shared::grants::{ALL, Access, Securable};
 
 pub(crate) mod doubts;
 
-/// The property that switches maintenance on or off.
-pub const SWITCH: &str = "maintenance";
-/// The property with the time that the slowest writer takes.
-pub const LONGEST_WRITE: &str = "maintenance.longest-write";
-const INTERVAL: &str = "maintenance.interval";
-const CLEAN_INTERVAL: &str = "maintenance.clean-interval";
-const FILE_AGE: &str = "maintenance.min-file-age";
-const SMALL_FILES: &str = "maintenance.min-small-files";
-const LONGEST_PAUSE: &str = "maintenance.longest-pause";
-const SNAPSHOT_AGE: &str = "history.expire.max-snapshot-age-ms";
-const SNAPSHOTS_KEPT: &str = "history.expire.min-snapshots-to-keep";
-const REF_AGE: &str = "history.expire.max-ref-age-ms";
 const FILE_BYTES: &str = "write.target-file-size-bytes";
-/// The properties that only a catalog has, because a clean is for all of it.
-const OF_CATALOG: [&str; 3] = [CLEAN_INTERVAL, FILE_AGE, LONGEST_WRITE];
-/// The properties that decide which snapshots expire.
-const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
 
 const HOUR_US: u64 = 3600 * SECOND_US;
 const DAY_US: u64 = 24 * HOUR_US;

@@ -1,10 +1,8 @@
 //! The tags that restores create, and the jobs that remove them and the drafts.
 
-use quorate_guest::{Codec, Context, Job, Key, ReadStore, Table, WriteStore, codec};
+use quorate_guest::{Codec, Job, Key, ReadStore, Table, WriteStore, codec};
 
 use super::model::{DRAFTS, RESTORES};
-use crate::iceberg::apply;
-use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::moments::{TAG_ORDER, TAGS};
 use crate::shared::keys::tag;
 
@@ -107,15 +105,4 @@ impl Ending {
         };
         self.find_tag(store, warehouse, lsn).map(|name| (warehouse, name))
     }
-}
-
-/// Runs a job. Returns false if it is none of a restore.
-pub fn run_job(context: &Context, store: &mut dyn WriteStore, payload: &[u8]) -> bool {
-    let Ok(ending) = Ending::unpack(payload) else { return false };
-    if let Some((warehouse, name)) = ending.finish(store) {
-        let action = Action::DropTag { warehouse, name };
-        // The host may drop any tag, and this one exists.
-        let _ = apply::run(context, store, Command { action, client: Client::Sql });
-    }
-    true
 }

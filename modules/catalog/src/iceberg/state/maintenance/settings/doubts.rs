@@ -7,16 +7,14 @@
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
 use super::{
-    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, LONGEST_WRITE, OF_CATALOG, OF_EXPIRY,
-    REF_AGE, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
+    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, LONGEST_WRITE, OF_CATALOG, REF_AGE,
+    SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
 };
+use crate::iceberg::format::maintenance::{RETENTION, resembled};
 use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, check_value};
 use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::moments::RETENTION;
 use crate::shared::duration;
 
-/// The number of wrong letters up to which a name is taken for that of a setting.
-const SLIPS_MAX: usize = 2;
 /// The number of names in one place that are compared with those of settings. Commits of other
 /// users and jobs for a whole catalog do that, and must not run out of fuel.
 const EXAMINED_MAX: usize = 64;
@@ -35,33 +33,6 @@ pub(crate) struct Doubt {
     /// The setting that the writer may have meant.
     setting: Option<&'static str>,
     advice: String,
-}
-
-/// Returns the setting that a name spells or misspells.
-pub(crate) fn resembled(name: &str) -> Option<&'static str> {
-    let start = name.get(..3)?;
-    let others = [SWITCH, INTERVAL, SMALL_FILES, RETENTION, CHECK_APPENDS, MERGE_APPENDS];
-    others.into_iter().chain(OF_CATALOG).chain(OF_EXPIRY).find(|right| {
-        start.eq_ignore_ascii_case(&right[..3])
-            && is_near(name.as_bytes(), right.as_bytes(), SLIPS_MAX)
-    })
-}
-
-/// Returns whether at most so many wrong, missing, extra or swapped letters make the difference.
-/// Each commit asks this many times, and the whole edit distance would cost more than the commit.
-fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
-    if name.len().abs_diff(right.len()) > slips {
-        return false;
-    }
-    let same = name.iter().zip(right).take_while(|(a, b)| a.to_ascii_lowercase() == **b).count();
-    let (name, right) = (&name[same..], &right[same..]);
-    let rest = |own: usize, other: usize| is_near(&name[own..], &right[other..], slips - 1);
-    match (name, right) {
-        ([], _) | (_, []) => true,
-        _ if slips == 0 => false,
-        ([a, b, ..], [c, d, ..]) if [*b, *a].eq_ignore_ascii_case(&[*c, *d]) && rest(2, 2) => true,
-        _ => rest(1, 1) || rest(1, 0) || rest(0, 1),
-    }
 }
 
 /// Returns whether a change of this property can change what maintenance does.
@@ -203,15 +174,5 @@ mod tests {
         assert_eq!(with("comment", 1000), Spared::Nothing);
         assert_eq!(with("maintenance", EXAMINED_MAX), Spared::Nothing);
         assert_eq!(with("maintenance", EXAMINED_MAX + 1), Spared::Everything);
-    }
-
-    proptest::proptest! {
-        #[test]
-        fn nearness_is_that_of_the_edit_distance(name in "[abcA]{0,6}", right in "[abc]{0,6}") {
-            let distance = strsim::osa_distance(&name.to_ascii_lowercase(), &right);
-            for slips in 0..=SLIPS_MAX {
-                assert_eq!(is_near(name.as_bytes(), right.as_bytes(), slips), distance <= slips);
-            }
-        }
     }
 }
