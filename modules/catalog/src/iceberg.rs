@@ -2,23 +2,20 @@
 //! as files in an object store or a folder.
 //!
 //! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
-//! writes a new one, and then a [`command`] replaces the [`Pointer`](self::state::model::Pointer) to the old one
+//! writes a new one, and then a [`command`] replaces the [`Pointer`](model::Pointer) to the old one
 //! in the replicated state. So the log holds pointers and a summary of each change, and no
 //! document.
 //!
-//! # How a request is processed
+//! A layer imports only those below it. A feature has the same name in each layer that it needs:
+//! `appends`, `holds`, `maintenance`, `moments`, `restore`, `rules`.
 //!
-//! 1. [`http`] finds the operation. Reads are answered from the records of [`model`], which
-//!    [`keys`] finds. The host inserts documents into the answers.
-//! 2. [`prepare`] turns writes into new documents and a command, for HTTP and for SQL. [`metadata`]
-//!    knows the content of documents.
-//! 3. [`apply`](mod@apply) runs the command on every frontend: it compares the pointers again and
-//!    replaces all or none. [`rules`] judge the change. [`changes`] tell who made it.
-//!
-//! [`appends`] checks and merges the appends of many writers.
-//! [`owners`] is the index of folders. [`maintenance`] schedules and hands out tasks.
-//! [`moments`] keeps and shows earlier states. `holds` lists all that expiry and clean must keep.
-//! [`removal`] forgets dropped tables after a day. [`sql`] has the statements on the same objects.
+//! | layer | work |
+//! |---|---|
+//! | `front` | finds the operation of an HTTP request or a statement, and answers reads |
+//! | [`prepare`] | turns a write into new documents and a command, which it tries on a draft |
+//! | [`apply`](mod@apply) | runs the command on every frontend, and checks everything again |
+//! | `state` | rows and commands. `lifecycle` tells each feature what happens to a table |
+//! | `format` | the content of documents, names and URLs, without a store or a clock |
 
 pub mod apply;
 pub(crate) mod format;

@@ -52,7 +52,7 @@ pub mod tag {
     pub const MEMBERS: u8 = 94;
     pub const GROUPS: u8 = 95;
 
-    // The tables in `iceberg/keys.rs`.
+    // The tables in `iceberg/state/keys.rs`.
     pub const WAREHOUSES: u8 = 10;
     pub const WAREHOUSE_NAMES: u8 = 11;
     pub const NAMESPACES: u8 = 12;
@@ -73,7 +73,7 @@ pub mod tag {
     pub const RECENT: u8 = 30;
     pub const MIGRATION: u8 = 31;
 
-    // The tables in `iceberg/moments.rs`.
+    // The tables in `iceberg/state/moments.rs`.
     pub const JOURNALS: u8 = 32;
     pub const TAGS: u8 = 33;
     pub const TAG_ORDER: u8 = 34;
@@ -83,20 +83,20 @@ pub mod tag {
     pub const ERASED: u8 = 38;
     pub const DOCUMENT_PARTS: u8 = 39;
 
-    // The tables in `iceberg/rules/`.
+    // The tables in `iceberg/state/rules/`.
     pub const BINDINGS: u8 = 60;
     pub const BINDING_PLACES: u8 = 61;
     pub const BINDING_RULES: u8 = 62;
     pub const GUARDS: u8 = 63;
 
-    // The tables in `iceberg/restore/model.rs`.
+    // The tables in `iceberg/state/restore/model.rs`.
     pub const RESTORES: u8 = 42;
     pub const RESTORE_DRAFTS: u8 = 43;
 
-    // The table in `iceberg/restore/ending.rs`.
+    // The table in `iceberg/state/restore/ending.rs`.
     pub const RESTORE_TAGS: u8 = 44;
 
-    // The tables in `iceberg/maintenance/model.rs`.
+    // The tables in `iceberg/state/maintenance/model.rs`.
     pub const MAINTENANCE: u8 = 46;
     pub const SWITCHES: u8 = 47;
     pub const PLANS: u8 = 48;
@@ -105,10 +105,10 @@ pub mod tag {
     pub const ENDED_TASKS: u8 = 51;
     pub const TALLIES: u8 = 52;
 
-    // The table in `iceberg/appends/model.rs`.
+    // The table in `iceberg/state/appends.rs`.
     pub const APPENDS: u8 = 56;
 
-    // The tables of `iceberg/holds.rs`.
+    // The tables of `iceberg/state/holds.rs`.
     pub const BACKUPS: u8 = 100;
     pub const ESTATES: u8 = 101;
     pub const TENURES: u8 = 102;

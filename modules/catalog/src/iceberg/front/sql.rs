@@ -2,7 +2,7 @@
 //!
 //! A catalog of SQL is a warehouse, a database is a namespace, and tables and views have the same
 //! names for SQL and for the clients of Iceberg. Writes become the requests that those clients
-//! send: [`prepare`](crate::iceberg::prepare) turns them into documents and a command. So SQL is an engine
+//! send: `prepare` turns them into documents and a command. So SQL is an engine
 //! like any other, and does the work that the protocol leaves to engines. Reads use the records of
 //! the state, so they need no warehouse. `SHOW CREATE` of a table or view reads a document, and
 //! so does `DESC` if the state lacks something.

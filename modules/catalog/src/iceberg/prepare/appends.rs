@@ -6,7 +6,7 @@
 //!   a table with merging, all commits take turns.
 //! - Any other commit that has lost already is refused here, from the state.
 //!
-//! [`model`] has the counts. `docs/lake-writers.md` describes the behaviour.
+//! The state has the counts. `docs/lake-writers.md` describes the behaviour.
 
 use quorate_guest::turns;
 

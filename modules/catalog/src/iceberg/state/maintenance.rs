@@ -3,9 +3,9 @@
 //! 1. [`settings`] say where maintenance is on.
 //! 2. [`due`] turns commits, drops and changes of settings into [tasks](model::Task), each with the
 //!    time from which it has something to do. [`jobs`] do so for many tables.
-//! 3. Workers and users send [`statements`]. These become [steps](model::Step), which [`leases`]
+//! 3. Workers and users send statements. These become [steps](model::Step), which [`leases`]
 //!    applies. [`queue`] keeps the rows of tasks consistent.
-//! 4. [`relations`] and [`health`] show the result.
+//! 4. The relations in `front` show the result.
 //! 5. [`registration`] keeps dead files dead while a worker deletes them.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.

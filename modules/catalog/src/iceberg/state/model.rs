@@ -186,7 +186,7 @@ impl Codec for Definition {
 /// The facts about the last commits to a table or view that its document does not have.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Recent {
-    /// The [fingerprints](crate::iceberg::format::metadata::Commit::fingerprint) of the commits, the oldest first.
+    /// The fingerprints of the commits, the oldest first.
     pub requests: Vec<u64>,
     /// The time of the last change of the partitioning, in microseconds since 1970; 0 for none.
     pub partitioned_us: u64,

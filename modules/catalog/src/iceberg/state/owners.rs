@@ -4,7 +4,7 @@
 //! owns its location, its earlier locations, and the folders that its properties name. It keeps
 //! them while it can be recovered or waits to be purged. A staged table owns them before it exists.
 //!
-//! [`apply`](mod@crate::iceberg::apply) decides who may take a folder. Several owners can still have the
+//! `apply` decides who may take a folder. Several owners can still have the
 //! same one: tables may share a data path, a table may be created again in the folder of its
 //! dropped namesake, and the catalog 1.0.0 allowed more.
 

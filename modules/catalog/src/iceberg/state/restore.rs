@@ -1,13 +1,13 @@
 //! `RESTORE`: gives a table, a database or a catalog the content of a moment.
 //!
 //! 1. [`plan`] compares the present with the moment, in the state alone.
-//! 2. [`steps`] writes a new document for each table or view with another content. If one request
+//! 2. `front` writes a new document for each table or view with another content. If one request
 //!    cannot write them all, they wait as drafts in the rows of [`model`], and a tag holds the
 //!    moment.
 //! 3. The last command makes the plan again, and runs it as the commands that a client would send
 //!    one by one. So privileges, commit rules, events and undo rows are theirs.
 //!
-//! [`explain`] shows the plan. [`ending`] removes the drafts and tags of a restore.
+//! [`ending`] removes the drafts and tags of a restore.
 
 use quorate_guest::{Context, ReadStore};
 

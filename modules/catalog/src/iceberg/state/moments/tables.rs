@@ -81,7 +81,7 @@ pub fn needed(
 }
 
 /// Takes back into `new` what moments need of `old`, the present document of `object`. Returns the
-/// [`earlier`](crate::iceberg::format::metadata::Effects::earlier) values for the commit, without which
+/// `earlier` values for the commit, without which
 /// `apply` refuses it in a catalog with history.
 ///
 /// # Errors

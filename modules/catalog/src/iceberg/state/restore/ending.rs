@@ -15,7 +15,7 @@ pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 /// count for their user, and not for the catalog. The value is true for the tag of an undo.
 pub(crate) const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 
-/// The work of a job. The tags differ from those of [`Removal`](crate::iceberg::state::removal::Removal).
+/// The work of a job. The tags differ from those of `Removal`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ending {
     /// Gives up a restore.

@@ -19,7 +19,7 @@ use crate::shared::duration;
 /// users and jobs for a whole catalog do that, and must not run out of fuel.
 const EXAMINED_MAX: usize = 64;
 
-/// What maintenance leaves alone because of a doubt.
+/// The things that maintenance leaves alone because of a doubt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Spared {
     Nothing,
