@@ -23,7 +23,6 @@ use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place,
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
 use crate::shared::grants::{Access, Securable};
-use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
 use crate::shared::model::Stamp;
 
 mod commit;
@@ -233,13 +232,6 @@ impl<'a> Change<'a> {
 
     fn access(&self) -> Access<'_> {
         Access::new(self.context, self.store)
-    }
-
-    /// Returns a new id.
-    fn new_id(&mut self) -> u64 {
-        let id = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
-        NEXT_ID.put(self.store, &ID_COUNTER, &(id + 1));
-        id
     }
 
     fn warehouse(&self, id: u64) -> Result<Warehouse, Refusal> {

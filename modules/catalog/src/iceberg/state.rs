@@ -9,6 +9,7 @@ pub mod given;
 pub mod history;
 pub mod holds;
 pub mod keys;
+pub mod lifecycle;
 pub mod maintenance;
 pub mod model;
 pub mod moments;

@@ -8,25 +8,17 @@ use crate::iceberg::format::metadata::properties::is_essential;
 use crate::iceberg::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
 use crate::iceberg::format::names;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::appends;
 use crate::iceberg::state::command::{Swap, Target};
 use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::holds::ledger::{Ledger, Passage};
-use crate::iceberg::state::holds::retired;
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECT_NAMES, OBJECTS, RECENT, STAGED, name_key};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::maintenance::{due, registration, settings};
-use crate::iceberg::state::model::{Commit, Definition, Entry, Kind, Object, Pointer};
-use crate::iceberg::state::owners::{Holder, migration};
+use crate::iceberg::state::holds::ledger::Passage;
+use crate::iceberg::state::keys::{self, OBJECTS, STAGED};
+use crate::iceberg::state::lifecycle::{self, AcceptedCommit};
+use crate::iceberg::state::maintenance::{registration, settings};
+use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
+use crate::iceberg::state::owners::Holder;
 use crate::iceberg::state::removal::{self, Removal, STAGED_US};
-use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches, guards};
-use crate::iceberg::state::{history, moments};
+use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches};
 
-/// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
-/// others.
-const REMOVED_MAX: usize = 256;
-/// The number of commits to a table or view whose repetition is recognised by its digest.
-const REQUESTS_MAX: usize = 64;
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
 
@@ -35,8 +27,8 @@ impl Change<'_> {
     pub(super) fn commit(&mut self, swap: Swap) -> Result<Object, Refusal> {
         let Swap { target, metadata, uuid, location, summary } = swap;
         let is_replaced = matches!(target, Target::Replaced { .. });
-        let (mut object, place, old) = self.aim(target, metadata)?;
-        let before = old.as_ref().and_then(|old| DEFINITIONS.get(self.store, &old.id));
+        let (object, place, old) = self.aim(target, metadata)?;
+        let before = old.as_ref().map(|old| keys::definition(self.store, old));
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
         self.judge(
@@ -48,51 +40,21 @@ impl Change<'_> {
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
         }
-        match &before {
-            Some(_) => {
-                migration::adopt(self.store, place.warehouse.id, Holder::Live, &object);
-            }
-            None => {
-                let entry = Entry { id: object.id, kind: object.kind };
-                OBJECT_NAMES.put(self.store, &name_key(object.namespace, &object.name), &entry);
-            }
-        }
-        if before.as_ref() != Some(&after) {
-            DEFINITIONS.put(self.store, &object.id, &after);
-            if before.iter().chain([&after]).any(|one| guards::is_guarded(&one.properties)) {
-                let key = (place.warehouse.id, &place.namespace.levels[..], object.id);
-                guards::note(self.store, key, Some(&after.properties));
-            }
-        }
-
+        let (context, seen) = (self.context, self.seen);
         let effects = summary.effects.clone().unwrap_or_default();
-        if before.is_some() && !is_replaced {
-            let (table, earlier) = ((place.warehouse.id, &object), effects.earlier.as_deref());
-            moments::record_commit(self.store, self.stamp, table, earlier)?;
-        }
-        let Object { id, kind, ref name, .. } = object;
-        let is_empty = summary.effects.is_some() && effects.snapshots == 0;
-        let who =
-            Claimant { id, kind, place: &place, name, uuid: &uuid, effects: &effects, is_empty };
-        object.left = self.hold(&who, Holder::Live, &location)?;
-        object.location = location;
-        self.remember(id, &effects, is_replaced);
-        if let Some(appended) = &effects.appended {
-            appends::committed(self.store, id, appended);
-        }
-        object.uuid = uuid;
-        object.format = summary.format_version;
-        object.current = summary.current;
-        if is_replaced {
-            removal::begin(self.store, &Removal::history_of(&object));
-            object.history = (self.new_id(), 0);
-        }
-        self.extend_history(&mut object, &summary);
         let is_registered = settings::is_registered(&summary) && !self.hearing.borrow().is_restore;
-        let (old, new, seen) = (old.as_ref(), &object, self.seen);
-        self.retire(&place, &after, &Passage { old, new, summary: &summary, seen, is_registered });
-        OBJECTS.put(self.store, &object.id, &object);
-        due::committed(self.store, &place, (&object, &after.properties), &summary);
+        let (format, current) = (summary.format_version, summary.current);
+        let new = Object { uuid, location, format, current, ..object };
+        let passage =
+            Passage { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
+        let (place, before) = (&place, before.as_ref());
+        let commit = AcceptedCommit { place, passage, before, after: &after, is_replaced };
+        let object = lifecycle::committed(context, self.store, commit, |store| {
+            let Object { id, kind, ref name, ref uuid, .. } = new;
+            let is_empty = summary.effects.is_some() && effects.snapshots == 0;
+            let who = Claimant { id, kind, place, name, uuid, effects: &effects, is_empty };
+            Change::new(context, store, seen).hold(&who, Holder::Live, &new.location)
+        })?;
 
         let action = match (object.kind, summary.operation.as_str()) {
             (Kind::Table, "create") if before.is_none() => "create table",
@@ -119,20 +81,13 @@ impl Change<'_> {
         self.hearing.get_mut().withdraw();
         let Object { id, kind, namespace, name, .. } = object;
         let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
-        let who = Claimant {
-            id,
-            kind,
-            place: &place,
-            name: &name,
-            uuid,
-            effects: &effects,
-            is_empty: true,
-        };
+        let (place, effects) = (&place, &effects);
+        let who = Claimant { id, kind, place, name: &name, uuid, effects, is_empty: true };
         let holder = Holder::Staged { namespace, name: name.clone(), uuid: uuid.clone(), user };
         self.hold(&who, holder, location)?;
         STAGED.put(self.store, &(namespace, name.clone(), user, id), &id);
         removal::begin_at(self.store, self.stamp.time_us + STAGED_US, &Removal::Staged { id });
-        Ok(Keys::of_stagings(&self.access(), &place, &name, user))
+        Ok(Keys::of_stagings(&self.access(), place, &name, user))
     }
 
     /// Checks a new document against the commit rules, and its exceptions from them. `object` has
@@ -168,31 +123,6 @@ impl Change<'_> {
         self.hear(&case, (&switches, None))
     }
 
-    /// Records a commit among the recent ones of a table or view.
-    fn remember(&mut self, id: u64, effects: &Effects, is_replaced: bool) {
-        if is_replaced {
-            RECENT.delete(self.store, &id);
-        }
-        if effects.request.is_none()
-            && effects.snapshots == 0
-            && effects.size.is_none()
-            && !is_replaced
-        {
-            return;
-        }
-        let mut recent = RECENT.get(self.store, &id).unwrap_or_default();
-        recent.snapshots = effects.snapshots;
-        recent.size.clone_from(&effects.size);
-        recent.outline.clone_from(&effects.outline);
-        recent.requests.extend(effects.request);
-        recent.requests.extend(effects.further().iter().map(|one| one.request));
-        recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
-        if effects.is_repartitioned || is_replaced {
-            recent.partitioned_us = self.stamp.time_us;
-        }
-        RECENT.put(self.store, &id, &recent);
-    }
-
     /// Returns the object with its new pointer, its place, and its present record. Fails if the
     /// name of a new object is taken, or if an existing one has changed.
     fn aim(
@@ -207,7 +137,7 @@ impl Change<'_> {
                 self.check_free(&place.namespace, &name, |taken, full| {
                     Refusal::taken(kind, taken, &full)
                 })?;
-                let id = self.new_id();
+                let id = keys::new_id(self.store);
                 let object = Object {
                     id,
                     kind,
@@ -232,40 +162,14 @@ impl Change<'_> {
         // A registered document may have a higher number than the last one.
         let number = names::document_number(&metadata.location).unwrap_or(0);
         let version = number.max(old_version + 1);
-        Ok((
-            Object { version, metadata, changed: self.stamp, ..object.clone() },
-            place,
-            Some(object),
-        ))
+        let new = Object { version, metadata, changed: self.stamp, ..object.clone() };
+        Ok((new, place, Some(object)))
     }
 
     /// Returns a table or view. Fails if it has changed since the evaluation saw this version.
     pub(super) fn at_version(&self, id: u64, version: u64) -> Result<Object, Refusal> {
         let object = OBJECTS.get(self.store, &id).filter(|object| object.version == version);
         object.ok_or_else(|| Refusal::new(Reason::Conflict, "the table has changed meanwhile"))
-    }
-
-    /// Adds new snapshots to the history of a table.
-    fn extend_history(&mut self, object: &mut Object, summary: &Summary) {
-        let (id, next) = &mut object.history;
-        for snapshot in &summary.added {
-            let (user, at) = (self.context.caller.name.clone(), self.stamp);
-            let commit = Commit { snapshot: snapshot.clone(), user, at };
-            history::add(self.store, *id, *next, &commit);
-            *next += 1;
-        }
-    }
-
-    /// Tells the holds what a commit leaves behind, and removes expired snapshots from the history.
-    fn retire(&mut self, place: &Place, definition: &Definition, passage: &Passage<'_>) {
-        let around = Settings::of(self.store, &place.warehouse, &place.namespace);
-        let settings = around.with(passage.new.id, Cow::Borrowed(&definition.properties));
-        let ledger = Ledger::record(self.store, &settings, passage);
-        retired::record(self.store, &settings, &ledger, passage);
-        let ((id, next), removed) = (passage.new.history, &passage.summary.removed);
-        let (now, later) = removed.split_at(removed.len().min(REMOVED_MAX));
-        history::remove(self.store, id, now, next);
-        removal::expire(self.store, (id, next), later);
     }
 }
 

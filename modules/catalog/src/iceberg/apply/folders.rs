@@ -15,16 +15,15 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::delegation::{gives_keys, is_nameable};
 use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
-use crate::iceberg::state::holds;
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
 };
-use crate::iceberg::state::model::{Dropped, Kind, Namespace, Warehouse};
+use crate::iceberg::state::model::{Kind, Namespace, Warehouse};
 use crate::iceberg::state::owners::databases::{self, LOCATION};
 use crate::iceberg::state::owners::{
     self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration,
 };
-use crate::iceberg::state::removal;
+use crate::iceberg::state::{lifecycle, removal};
 use crate::shared::grants::{ALL, Securable};
 use crate::shared::keys::Tail;
 
@@ -80,6 +79,7 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
+        assert_eq!(owner.location(), location, "a table owns the folder of its files");
         if old.as_ref() != Some(&owner) {
             owners::save(self.store, who.id, Some(&owner));
             self.save_sharing(who.id, &owner, gained);
@@ -283,31 +283,20 @@ impl Change<'_> {
                         || is_namesake && !is_registered && !gives_keys(warehouse);
                     if is_back {
                         owner.folders.extend(other.folders);
-                        holds::hand_on(self.store, warehouse.id, &dropped, who.id);
+                        lifecycle::registered_again(self.store, &key, &dropped, who.id);
                     } else if is_namesake && !is_purged && is_trusted {
-                        self.share(&key, dropped);
+                        lifecycle::superseded(self.store, &key, dropped);
                         is_alone = false;
-                        continue;
-                    } else if !(is_purged && is_trusted) {
+                    } else if is_purged && is_trusted {
+                        lifecycle::forgotten(self.store, &key, &dropped);
+                    } else {
                         return Err(self.taken(url, id));
                     }
-                    removal::forget(self.store, &key, &dropped);
                 }
                 _ => return Err(self.taken(url, id)),
             }
         }
         Ok(is_alone)
-    }
-
-    /// Lets a new table share the folders of a dropped one with the same name, as when a script
-    /// runs again. The dropped one keeps its files for its day, and is not purged then.
-    fn share(&mut self, key: &(u64, Levels, String, u64), dropped: Dropped) {
-        let id = dropped.object.id;
-        DROPPED.put(self.store, key, &Dropped { purge: false, ..dropped });
-        if let Some(mut owner) = OWNERS.get(self.store, &id) {
-            owner.folders.iter_mut().for_each(|folder| folder.is_checked = false);
-            OWNERS.put(self.store, &id, &owner);
-        }
     }
 
     /// Returns whether an owner is the staged form of a table, or an earlier attempt at it.

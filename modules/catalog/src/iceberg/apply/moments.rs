@@ -7,7 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES};
-use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, OBJECTS};
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use crate::iceberg::state::maintenance::due;
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
 use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
@@ -16,8 +16,8 @@ use crate::iceberg::state::moments::{
     self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
 };
 use crate::iceberg::state::owners::{self, Part};
-use crate::iceberg::state::removal;
 use crate::iceberg::state::restore::ending::RESTORE_TAGS;
+use crate::iceberg::state::{lifecycle, removal};
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
@@ -201,7 +201,9 @@ impl Change<'_> {
 
     /// Gives up the moment of a tag or a backup.
     pub(super) fn give_up_moment(&mut self, warehouse: u64, name: &str, lsn: u64) {
-        TAG_ORDER.delete(self.store, &(warehouse, lsn, name.to_owned()));
+        let key = (warehouse, lsn, name.to_owned());
+        assert!(TAG_ORDER.contains(self.store, &key), "a moment is given up once");
+        TAG_ORDER.delete(self.store, &key);
         let all = TAG_ORDER.prefix(&warehouse);
         let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
         let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
@@ -253,9 +255,7 @@ impl Change<'_> {
                 // In a folder that it shares with its successor, its files are that one's garbage.
                 let is_alone = others.iter().all(|other| other == id);
                 let purge = is_alone && may_delete_files(&definition.properties);
-                let dropped = Dropped { purge, ..dropped };
-                DROPPED.put(self.store, &key, &dropped);
-                removal::end(self.store, self.stamp, key, &dropped);
+                lifecycle::erased(self.store, self.stamp, key, &Dropped { purge, ..dropped });
             }
         }
         if has_history {

@@ -36,8 +36,13 @@ impl Change<'_> {
         check_warehouse(self.store, &location)?;
         check(&properties)?;
         settings::check_catalog(&properties, &properties)?;
-        let warehouse =
-            Warehouse { id: self.new_id(), name, location, properties, created: self.stamp };
+        let warehouse = Warehouse {
+            id: keys::new_id(self.store),
+            name,
+            location,
+            properties,
+            created: self.stamp,
+        };
         let names: Vec<_> = warehouse.properties.keys().cloned().collect();
         self.set_retention(&warehouse, &names)?;
         // In a new state, this records that there is nothing to migrate.
@@ -112,7 +117,7 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NamespaceExists, message));
         }
         check(&properties)?;
-        let (id, created) = (self.new_id(), self.stamp);
+        let (id, created) = (keys::new_id(self.store), self.stamp);
         let mut namespace =
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
         self.check_exceptions(&warehouse, &namespace, None)?;

@@ -30,7 +30,7 @@
 //! record of the dropped place, and the first objects in it. Nobody finds the others from then on,
 //! and a new place with the same name has another id. So jobs can remove them later.
 
-use quorate_guest::{DecodeError, Index, IndexedTable, Key, ReadStore, Table};
+use quorate_guest::{DecodeError, Index, IndexedTable, Key, ReadStore, Table, WriteStore};
 
 use super::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
@@ -41,7 +41,7 @@ use super::owners::migration::Progress;
 use crate::iceberg::format::names::{dotted, is_possible};
 use crate::shared::grants::{Names, Securable, Visible};
 pub use crate::shared::keys::CHANGES;
-use crate::shared::keys::{Tail, tag};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
 use crate::shared::names::{Name, fold};
 
 /// Warehouses by id.
@@ -258,6 +258,18 @@ pub fn last_dropped(
     // The definition is removed when the time for recovery is over.
     let found = found.filter(|dropped| DEFINITIONS.contains(store, &dropped.object.id));
     found.max_by_key(|dropped| (dropped.at.lsn, dropped.object.id))
+}
+
+/// Returns the definition of a table or view that exists or can be recovered.
+pub(crate) fn definition(store: &dyn ReadStore, object: &Object) -> Definition {
+    DEFINITIONS.get(store, &object.id).expect("a definition stays while recovery is possible")
+}
+
+/// Returns a new id.
+pub(crate) fn new_id(store: &mut dyn WriteStore) -> u64 {
+    let id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
+    NEXT_ID.put(store, &ID_COUNTER, &(id + 1));
+    id
 }
 
 #[cfg(test)]

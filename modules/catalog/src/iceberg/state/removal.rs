@@ -7,27 +7,23 @@
 
 use quorate_guest::{Codec, DecodeError, Failure, Job, Key, ReadStore, WriteStore, codec};
 
-use super::appends::COUNTS;
 use super::history;
-use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, RECENT, STAGED};
-use super::maintenance::{due, jobs};
+use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, STAGED};
+use super::maintenance::jobs;
 use super::model::{Dropped, Object};
 use super::moments::{HELD, Recorder, prune};
 use super::owners::{self, Holder};
 use super::rules::bindings;
 use crate::shared::digest::digest;
-use crate::shared::grants;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::shared::refusal::unknown_job;
 
 pub mod content;
 
+pub use super::lifecycle::{forgotten as forget, lapsed as end};
 pub use crate::shared::model::RECOVERABLE_US;
 
-/// The time for which the catalog knows that the files of a table were to be purged, in
-/// microseconds: 90 days. `quorate lake clean` deletes them in this time.
-const PURGED_US: u64 = 90 * RECOVERABLE_US;
 /// The time for which a staged table keeps its folders, in microseconds: three days. After that,
 /// `quorate lake clean` takes its first files for garbage.
 pub const STAGED_US: u64 = 3 * RECOVERABLE_US;
@@ -162,28 +158,8 @@ pub fn unstage(store: &mut dyn WriteStore, id: u64) {
     }
 }
 
-/// Forgets a dropped table or view and frees its folders. Its files are not purged.
-pub fn forget(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), dropped: &Dropped) {
-    let (warehouse, .., id) = *key;
-    end_recovery(store, warehouse, dropped);
-    DROPPED.delete(store, key);
-    owners::save(store, id, None);
-    due::forgotten(store, warehouse, id);
-    cancel(store, id);
-}
-
-/// Removes the rows that only the recovery of a table or view needs.
-fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
-    DEFINITIONS.delete(store, &object.id);
-    RECENT.delete(store, &object.id);
-    COUNTS.delete(store, &object.id);
-    bindings::forget(store, warehouse, object.id);
-    grants::removal::begin(store, &object.securable(warehouse).content());
-    begin(store, &Removal::history_of(object));
-}
-
 /// The key of a dropped table or view.
-type DroppedKey = (u64, Levels, String, u64);
+pub(crate) type DroppedKey = (u64, Levels, String, u64);
 
 /// Returns the dropped table or view with this id.
 pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> {
@@ -191,19 +167,6 @@ pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> 
     let Holder::Dropped { levels, name } = owner.holder else { return None };
     let key = (owner.warehouse, Levels(levels), name, id);
     DROPPED.get(store, &key).map(|dropped| (key, dropped))
-}
-
-/// Ends the time in which a table or view can be recovered or, after that, be purged.
-pub fn end(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
-    if !dropped.purge || !DEFINITIONS.contains(store, &key.3) {
-        return forget(store, &key, dropped);
-    }
-    let (warehouse, Levels(levels), name, id) = key;
-    // A moment may have kept the table for longer than that.
-    let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
-    begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
-    end_recovery(store, warehouse, dropped);
-    due::littered(store, now.time_us, warehouse);
 }
 
 /// Continues the removals that have waited because a moment needed this record.
@@ -258,6 +221,10 @@ pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(),
         Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
         Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
         Removal::History { history } | Removal::UnheldHistory { history, .. } => {
+            if let Removal::UnheldHistory { id, .. } = removal {
+                let live = OBJECTS.get(store, &id).map(|object| object.history.0);
+                assert_ne!(live, Some(history), "no table returns to a history that it has left");
+            }
             if history::remove_first(store, history, STEP_ROWS) {
                 begin(store, &Removal::History { history });
             }

@@ -140,6 +140,7 @@ impl Ledger {
         ledger.follow_writers(store, settings, at);
         ledger.follow_take_overs(store, settings.warehouse.id, at.old.unwrap_or(at.new));
         ledger.continue_forks(at);
+        assert!(ledger.refs.0.is_sorted(), "a head that the search misses would expire early");
         if stored.as_ref() != Some(&ledger) {
             LEDGERS.put(store, &at.new.id, &ledger);
         }

@@ -12,7 +12,7 @@ use crate::iceberg::format::maintenance::resembled;
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::metadata::{Size, Summary};
 use crate::iceberg::state::history;
-use crate::iceberg::state::keys::{DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
+use crate::iceberg::state::keys::{self, RECENT, WAREHOUSES, live_namespace};
 use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 
 /// The number of times that merges without a gain double the files that the next one waits for.
@@ -212,7 +212,7 @@ pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purg
         return;
     }
     let key = (warehouse, object.id);
-    let definition = DEFINITIONS.get(store, &object.id).unwrap_or_default();
+    let definition = keys::definition(store, object);
     let place = WAREHOUSES.get(store, &warehouse).zip(live_namespace(store, object.namespace));
     let switch = Switch {
         own: settings::switch(store, key, &definition.properties),

@@ -8,16 +8,16 @@
 
 use quorate_guest::WriteStore;
 
-use super::{RECOVERABLE_US, Removal, begin, begin_at};
+use super::{Removal, begin};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::changes::{self, Event};
 use crate::iceberg::state::keys::{
-    DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
-    namespace_key,
+    DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, namespace_key,
 };
+pub use crate::iceberg::state::lifecycle::dropped as retire;
 use crate::iceberg::state::maintenance::due;
-use crate::iceberg::state::model::{Dropped, DroppedPlace, Kind, Namespace, Object};
-use crate::iceberg::state::owners::{self, Holder, migration};
+use crate::iceberg::state::model::{DroppedPlace, Namespace};
+use crate::iceberg::state::owners;
 use crate::iceberg::state::rules::{bindings, guards};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
@@ -77,43 +77,8 @@ pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &Dropped
     DROPPED_PLACES.put(store, &id, &place);
 }
 
-/// Drops a table or view whose name was removed. It can be recovered for a day after the drop of
-/// `place`. `purge` also deletes its files then.
-pub fn retire(
-    store: &mut dyn WriteStore,
-    now: Stamp,
-    place: &DroppedPlace,
-    object: Object,
-    purge: bool,
-) {
-    OBJECTS.delete(store, &object.id);
-    guards::note(store, (place.warehouse, &place.levels, object.id), None);
-    due::dropped(store, place.warehouse, &object, purge);
-    migration::adopt(store, place.warehouse, Holder::Live, &object);
-    let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };
-    owners::set_holder(store, object.id, holder);
-    let event = Event {
-        action: match (object.kind, purge) {
-            (Kind::Table, false) => "drop table",
-            (Kind::Table, true) => "purge table",
-            (Kind::View, _) => "drop view",
-        },
-        object: Some(&object),
-        ..Event::default()
-    };
-    let on = object.securable(place.warehouse);
-    tell(store, now, place, (on, Some(object.name.as_str())), &event);
-    let DroppedPlace { warehouse, levels, user, at, .. } = place.clone();
-    let (id, name) = (object.id, object.name.clone());
-    let key = (warehouse, Levels(levels), name, id);
-    DROPPED.put(store, &key, &Dropped { object, purge, user, at });
-    let (warehouse, Levels(levels), name, id) = key;
-    let forget = Removal::Dropped { warehouse, levels, name, id };
-    begin_at(store, at.time_us + RECOVERABLE_US, &forget);
-}
-
 /// Tells who dropped a namespace, or the table or view with this name in it.
-fn tell(
+pub(crate) fn tell(
     store: &mut dyn WriteStore,
     now: Stamp,
     place: &DroppedPlace,

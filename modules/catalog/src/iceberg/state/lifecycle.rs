@@ -1,0 +1,270 @@
+//! The life of a table or view: [`committed`], [`renamed`], [`dropped`], [`recovered`] and
+//! [`forgotten`], whether a client, a restore, the drop of a database or a job causes it.
+//!
+//! `apply` decides whether an event may happen. Only this file writes its records and tells owners,
+//! holds, rules, counts and tasks. A feature with rows for each table adds its calls here.
+
+use std::borrow::Cow;
+
+use quorate_guest::{Context, WriteStore};
+
+use super::appends::{self, COUNTS};
+use super::changes::Event;
+use super::holds::ledger::{Ledger, Passage};
+use super::holds::{self, retired};
+use super::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, OWNERS, RECENT};
+use super::maintenance::due;
+use super::maintenance::settings::Settings;
+use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
+use super::owners::{self, Holder, migration};
+use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
+use super::rules::{bindings, guards};
+use super::{history, moments};
+use crate::iceberg::format::metadata::Effects;
+use crate::iceberg::format::refusal::Refusal;
+use crate::shared::grants;
+use crate::shared::model::Stamp;
+
+/// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
+/// others.
+const REMOVED_MAX: usize = 256;
+/// The number of commits to a table or view whose repetition is recognised by its digest.
+const REQUESTS_MAX: usize = 64;
+/// The time for which the catalog knows that the files of a table were to be purged, in
+/// microseconds: 90 days. `quorate lake clean` deletes them in this time.
+const PURGED_US: u64 = 90 * RECOVERABLE_US;
+
+/// A commit that privileges and rules allow.
+pub struct AcceptedCommit<'a> {
+    pub place: &'a Place,
+    /// Its new record still has the history and the earlier locations of the old one.
+    pub passage: Passage<'a>,
+    pub before: Option<&'a Definition>,
+    pub after: &'a Definition,
+    /// True if it begins a new history.
+    pub is_replaced: bool,
+}
+
+/// Creates or changes a table or view, and returns its record. `take_folders` gives it its folders,
+/// and returns its earlier locations.
+///
+/// # Errors
+/// Fails if `take_folders` does, or if the moments have changed since the evaluation.
+pub fn committed(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    AcceptedCommit { place, passage, before, after, is_replaced }: AcceptedCommit<'_>,
+    take_folders: impl FnOnce(&mut dyn WriteStore) -> Result<Vec<String>, Refusal>,
+) -> Result<Object, Refusal> {
+    let Passage { old, new, summary, .. } = passage;
+    let (id, warehouse, now) = (new.id, place.warehouse.id, Stamp::of(context));
+    if let Some(old) = old {
+        assert!(old.id == id && old.version != new.version, "a commit outdates the version");
+        migration::adopt(store, warehouse, Holder::Live, old);
+    } else {
+        assert!(!DEFINITIONS.contains(store, &id), "an id is used once");
+        take_name(store, new);
+    }
+    if before != Some(after) {
+        DEFINITIONS.put(store, &id, after);
+        if before.into_iter().chain([after]).any(|one| guards::is_guarded(&one.properties)) {
+            guards::note(store, (warehouse, &place.namespace.levels, id), Some(&after.properties));
+        }
+    }
+    let none = Effects::default();
+    let effects = summary.effects.as_ref().unwrap_or(&none);
+    if old.is_some() && !is_replaced {
+        moments::record_commit(store, now, (warehouse, new), effects.earlier.as_deref())?;
+    }
+    let mut object = Object { left: take_folders(store)?, ..new.clone() };
+    remember(store, now, id, effects, is_replaced);
+    if let Some(appended) = &effects.appended {
+        appends::committed(store, id, appended);
+    }
+    if is_replaced {
+        removal::begin(store, &Removal::history_of(&object));
+        object.history = (keys::new_id(store), 0);
+    }
+    for snapshot in summary.added.iter().cloned() {
+        let commit = Commit { snapshot, user: context.caller.name.clone(), at: now };
+        history::add(store, object.history.0, object.history.1, &commit);
+        object.history.1 += 1;
+    }
+    // The holds read the expired snapshots before these leave the history.
+    let around = Settings::of(store, &place.warehouse, &place.namespace);
+    let settings = around.with(id, Cow::Borrowed(&after.properties));
+    let passage = Passage { new: &object, ..passage };
+    let ledger = Ledger::record(store, &settings, &passage);
+    retired::record(store, &settings, &ledger, &passage);
+    let (first, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
+    history::remove(store, object.history.0, first, object.history.1);
+    removal::expire(store, object.history, later);
+    OBJECTS.put(store, &id, &object);
+    due::committed(store, place, (&object, &after.properties), summary);
+    Ok(object)
+}
+
+/// Records a commit among the recent ones of a table or view.
+fn remember(store: &mut dyn WriteStore, now: Stamp, id: u64, effects: &Effects, is_replaced: bool) {
+    if is_replaced {
+        RECENT.delete(store, &id);
+    }
+    if effects.request.is_none() && effects.snapshots == 0 && effects.size.is_none() && !is_replaced
+    {
+        return;
+    }
+    let mut recent = RECENT.get(store, &id).unwrap_or_default();
+    recent.snapshots = effects.snapshots;
+    recent.size.clone_from(&effects.size);
+    recent.outline.clone_from(&effects.outline);
+    recent.requests.extend(effects.request);
+    recent.requests.extend(effects.further().iter().map(|one| one.request));
+    recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
+    if effects.is_repartitioned || is_replaced {
+        recent.partitioned_us = now.time_us;
+    }
+    RECENT.put(store, &id, &recent);
+}
+
+fn take_name(store: &mut dyn WriteStore, object: &Object) {
+    let key = keys::name_key(object.namespace, &object.name);
+    assert_eq!(keys::entry(store, object.namespace, &object.name), None, "the name is free");
+    OBJECT_NAMES.put(store, &key, &Entry { id: object.id, kind: object.kind });
+}
+
+/// Gives a table or view another name or namespace.
+pub fn renamed(
+    store: &mut dyn WriteStore,
+    from: &Place,
+    old: &Object,
+    to: &Place,
+    new: &Object,
+    definition: &Definition,
+) {
+    // In a restore, another object may have the old name already.
+    let key = keys::name_key(old.namespace, &old.name);
+    if OBJECT_NAMES.get(store, &key).is_some_and(|entry| entry.id == old.id) {
+        OBJECT_NAMES.delete(store, &key);
+    }
+    guards::note(store, (to.warehouse.id, &from.namespace.levels, old.id), None);
+    arrive(store, to, new, definition);
+    grants::relocate(store, old.securable(from.warehouse.id), new.securable(to.warehouse.id));
+}
+
+fn arrive(store: &mut dyn WriteStore, at: &Place, object: &Object, definition: &Definition) {
+    take_name(store, object);
+    let key = (at.warehouse.id, &at.namespace.levels[..], object.id);
+    guards::note(store, key, Some(&definition.properties));
+    OBJECTS.put(store, &object.id, object);
+    due::arrived(store, object.changed.time_us, object.id);
+}
+
+/// Drops a table or view whose name was removed. It can be recovered for a day after the drop of
+/// `place`. `purge` also deletes its files then.
+pub fn dropped(
+    store: &mut dyn WriteStore,
+    now: Stamp,
+    place: &DroppedPlace,
+    object: Object,
+    purge: bool,
+) {
+    OBJECTS.delete(store, &object.id);
+    guards::note(store, (place.warehouse, &place.levels, object.id), None);
+    due::dropped(store, place.warehouse, &object, purge);
+    migration::adopt(store, place.warehouse, Holder::Live, &object);
+    let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };
+    owners::set_holder(store, object.id, holder);
+    let event = Event {
+        action: match (object.kind, purge) {
+            (Kind::Table, false) => "drop table",
+            (Kind::Table, true) => "purge table",
+            (Kind::View, _) => "drop view",
+        },
+        object: Some(&object),
+        ..Event::default()
+    };
+    let on = object.securable(place.warehouse);
+    content::tell(store, now, place, (on, Some(object.name.as_str())), &event);
+    let DroppedPlace { warehouse, levels, user, at, .. } = place.clone();
+    let (id, name) = (object.id, object.name.clone());
+    let key = (warehouse, Levels(levels), name, id);
+    DROPPED.put(store, &key, &Dropped { object, purge, user, at });
+    let (warehouse, Levels(levels), name, id) = key;
+    let forget = Removal::Dropped { warehouse, levels, name, id };
+    removal::begin_at(store, at.time_us + RECOVERABLE_US, &forget);
+}
+
+/// Brings a dropped table or view back.
+pub fn recovered(
+    store: &mut dyn WriteStore,
+    key: &DroppedKey,
+    old: &Object,
+    to: &Place,
+    new: &Object,
+    definition: &Definition,
+) {
+    owners::set_holder(store, old.id, Holder::Live);
+    DROPPED.delete(store, key);
+    removal::cancel(store, old.id);
+    arrive(store, to, new, definition);
+    grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
+}
+
+/// Forgets a dropped table whose document was registered as the table `id`.
+pub fn registered_again(store: &mut dyn WriteStore, key: &DroppedKey, dropped: &Dropped, id: u64) {
+    assert_ne!(dropped.object.id, id, "the holds pass to another table");
+    holds::hand_on(store, key.0, dropped, id);
+    forgotten(store, key, dropped);
+}
+
+/// Lets a new table share the folders of a dropped one with the same name, as when a script runs
+/// again. The dropped one keeps its files for its day, and is not purged then.
+pub fn superseded(store: &mut dyn WriteStore, key: &DroppedKey, dropped: Dropped) {
+    let id = dropped.object.id;
+    DROPPED.put(store, key, &Dropped { purge: false, ..dropped });
+    if let Some(mut owner) = OWNERS.get(store, &id) {
+        owner.folders.iter_mut().for_each(|folder| folder.is_checked = false);
+        OWNERS.put(store, &id, &owner);
+    }
+}
+
+/// Ends the time for recovery at once. `dropped` has the new decision on the purge.
+pub fn erased(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
+    DROPPED.put(store, &key, dropped);
+    lapsed(store, now, key, dropped);
+}
+
+/// Ends the time in which a table or view can be recovered or, after that, be purged.
+pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
+    if !dropped.purge || !DEFINITIONS.contains(store, &key.3) {
+        return forgotten(store, &key, dropped);
+    }
+    let (warehouse, Levels(levels), name, id) = key;
+    // A moment may have kept the table for longer than that.
+    let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
+    removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
+    end_recovery(store, warehouse, dropped);
+    due::littered(store, now.time_us, warehouse);
+}
+
+/// Forgets a dropped table or view and frees its folders. Its files are not purged.
+pub fn forgotten(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), dropped: &Dropped) {
+    let (warehouse, .., id) = *key;
+    end_recovery(store, warehouse, dropped);
+    DROPPED.delete(store, key);
+    // The holds end with the owner.
+    owners::save(store, id, None);
+    due::forgotten(store, warehouse, id);
+    removal::cancel(store, id);
+}
+
+/// Removes the rows that only the recovery of a table or view needs.
+fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
+    assert!(!OBJECTS.contains(store, &object.id), "a dropped table does not exist");
+    DEFINITIONS.delete(store, &object.id);
+    RECENT.delete(store, &object.id);
+    COUNTS.delete(store, &object.id);
+    bindings::forget(store, warehouse, object.id);
+    grants::removal::begin(store, &object.securable(warehouse).content());
+    removal::begin(store, &Removal::history_of(object));
+}
