@@ -279,6 +279,11 @@ impl<'a> Change<'a> {
         DroppedPlace { warehouse: id, catalog, levels, user, at: self.stamp }
     }
 
+    fn tell_of_catalog(&mut self, warehouse: &Warehouse, action: &str) {
+        let event = Event { action, ..Event::default() };
+        self.tell(Securable::catalog(warehouse.id), warehouse, &[], None, &event);
+    }
+
     /// Tells who changed what. `name` is the table or view in the namespace.
     fn tell(
         &mut self,

@@ -14,7 +14,7 @@ use crate::iceberg::state::maintenance::leases::check_worker;
 use crate::iceberg::state::maintenance::{due, queue};
 use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::migration;
-use crate::shared::grants::{Access, Denied, Securable};
+use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
 
 /// The number of backups that are held at once.
@@ -140,8 +140,7 @@ impl Change<'_> {
         if new != old {
             ESTATES.put(self.store, &id, &new);
             due::littered(self.store, self.stamp.time_us, id);
-            let event = Event { action, ..Event::default() };
-            self.tell(Securable::catalog(id), &warehouse, &[], None, &event);
+            self.tell_of_catalog(&warehouse, action);
         }
         Ok(())
     }

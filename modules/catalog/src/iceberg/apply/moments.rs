@@ -218,8 +218,7 @@ impl Change<'_> {
 
     fn tell_of_tag(&mut self, mut warehouse: Warehouse, tag: &str, action: &str) {
         warehouse.name = format!("{}@{tag}", warehouse.name);
-        let event = Event { action, ..Event::default() };
-        self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
+        self.tell_of_catalog(&warehouse, action);
     }
 
     /// Records an object as changed by this command, so that no later time names an earlier LSN.

@@ -51,8 +51,7 @@ impl Change<'_> {
         let key = (fold(&warehouse.name), warehouse.name.clone());
         WAREHOUSE_NAMES.put(self.store, &key, &warehouse.id);
         self.configure((warehouse.id, warehouse.id), &warehouse.properties, &[]);
-        let event = Event { action: "create catalog", ..Event::default() };
-        self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
+        self.tell_of_catalog(&warehouse, "create catalog");
         Ok(())
     }
 
@@ -72,8 +71,7 @@ impl Change<'_> {
         self.set_retention(&warehouse, &names)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         self.configure((warehouse.id, warehouse.id), &set, remove);
-        let event = Event { action: "alter catalog", ..Event::default() };
-        self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
+        self.tell_of_catalog(&warehouse, "alter catalog");
         Ok(())
     }
 
@@ -90,10 +88,8 @@ impl Change<'_> {
         WAREHOUSES.delete(self.store, &warehouse.id);
         due::forgotten(self.store, warehouse.id, warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
-        let event = Event { action: "drop catalog", ..Event::default() };
-        let on = Securable::catalog(warehouse.id);
-        grants::removal::begin(self.store, &on.content());
-        self.tell(on, &warehouse, &[], None, &event);
+        grants::removal::begin(self.store, &Securable::catalog(warehouse.id).content());
+        self.tell_of_catalog(&warehouse, "drop catalog");
         let (id, dropped) = (warehouse.id, self.dropped(warehouse, Vec::new()));
         DROPPED_PLACES.put(self.store, &id, &dropped);
         content::remove(self.store, self.stamp, Some(id));
@@ -128,13 +124,8 @@ impl Change<'_> {
         NAMESPACE_NAMES.put(self.store, &key, &id);
         self.configure((warehouse.id, id), &namespace.properties, &[]);
         let event = Event { action: "create namespace", ..Event::default() };
-        self.tell(
-            Securable::database(warehouse.id, id),
-            &warehouse,
-            &namespace.levels,
-            None,
-            &event,
-        );
+        let on = Securable::database(warehouse.id, id);
+        self.tell(on, &warehouse, &namespace.levels, None, &event);
         databases::show_location(self.store, &warehouse, &mut namespace);
         Ok(namespace)
     }

@@ -15,7 +15,7 @@
 //! | commit to a table | see [`Need`] |
 //! | commit to a view | `ALTER` on it |
 //! | restore | as for each of its changes |
-//! | maintenance | see [`tasks`](super::maintenance) |
+//! | maintenance | see [`maintenance`](super::maintenance) |
 //! | choose a folder | see [`folders`](super::folders) |
 //! | bind a commit rule, or change its binding | `ALTER` on its catalog, namespace or table |
 //! | make an exception from a commit rule | `ALTER` where the rule was set |

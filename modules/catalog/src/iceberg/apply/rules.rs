@@ -7,14 +7,13 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::columns;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::changes;
 use crate::iceberg::state::keys::{
     self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
 };
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
-use crate::iceberg::state::removal;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, guards};
+use crate::iceberg::state::{changes, removal};
 use crate::shared::grants::Securable;
 
 /// The number of warnings of one command.
@@ -87,12 +86,11 @@ impl Change<'_> {
         (warehouse, levels, object): (&Warehouse, &[String], &Object),
         switches: &Switches<'_>,
     ) -> Result<usize, Refusal> {
+        // A table that waits for its purge has none.
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
         let side = Side::of(levels, object, &definition);
-        self.hear(
-            &FullCase::of(self.store, operation, (warehouse, object), side),
-            (switches, None),
-        )?;
+        let case = FullCase::of(self.store, operation, (warehouse, object), side);
+        self.hear(&case, (switches, None))?;
         Ok(columns::bytes(&definition.columns))
     }
 
@@ -155,12 +153,8 @@ impl Change<'_> {
         for Warning { on, object, rule, message } in self.hearing.take().warnings {
             let (action, rule) = ("rule warning", Some([rule.as_str(), message.as_str()]));
             let who = (self.stamp, self.context.caller.name.as_str());
-            changes::tell(
-                self.store,
-                who,
-                (on, object),
-                &Event { action, rule, ..Event::default() },
-            );
+            let event = Event { action, rule, ..Event::default() };
+            changes::tell(self.store, who, (on, object), &event);
             if is_sql {
                 reply = reply.with_warning(errors::RULE_VIOLATED.number, message);
             }
