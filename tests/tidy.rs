@@ -9,6 +9,11 @@ use quorate_sql::{ErrorKind, ParseError};
 use quorate_tests::files::sources;
 use quorate_wire::errors::{Entry, TABLE};
 
+#[path = "tidy/layers.rs"]
+mod layers;
+#[path = "tidy/paths.rs"]
+mod paths;
+
 /// Layers of the host, lowest first. A file may import from its own module and from lower layers,
 /// but not from another module of the same layer.
 const LAYERS: [&[&str]; 18] = [
@@ -44,16 +49,14 @@ const BANS: [(&str, &[&str]); 5] = [
 const BELOW_SERVICES: &[&str] =
     &["storage", "documents", "wasm", "state_machine", "maintenance", "raft", "cluster"];
 
-/// Folders of the catalog, each with the others that it may import.
-const CATALOG_FOLDERS: [(&str, &[&str]); 5] = [
-    ("shared", &[]),
-    ("starrocks", &["shared"]),
-    ("iceberg", &["shared"]),
-    ("route", &["shared", "starrocks", "iceberg"]),
-    ("earlier", &["shared", "route", "Command", "WholeCatalog"]),
-];
+/// Layers of the catalog, lowest first.
+const CATALOG_LAYERS: [&[&str]; 5] =
+    [&["shared"], &["starrocks", "iceberg"], &["route"], WHOLE_MODULE, &["earlier"]];
+/// Layers of the Iceberg catalog, lowest first.
+const ICEBERG_LAYERS: [&[&str]; 6] =
+    [&["format"], &["state"], &["apply"], &["prepare"], &["front"], &["released", "tests"]];
 /// The items at the root of the catalog with which tests run the whole module.
-const WHOLE_MODULE: [&str; 4] = ["Catalog", "Command", "WholeCatalog", "AnyCommand"];
+const WHOLE_MODULE: &[&str] = &["Catalog", "Command", "WholeCatalog", "AnyCommand"];
 
 /// Maximum length of a source file, in lines.
 const FILE_LINES_MAX: usize = 500;
@@ -127,78 +130,6 @@ fn assert_generated(path: &Path, wanted: &[u8]) {
          `{WRITE_DOCS}=1 cargo test -p quorate-tests --test tidy`",
         path.display()
     );
-}
-
-fn layer_of(name: &str) -> Option<&str> {
-    let inner = name.strip_prefix("host/src/")?;
-    let first = inner.split('/').next()?;
-    let layer = first.strip_suffix(".rs").unwrap_or(first);
-    LAYERS.iter().flat_map(|level| level.iter()).find(|known| **known == layer).copied()
-}
-
-fn rank(layer: &str) -> Option<usize> {
-    LAYERS.iter().position(|level| level.contains(&layer))
-}
-
-/// Returns the name that follows each `prefix` in a line.
-fn first_names<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
-    let ends = |c: char| !c.is_alphanumeric() && c != '_';
-    line.split(prefix).skip(1).filter_map(move |rest| rest.split(ends).next())
-}
-
-/// Returns the layers that a line names after `crate::`.
-fn imports(line: &str) -> impl Iterator<Item = &str> {
-    first_names(line, "crate::").filter(|layer| rank(layer).is_some())
-}
-
-#[test]
-fn imports_point_down_the_layers_only() {
-    check_lines(|name, line| {
-        let own = layer_of(name)?;
-        if line.trim_start().starts_with("//") {
-            return None;
-        }
-        let is_wrong = |used: &&str| {
-            let is_banned = BANS.iter().any(|(layer, bans)| *layer == own && bans.contains(used));
-            *used != own && (is_banned || rank(used) >= rank(own))
-        };
-        Some(format!("{own} imports {}", imports(line).find(is_wrong)?))
-    });
-}
-
-#[test]
-fn every_folder_of_the_host_is_a_layer() {
-    let known = |name: &str| layer_of(name).is_some();
-    let findings: Vec<_> = files()
-        .into_iter()
-        .map(|(name, _)| name)
-        .filter(|name| name.starts_with("host/src/") && !known(name))
-        .filter(|name| name != "host/src/lib.rs")
-        .collect();
-    report(&findings);
-}
-
-#[test]
-fn the_two_catalogs_import_what_they_share_and_never_each_other() {
-    check_lines(|name, line| {
-        let inner = name.strip_prefix("modules/catalog/src/").filter(|name| *name != "lib.rs")?;
-        let own = inner.split(['/', '.']).next()?;
-        let Some((_, allowed)) = CATALOG_FOLDERS.iter().find(|(folder, _)| *folder == own) else {
-            return Some("is in none of the catalog's folders".to_owned());
-        };
-        // A path can reach the root of the crate by `super`, too.
-        let to_root = "super::".repeat(inner.split('/').count());
-        let code = line.split("//").next()?;
-        let by_super = first_names(code, &to_root);
-        let by_super = by_super.filter(|used| CATALOG_FOLDERS.iter().any(|(name, _)| name == used));
-        let is_wrong = |used: &&str| {
-            *used != own
-                && !allowed.contains(used)
-                && (!WHOLE_MODULE.contains(used) || !name.contains("test"))
-        };
-        let wrong = first_names(code, "crate::").chain(by_super).find(is_wrong)?;
-        Some(format!("{own} imports '{wrong}'"))
-    });
 }
 
 #[test]
