@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
+use super::backend::open_access;
 use crate::access::{ACCOUNTS_AGE_MAX, AccountSource};
 use crate::cluster::Cluster;
 use crate::state_machine::{Accounts, MachineView};
@@ -93,21 +94,4 @@ pub(super) async fn warn_of_open_access(cluster: Cluster) {
     if let Some(warning) = open_access(&cluster) {
         tracing::warn!("{warning}");
     }
-}
-
-/// Describes who can use the cluster without a password, or returns `None` if `root` has one.
-pub(super) fn open_access(cluster: &Cluster) -> Option<String> {
-    if !cluster.machine().view().accounts().is_open() {
-        return None;
-    }
-    let config = cluster.config().get();
-    let networks: Vec<_> = config.trusted.networks().iter().map(ToString::to_string).collect();
-    let others = match networks.is_empty() {
-        true => String::new(),
-        false => format!(" and in {}", networks.join(", ")),
-    };
-    Some(format!(
-        "root has no password, so every client on this machine{others} has all privileges; run SET \
-         PASSWORD FOR root = PASSWORD('..') to set one"
-    ))
 }

@@ -11,9 +11,10 @@ use tonic::service::Routes;
 
 use super::accounts::AppliedAccounts;
 use super::apply::DurableApplier;
+use super::backend::overlay_settings;
 use super::space::DiskSpace;
 use super::tasks::{TaskParts, Tasks};
-use super::{Services, SetLogLevel, StartError, engine, tuning};
+use super::{Services, SetLogLevel, StartError, engine};
 use crate::access::Logins;
 use crate::cluster::health::commits::CommitTimeline;
 use crate::cluster::health::report::LatestReport;
@@ -167,7 +168,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     if let Some(reason) = machine.quarantine() {
         return Err(StartError::Quarantine(reason));
     }
-    tuning::overlay(&environment.config, &machine.view());
+    overlay_settings(&environment.config, &machine.view());
     let config = environment.config.get();
     // The registry may have changed the kind since this frontend joined.
     let registered = machine.view().frontend(identity.node).map(|frontend| frontend.kind);

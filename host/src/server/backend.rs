@@ -4,9 +4,13 @@
 //! decides which LSN a read must wait for. Of all blocking work, only short calls of modules run on
 //! the async threads. [`evaluator`] has threads for longer calls, and everything else runs on
 //! tokio's blocking threads.
+//!
+//! Lines of the program's log name targets in `quorate::server`, because operators select them by
+//! these names in `sys_log_level`.
 
 mod accounts;
 mod aliases;
+pub(crate) mod backups;
 mod barrier;
 mod browse;
 mod choice;
@@ -24,7 +28,9 @@ mod select;
 mod show;
 mod take_over;
 
-pub(super) use folders::{has_folders, offers, watch_folders};
+pub(crate) use configuration::overlay_settings;
+pub(crate) use folders::{has_folders, offers, watch_folders};
+pub(crate) use show::open_access;
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -106,7 +112,7 @@ impl Services {
     }
 
     /// Returns the place for the sessions whose statements `SHOW PROC` lists.
-    pub(super) fn sessions(&self) -> Arc<OnceLock<Weak<Sessions>>> {
+    pub(crate) fn sessions(&self) -> Arc<OnceLock<Weak<Sessions>>> {
         Arc::clone(&self.sessions)
     }
 }
@@ -196,7 +202,7 @@ async fn blocking<T: Send + 'static>(
 }
 
 /// Returns the error for blocking work that panicked or was cancelled.
-pub(super) fn interrupted(error: &JoinError) -> Failure {
+pub(crate) fn interrupted(error: &JoinError) -> Failure {
     if error.is_panic() {
         Failure::of(errors::OTHER, "a bug in this frontend ended the statement")
     } else {

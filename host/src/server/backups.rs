@@ -3,33 +3,23 @@
 //! The simulation does not run this task, because it needs threads and real stores.
 
 mod holds;
-mod record;
 
 use std::time::Duration;
 
-use tokio::runtime::Handle;
-use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::backend::backups::{Record, SETTING, WAITING, on_thread};
+use super::backend::overlay_settings;
 use super::services::begin_saving;
 use super::tasks::Tasks;
-use super::tuning;
 use crate::cluster::Cluster;
-use crate::config::Config;
 use crate::documents::{Location, Stores};
 use crate::maintenance::backup::{Name, Place, Saving, TransferError, Transfers};
 use crate::session::BackupHold;
 use crate::types::{Caller, HostCommand};
-use crate::wasm::lower_priority;
 
 pub(super) use holds::Holds;
-pub(super) use record::Record;
-
-/// The reason why a new generation takes no backups yet.
-pub(super) const WAITING: &str = "this cluster was restored or recovered, and takes no scheduled \
-    backup until it is told that it is the real one: run ALTER SYSTEM TAKE OVER WAREHOUSE, or set \
-    backup_location with ADMIN SET FRONTEND CONFIG";
 
 /// Pause between two looks at the schedule.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
@@ -39,21 +29,12 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 const RECORD_PAUSE: Duration = Duration::from_secs(5);
 /// Maximum number of backups that are deleted after one new backup.
 const DELETIONS_MAX: usize = 1000;
-/// The priority of the thread that makes a backup: 0 is the normal priority and 19 the lowest.
-const NICENESS: i32 = 10;
 
 /// Adds the task.
 pub(super) fn schedule(tasks: &mut Tasks, holds: &Holds) {
     let (cluster, holds) = (holds.cluster.clone(), holds.clone());
     let stores = Stores::of_frontend(&cluster.config().get());
     tasks.add("backups", |stop| Schedule { cluster, holds, stores, last: None }.run(stop));
-}
-
-/// Checks that this frontend can keep backups in a folder.
-pub(super) async fn check_location(config: &Config, url: &str) -> Result<(), String> {
-    let (stores, url) = (Stores::of_frontend(config), url.to_owned());
-    let check = move |transfers: &Transfers| transfers.try_out(&transfers.prepare(&url)?);
-    on_thread(&stores, &CancellationToken::new(), check).await
 }
 
 struct Schedule {
@@ -131,7 +112,7 @@ impl Schedule {
         let current = self.cluster.catch_up_until(Instant::now() + RECORD_TIMEOUT);
         let Some(current) = end.run_until_cancelled(current).await else { return Ok(()) };
         current.map_err(|failure| failure.message)?;
-        tuning::overlay(self.cluster.config(), &self.cluster.machine().view());
+        overlay_settings(self.cluster.config(), &self.cluster.machine().view());
         let Some((folder, mut record)) = self.due() else { return Ok(()) };
         if record.tag.is_none() {
             record.tag = Some(rand::random());
@@ -195,7 +176,7 @@ impl Schedule {
 
     /// Writes the record, unless the attempt has ended: then it belongs to the next leader.
     async fn write(&self, record: &Record, end: &CancellationToken) -> Result<(), String> {
-        let set = HostCommand::Set(vec![(record::SETTING.to_owned(), record.clone().pack())]);
+        let set = HostCommand::Set(vec![(SETTING.to_owned(), record.clone().pack())]);
         let (host, deadline) = (Caller::HOST, Instant::now() + RECORD_TIMEOUT);
         match end.run_until_cancelled(self.cluster.run(&host, set, deadline)).await {
             Some(written) => written.map(drop).map_err(|failure| failure.message),
@@ -290,22 +271,4 @@ fn thin(
         transfers.delete(&folder.join(&file.name)?)?;
     }
     Ok(own.into_iter().map(|(name, bytes)| (name.time, name.lsn, bytes)).collect())
-}
-
-/// Runs blocking work on a thread of its own, at a lower priority than consensus.
-async fn on_thread<T: Send + 'static>(
-    stores: &Stores,
-    stop: &CancellationToken,
-    work: impl FnOnce(&Transfers) -> Result<T, TransferError> + Send + 'static,
-) -> Result<T, String> {
-    let transfers =
-        Transfers { stores: stores.clone(), runtime: Handle::current(), stop: stop.clone() };
-    let (sender, result) = oneshot::channel();
-    let thread = std::thread::Builder::new().name("backup".to_owned()).spawn(move || {
-        lower_priority(NICENESS);
-        // A send error means that nobody waits any more.
-        let _ = sender.send(work(&transfers).map_err(|error| error.to_string()));
-    });
-    thread.map_err(|error| format!("cannot start a thread: {error}"))?;
-    result.await.unwrap_or_else(|_| Err("a bug in this frontend ended the backup".to_owned()))
 }

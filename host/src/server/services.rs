@@ -12,8 +12,9 @@ use futures_util::{FutureExt, StreamExt};
 use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
+use super::backend::backups::Record;
 use super::backend::interrupted;
-use super::backups::{Holds, Record};
+use super::backups::Holds;
 use super::local::Local;
 use super::readiness::Readiness;
 use crate::cluster::Health;

@@ -7,10 +7,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::backend::overlay_settings;
 use crate::cluster::Cluster;
-use crate::config::{Config, DynamicConfig};
+use crate::config::Config;
 use crate::session::Sessions;
-use crate::state_machine::MachineView;
 
 /// Minimum pause between two readings of the state that new entries cause. A setting that was
 /// changed on another frontend takes effect here within this time.
@@ -18,13 +18,6 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Sets the filter of the program's log, such as `info,openraft=warn`.
 pub type SetLogLevel = Arc<dyn Fn(&str) -> Result<(), String> + Send + Sync>;
-
-/// Overrides a frontend's own configuration with the replicated settings.
-pub fn overlay(config: &DynamicConfig, view: &MachineView) {
-    for unusable in config.overlay(&view.settings()) {
-        tracing::warn!("{unusable}; this frontend keeps its own value");
-    }
-}
 
 /// The background task that applies changes of the configuration.
 pub(super) struct Tuning {
@@ -43,7 +36,7 @@ impl Tuning {
             let view = self.cluster.machine().view();
             let settings = Some(view.settings());
             if settings != known {
-                overlay(self.cluster.config(), &view);
+                overlay_settings(self.cluster.config(), &view);
                 known = settings;
             }
             drop(view);

@@ -9,9 +9,8 @@ use quorate_sql::{Property, ShowFilter, SystemPrivilege};
 use quorate_wire::{Column, Failure, Reply, Rows, Value, Warning, errors};
 use tokio::time::timeout_at;
 
-use super::Services;
-use crate::config::{Config, Foreign, KEYS, Scope, SetError};
-use crate::server::{backups, tuning};
+use super::{Services, backups};
+use crate::config::{Config, DynamicConfig, Foreign, KEYS, Scope, SetError};
 use crate::session::{Answer, SAVE, StatementContext};
 use crate::state_machine::MachineView;
 use crate::types::HostCommand;
@@ -32,7 +31,7 @@ impl Services {
     ) -> Result<Answer, Failure> {
         self.barrier.wait(context).await?;
         let view = self.cluster.machine().view();
-        tuning::overlay(self.cluster.config(), &view);
+        overlay_settings(self.cluster.config(), &view);
         let Rows { columns, rows } = configuration(&self.cluster.config().get(), &view);
         let reply = crate::session::filtered(columns, rows, filter)?;
         Ok(Answer::new(reply, view.lsn().0))
@@ -71,7 +70,7 @@ impl Services {
             false => self.set_settings(context.clone(), checked).await?,
         };
         set.reply.warnings.extend(warnings);
-        tuning::overlay(self.cluster.config(), &self.cluster.machine().view());
+        overlay_settings(self.cluster.config(), &self.cluster.machine().view());
         Ok(set)
     }
 
@@ -105,6 +104,16 @@ impl Services {
         self.check_command(&context, &set).await?;
         let lsn = self.cluster.run(&context.caller, set, context.deadline).await?;
         Ok(Answer::new(Reply::done(), lsn.0))
+    }
+}
+
+/// Overrides a frontend's own configuration with the replicated settings.
+pub(crate) fn overlay_settings(config: &DynamicConfig, view: &MachineView) {
+    for unusable in config.overlay(&view.settings()) {
+        tracing::warn!(
+            target: "quorate::server::tuning",
+            "{unusable}; this frontend keeps its own value"
+        );
     }
 }
 

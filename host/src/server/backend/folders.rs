@@ -29,7 +29,10 @@ pub async fn watch_folders(health: Health) {
     loop {
         match folders(health.cluster()).await {
             Ok(folders) => health.documents().look_for(&folders).await,
-            Err(failure) => tracing::debug!("cannot list the folders of documents: {failure}"),
+            Err(failure) => tracing::debug!(
+                target: "quorate::server::backend::folders",
+                "cannot list the folders of documents: {failure}"
+            ),
         }
         sleep(INTERVAL).await;
     }

@@ -314,7 +314,10 @@ impl Services {
                 // Every frontend logs the trap, with the module's functions, at the same LSN. Only
                 // this frontend knows the statement.
                 let statement = decide::excerpt(request);
-                tracing::warn!(lsn = lsn.0, ?rejection, statement, "a command was rejected");
+                tracing::warn!(
+                    target: "quorate::server::backend::module",
+                    lsn = lsn.0, ?rejection, statement, "a command was rejected"
+                );
                 let failure = self.rejected(context, rejection, (lsn, payload));
                 Ok(Ended::Refused(Failure {
                     message: failure.message,

@@ -6,9 +6,9 @@ use quorate_wire::{Body, Failure, Warning, errors};
 use tokio::time::Instant;
 
 use super::Services;
+use crate::cluster::Cluster;
 use crate::cluster::membership::votes::Leaver;
 use crate::raft::ReadError;
-use crate::server::accounts::open_access;
 use crate::session::{Answer, Consistency, StatementContext};
 
 /// Maximum time that the statement waits for the leader.
@@ -78,4 +78,21 @@ fn outdated(failure: Failure, lsn: u64) -> Warning {
     };
     let message = format!("{reason}; this is what this frontend knows at LSN {lsn}, {OUTDATED}");
     Warning { code: failure.code, message }
+}
+
+/// Describes who can use the cluster without a password, or returns `None` if `root` has one.
+pub(crate) fn open_access(cluster: &Cluster) -> Option<String> {
+    if !cluster.machine().view().accounts().is_open() {
+        return None;
+    }
+    let config = cluster.config().get();
+    let networks: Vec<_> = config.trusted.networks().iter().map(ToString::to_string).collect();
+    let others = match networks.is_empty() {
+        true => String::new(),
+        false => format!(" and in {}", networks.join(", ")),
+    };
+    Some(format!(
+        "root has no password, so every client on this machine{others} has all privileges; run SET \
+         PASSWORD FOR root = PASSWORD('..') to set one"
+    ))
 }

@@ -10,10 +10,10 @@ use quorate_sql::quote_string;
 use quorate_wire::{Failure, Reply, errors};
 use tokio::time::Instant;
 
+use super::backups::Record;
 use super::folders::folders;
 use super::{Services, offers};
 use crate::documents::Location;
-use crate::server::backups::Record;
 use crate::session::{Answer, Consistency, StatementContext};
 use crate::types::{Caller, HostCommand};
 

@@ -173,7 +173,10 @@ impl Services {
             Err(ReadError::Failure(refusal)) => return Err(refusal),
             Err(ref error @ ReadError::Trap(ref why)) => {
                 let statement = excerpt(request);
-                tracing::warn!(lsn, statement, "a statement trapped: {why}");
+                tracing::warn!(
+                    target: "quorate::server::backend::module::decide",
+                    lsn, statement, "a statement trapped: {why}"
+                );
                 return Err(lasting(request, self.unevaluated(context, error)));
             }
             Err(error) => return Err(passing(request, error.failure())),
@@ -270,7 +273,10 @@ impl Services {
         // The evaluations of the client's user may wait, and this must not wait behind them.
         let deadline = Instant::now() + FAILURE_TIMEOUT;
         evaluator.run(Caller::HOST.id, deadline, rendering).await.unwrap_or_else(|error| {
-            tracing::warn!(%error, "the module cannot answer a failed HTTP request");
+            tracing::warn!(
+                target: "quorate::server::backend::module::decide",
+                %error, "the module cannot answer a failed HTTP request"
+            );
             None
         })
     }

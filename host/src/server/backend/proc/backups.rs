@@ -3,8 +3,8 @@
 use quorate_wire::{Rows, Value};
 
 use crate::cluster::Cluster;
+use crate::server::backend::backups::{Record, WAITING};
 use crate::server::backend::has_folders;
-use crate::server::backups::{Record, WAITING};
 use crate::types::format_time;
 
 const COLUMNS: &str = "Location, Time, AgeSeconds, Position, Bytes, Error, Warning";

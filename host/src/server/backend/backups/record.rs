@@ -11,7 +11,7 @@ use crate::session::{BackupHold, BackupStatus};
 use crate::state_machine::MachineView;
 
 /// The name of the setting. It is no configuration key, so no statement can change it.
-pub(super) const SETTING: &str = "backup_record";
+pub(crate) const SETTING: &str = "backup_record";
 /// The setting with the last generation that an operator has called the real one.
 const CONFIRMED: &str = "backup_generation";
 /// Maximum size of the setting in bytes, as for all settings.
@@ -30,7 +30,7 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
 /// 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(in crate::server) struct Record {
+pub(crate) struct Record {
     cluster: u64,
     generation: u64,
     /// The tag of the series, once it is chosen.
@@ -54,7 +54,7 @@ pub(in crate::server) struct Record {
 /// The last of some failures in a row.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(in crate::server) struct Failed {
+pub(crate) struct Failed {
     pub folder: String,
     pub time: i64,
     pub reason: String,
