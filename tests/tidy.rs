@@ -32,7 +32,7 @@ const LAYERS: [&[&str]; 18] = [
     &["cluster"],
     &["query"],
     &["session"],
-    &["mysql", "grpc", "http", "rest"],
+    &["mysql", "grpc", "http", "rest", "backend"],
     &["server"],
     &["format2"],
 ];

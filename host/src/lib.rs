@@ -8,6 +8,7 @@
 #![warn(missing_docs)]
 
 pub mod access;
+mod backend;
 pub mod cluster;
 pub mod config;
 pub mod documents;

@@ -8,7 +8,6 @@
 mod accounts;
 mod apply;
 pub mod assemble;
-mod backend;
 mod backups;
 mod client_runtime;
 pub mod doctor;
@@ -34,9 +33,9 @@ mod sync_time;
 pub mod tasks;
 mod tuning;
 
+pub use crate::backend::Services;
 pub use crate::storage::directory::open_log;
 pub use apply::DurableApplier;
-pub use backend::Services;
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;

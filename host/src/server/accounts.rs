@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
-use super::backend::open_access;
 use crate::access::{ACCOUNTS_AGE_MAX, AccountSource};
+use crate::backend::open_access;
 use crate::cluster::Cluster;
 use crate::state_machine::{Accounts, MachineView};
 use crate::types::{AccountCommand, Caller, ExternalCommand, HostCommand, Level};

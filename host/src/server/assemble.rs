@@ -11,11 +11,11 @@ use tonic::service::Routes;
 
 use super::accounts::AppliedAccounts;
 use super::apply::DurableApplier;
-use super::backend::overlay_settings;
 use super::space::DiskSpace;
 use super::tasks::{TaskParts, Tasks};
 use super::{Services, SetLogLevel, StartError, engine};
 use crate::access::Logins;
+use crate::backend::overlay_settings;
 use crate::cluster::health::commits::CommitTimeline;
 use crate::cluster::health::report::LatestReport;
 use crate::cluster::membership::announce::AddressRecord;

@@ -9,10 +9,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::backend::backups::{Record, SETTING, WAITING, on_thread};
-use super::backend::overlay_settings;
 use super::services::begin_saving;
 use super::tasks::Tasks;
+use crate::backend::backups::{Record, SETTING, WAITING, on_thread};
+use crate::backend::overlay_settings;
 use crate::cluster::Cluster;
 use crate::documents::{Location, Stores};
 use crate::maintenance::backup::{Name, Place, Saving, TransferError, Transfers};

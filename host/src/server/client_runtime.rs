@@ -6,7 +6,7 @@
 //! too.
 //!
 //! These threads also evaluate short statements in the module. One of them never does, so that a
-//! read from a slow disk cannot stop all clients (`server/backend/evaluator.rs`). So there is one
+//! read from a slow disk cannot stop all clients (`backend/evaluator.rs`). So there is one
 //! thread more than there are processors.
 
 use std::io;

@@ -8,7 +8,7 @@ use quorate_wire::{Failure, Reply};
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::backend::interrupted;
+use crate::backend::interrupted;
 use crate::cluster::Cluster;
 use crate::session::{Consistency, Sessions};
 

@@ -14,8 +14,8 @@ use quorate_sql::NewPassword;
 use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, sleep};
 
-use super::backend::interrupted;
 use crate::access;
+use crate::backend::interrupted;
 use crate::cluster::Cluster;
 use crate::config::reader;
 use crate::types::{AccountCommand, AccountName, Caller, HostCommand};

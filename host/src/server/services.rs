@@ -12,11 +12,11 @@ use futures_util::{FutureExt, StreamExt};
 use quorate_wire::{Codec, Description, Failure, errors};
 use tokio::time::Instant;
 
-use super::backend::backups::Record;
-use super::backend::interrupted;
 use super::backups::Holds;
 use super::local::Local;
 use super::readiness::Readiness;
+use crate::backend::backups::Record;
+use crate::backend::interrupted;
 use crate::cluster::Health;
 use crate::cluster::health::report::LatestReport;
 use crate::cluster::modules::install;

@@ -16,7 +16,6 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::SetLogLevel;
-use super::backend::watch_folders;
 use super::engine::remove_artefacts;
 use super::handover::{watch_backlog, watch_log};
 use super::rejections::log_rejections;
@@ -24,6 +23,7 @@ use super::snapshots::SnapshotKeeper;
 use super::space::{DiskSpace, watch_space};
 use super::sync_time::watch_sync_time;
 use super::tuning::Tuning;
+use crate::backend::watch_folders;
 use crate::cluster::health::agreement::check_digests;
 use crate::cluster::health::commits::{CommitTimeline, watch_commits};
 use crate::cluster::health::digest_barriers::confirm_digest_barriers;

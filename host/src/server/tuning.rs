@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::backend::overlay_settings;
+use crate::backend::overlay_settings;
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::session::Sessions;

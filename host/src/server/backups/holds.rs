@@ -8,9 +8,9 @@ use std::time::Duration;
 use quorate_wire::{Body, Reply, Value};
 use tokio::time::Instant;
 
+use crate::backend::{has_folders, offers};
 use crate::cluster::Cluster;
 use crate::maintenance::backup::{Backups, Saving};
-use crate::server::backend::{has_folders, offers};
 use crate::server::local::Local;
 use crate::session::{BackupHold, Consistency};
 use crate::types::Lsn;

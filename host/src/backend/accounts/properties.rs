@@ -4,7 +4,7 @@ use quorate_sql::{Account, Property, ShowFilter};
 use quorate_wire::{Column, DEFAULT_CATALOG, Failure, Value, errors};
 
 use super::show::visible_user;
-use crate::server::backend::Services;
+use crate::backend::Services;
 use crate::session::{Answer, StatementContext, filtered};
 
 const CONNECTIONS: &str = "max_user_connections";

@@ -7,7 +7,7 @@ use quorate_sql::{IntegrationStatement, Property, SystemPrivilege};
 use quorate_wire::{Column, Failure, Reply, Value, Warning, errors};
 
 use crate::access::Providers;
-use crate::server::backend::Services;
+use crate::backend::Services;
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::Accounts;
 use crate::types::{AccountCommand, ExternalCommand, Group, HostCommand, Integration, Properties};

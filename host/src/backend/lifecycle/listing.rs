@@ -10,7 +10,7 @@ use crate::state_machine::{
 use crate::types::{ModuleDigest, NodeId, Outcome, format_time};
 
 /// Returns the rows of `SHOW MODULES`.
-pub(in crate::server::backend) fn modules(view: &MachineView) -> Rows {
+pub(in crate::backend) fn modules(view: &MachineView) -> Rows {
     let columns = vec![
         Column::text("Name"),
         Column::text("Version"),
@@ -88,7 +88,7 @@ fn progress(migration: &Migration) -> String {
 }
 
 /// Returns the rows of `SHOW MODULE HISTORY`: all activations, also refused ones, oldest first.
-pub(in crate::server::backend) fn history(view: &MachineView) -> Result<Rows, Failure> {
+pub(in crate::backend) fn history(view: &MachineView) -> Result<Rows, Failure> {
     let columns = vec![
         Column::new("Lsn", ColumnType::UInt),
         Column::new("Time", ColumnType::Timestamp),
@@ -200,7 +200,7 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
 }
 
 /// Returns the name of a frontend, or its id if it is no longer registered.
-pub(in crate::server::backend) fn frontend_name(view: &MachineView, node: NodeId) -> String {
+pub(in crate::backend) fn frontend_name(view: &MachineView, node: NodeId) -> String {
     view.frontend(node).map_or_else(|| node.to_string(), |frontend| frontend.name())
 }
 

@@ -21,7 +21,7 @@ type Counts = [i64; 5];
 
 /// A list about all databases, or about the one with a name.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::server::backend::proc) enum Overview {
+pub(in crate::backend::proc) enum Overview {
     /// The names of the databases.
     Names,
     /// The [`Counts`] of each database, and their sums.

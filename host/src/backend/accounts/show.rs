@@ -9,7 +9,7 @@ use quorate_sql::{Account, AccountList, Grantee, SystemPrivilege};
 use quorate_wire::{Column, ColumnType, Failure, Reply, Value, errors};
 
 use super::{grants, integrations};
-use crate::server::backend::{Services, blocking};
+use crate::backend::{Services, blocking};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{Accounts, PUBLIC};
 use crate::types::{AccountName, Caller, Role, Token, User, Verifier, format_time};

@@ -5,7 +5,7 @@ use std::sync::Weak;
 use quorate_wire::{Failure, Rows, Value, errors};
 
 use super::rows;
-use crate::server::backend::Services;
+use crate::backend::Services;
 use crate::session::{CurrentQuery, StatementContext};
 use crate::types::format_time;
 

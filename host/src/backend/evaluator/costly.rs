@@ -13,8 +13,8 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{Evaluator, SHORT_PROCESSOR_TIME, THREADS, busy};
+use crate::backend::NICENESS;
 use crate::cluster::modules::shares::UserShare;
-use crate::server::backend::NICENESS;
 use crate::state_machine::Tried;
 use crate::wasm::thread_time;
 

@@ -11,8 +11,8 @@ use tokio::time::Instant;
 use super::Services;
 use super::documents::{Reading, Written};
 use super::failures::{exceeded, lasting, passing};
-use crate::server::backend::choice::chosen;
-use crate::server::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
+use crate::backend::choice::chosen;
+use crate::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
 use crate::types::{Caller, Cancel, ModuleDigest};
@@ -256,7 +256,7 @@ impl Services {
 
     /// Lets a module turn a failure into the answer to an HTTP request. Returns `None` if the
     /// module is not active or fails.
-    pub(in crate::server::backend) async fn render_failure(
+    pub(in crate::backend) async fn render_failure(
         &self,
         module: Option<String>,
         failure: Failure,

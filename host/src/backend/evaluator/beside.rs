@@ -8,8 +8,8 @@ use parking_lot::{Condvar, Mutex};
 use quorate_wire::{Failure, errors};
 
 use super::Evaluator;
-use crate::server::backend::NICENESS;
-use crate::server::backend::choice::beside;
+use crate::backend::NICENESS;
+use crate::backend::choice::beside;
 use crate::state_machine::{Active, MachineView};
 use crate::types::Cancel;
 use crate::wasm::ReadError;

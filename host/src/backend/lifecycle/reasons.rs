@@ -7,7 +7,7 @@ use quorate_sql::SystemPrivilege;
 use quorate_wire::{Failure, Rows, Value};
 
 use super::order::Order;
-use crate::server::backend::{Services, blocking};
+use crate::backend::{Services, blocking};
 use crate::session::StatementContext;
 use crate::state_machine::{MachineView, Migration, TrapSite};
 use crate::types::{Caller, Lsn, Outcome, Rejection};
@@ -18,7 +18,7 @@ const UNKNOWN: &str = "CHECK MODULE shows the reason";
 
 impl Services {
     /// Returns the error for a command of the module that was rejected at `lsn`.
-    pub(in crate::server::backend) fn rejected(
+    pub(in crate::backend) fn rejected(
         &self,
         context: &StatementContext,
         rejection: Rejection,
@@ -34,7 +34,7 @@ impl Services {
     }
 
     /// Returns the error for a failed evaluation.
-    pub(in crate::server::backend) fn unevaluated(
+    pub(in crate::backend) fn unevaluated(
         &self,
         context: &StatementContext,
         error: &ReadError,

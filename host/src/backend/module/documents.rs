@@ -12,8 +12,8 @@ use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
 use tokio::time::Instant;
 
 use super::Services;
+use crate::backend::blocking;
 use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME};
-use crate::server::backend::blocking;
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
 

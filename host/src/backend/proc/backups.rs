@@ -2,9 +2,9 @@
 
 use quorate_wire::{Rows, Value};
 
+use crate::backend::backups::{Record, WAITING};
+use crate::backend::has_folders;
 use crate::cluster::Cluster;
-use crate::server::backend::backups::{Record, WAITING};
-use crate::server::backend::has_folders;
 use crate::types::format_time;
 
 const COLUMNS: &str = "Location, Time, AgeSeconds, Position, Bytes, Error, Warning";
