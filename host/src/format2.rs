@@ -1,4 +1,4 @@
-//! Everything about the data and the modules of commit df14fc4. No layer imports it.
+//! Converts the data of commit df14fc4, and names the adapter for its modules. No layer imports it.
 
 pub mod data;
 pub mod modules;

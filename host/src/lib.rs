@@ -31,7 +31,3 @@ pub mod state_machine;
 pub mod storage;
 pub mod types;
 pub mod wasm;
-
-// Every runtime with engines passes through this function, so that the server and all tools run
-// the same modules.
-use format2::modules::adapt as adapt_runtime;

@@ -187,7 +187,7 @@ impl Runtime {
         for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
             engines.insert(level, Arc::new(Engines::new(options, codegen, level, &log)?));
         }
-        Ok(crate::adapt_runtime(Self { engines, levels, log, ..Self::without_engine() }))
+        Ok(dialect::df14fc4::adapt(Self { engines, levels, log, ..Self::without_engine() }))
     }
 
     /// Creates a runtime without an engine, which runs only native modules.
@@ -204,7 +204,7 @@ impl Runtime {
     }
 
     /// Makes this runtime accept the modules of a dialect, too.
-    pub(crate) fn with_dialect(mut self, dialect: &'static dyn Dialect) -> Self {
+    fn with_dialect(mut self, dialect: &'static dyn Dialect) -> Self {
         self.dialect = Some(dialect);
         self
     }

@@ -1,4 +1,6 @@
-//! The hook by which another part of the program runs modules whose types differ from `wit/`.
+//! Runs modules whose types differ from `wit/`.
+
+pub(crate) mod df14fc4;
 
 use quorate_wire::{DecodeError, Description, RelationName};
 use wasmtime::AsContextMut;
