@@ -47,11 +47,11 @@ mod module;
 mod module_log;
 mod native;
 mod overlay;
+mod prices;
 mod priority;
 mod program;
 mod read;
 mod round;
-mod rules;
 mod structure;
 mod tracer;
 
@@ -90,7 +90,7 @@ use dialect::Dialect;
 use engine::Purpose;
 use limiter::ReadLimiter;
 use module::Host;
-use rules::Rules;
+use prices::PriceList;
 
 /// The share of the processors that a compilation may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,7 +111,7 @@ pub struct RuntimeOptions {
 /// The WebAssembly engines. Cheap to clone. Loaded modules stay usable after it is dropped.
 #[derive(Clone)]
 pub struct Runtime {
-    /// The engines, by the first level of their rules. Empty if only native modules run.
+    /// The engines, by the first level of their prices. Empty if only native modules run.
     engines: BTreeMap<Level, Arc<Engines>>,
     levels: Levels,
     artefacts: Option<Arc<Path>>,
@@ -142,7 +142,7 @@ impl Engines {
         let host = |purpose| {
             let host = engine::engine(purpose, codegen, level);
             let host =
-                host.and_then(|engine| Host::new(engine, Rules::of(level).prices, log.clone()));
+                host.and_then(|engine| Host::new(engine, PriceList::of(level).prices, log.clone()));
             host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
         };
         let (apply, read) = (host(Purpose::Apply)?, host(Purpose::Read(limiter))?);
@@ -311,7 +311,7 @@ impl Runtime {
     /// Returns the first level at which modules run by the same rules as at `level`. A module that
     /// was loaded for one of these levels serves all of them.
     pub fn rules_since(level: Level) -> Level {
-        Rules::of(level).since
+        PriceList::of(level).since
     }
 
     /// Checks that this program knows a level.

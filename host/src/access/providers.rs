@@ -31,7 +31,7 @@ use settings::Settings;
 pub use browser::{Begun, Grant};
 pub use jwt::{JWT_BYTES_MAX, Jwt, Refusal};
 
-/// Minimum time between two readings of a provider's keys, however many tokens name unknown ones.
+/// Minimum time between two fetches of a provider's keys, however many tokens name unknown ones.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);
 /// Time after which keys are read again. A key that the provider has withdrawn ends then.
 const PERIOD: Duration = Duration::from_secs(300);
@@ -56,12 +56,12 @@ pub struct Providers {
 struct Contact {
     /// Locked while the keys are being read.
     turn: Arc<tokio::sync::Mutex<()>>,
-    last: Mutex<Option<Reading>>,
+    last: Mutex<Option<KeyFetch>>,
     notices: Mutex<BTreeMap<jwt::Lack, problems::Notice>>,
 }
 
-/// An attempt to read the keys of a provider.
-struct Reading {
+/// An attempt to fetch the keys of a provider.
+struct KeyFetch {
     ended: Instant,
     /// The properties by which the provider was called.
     properties: Properties,
@@ -103,21 +103,21 @@ impl Providers {
         let Some(integration) = self.source.accounts().integrations().get(&id).cloned() else {
             return;
         };
-        let is_recent = |last: &Reading| {
+        let is_recent = |last: &KeyFetch| {
             last.properties == integration.properties && last.ended.elapsed() < pause
         };
         if contact.last.lock().as_ref().is_some_and(is_recent) {
             return;
         }
         let source = Arc::clone(&self.source);
-        // The reading goes on if the client leaves. Otherwise clients could prevent each one.
-        let reading = tokio::spawn(async move {
+        // The fetch goes on if the client leaves. Otherwise clients could prevent each one.
+        let fetch = tokio::spawn(async move {
             let failure = read(&*source, id, &integration).await.err();
             contact.note(integration, failure.map(|error| format!("{error:#}")));
             drop(turn);
         });
         // A panic is in the log, and the keys stay as they are.
-        let _ = reading.await;
+        let _ = fetch.await;
     }
 
     fn contact(&self, id: u64) -> Arc<Contact> {
@@ -132,7 +132,7 @@ impl Providers {
 }
 
 impl Contact {
-    /// Records the end of a reading. Logs the beginning and the end of a series of failures.
+    /// Records the end of a fetch. Logs the beginning and the end of a series of failures.
     fn note(&self, Integration { name, properties, .. }: Integration, failure: Option<String>) {
         let mut last = self.last.lock();
         match (&failure, last.as_ref().is_some_and(|last| last.failure.is_some())) {
@@ -144,7 +144,7 @@ impl Contact {
             (None, true) => tracing::info!(integration = name, "the provider answers again"),
             _ => {}
         }
-        *last = Some(Reading { ended: Instant::now(), properties, failure });
+        *last = Some(KeyFetch { ended: Instant::now(), properties, failure });
     }
 }
 

@@ -138,11 +138,11 @@ pub async fn announce_release(cluster: Cluster, builtin: Option<ModuleDigest>) {
 
 /// Returns the command that registers this program's levels or its module, if the state lacks them.
 pub(super) fn unannounced(cluster: &Cluster, builtin: Option<ModuleDigest>) -> Option<HostCommand> {
-    let (node, epochs) = (cluster.identity().node, cluster.machine().levels());
+    let (node, levels) = (cluster.identity().node, cluster.machine().levels());
     let view = cluster.machine().view();
     view.frontend(node)?;
-    if view.levels_of(node) != epochs {
-        return Some(HostCommand::AnnounceEpochs { node, epochs });
+    if view.levels_of(node) != levels {
+        return Some(HostCommand::AnnounceEpochs { node, epochs: levels });
     }
     let digest = builtin.filter(|digest| view.shipped_with(*digest).is_none())?;
     let module = view.modules().into_iter().find(|module| module.manifest.digest == digest)?;

@@ -14,8 +14,8 @@ use super::history::History;
 use super::installed_rules::{RuleChange, RuleLookup};
 use super::module_log::{ModuleLog, Origin};
 use super::overlay::Overlay;
+use super::prices::Prices;
 use super::round::{Asked, Given, Splices};
-use super::rules::Prices;
 use super::tracer::Tracer;
 use crate::types::{Caller, Lsn};
 

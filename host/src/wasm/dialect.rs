@@ -9,8 +9,8 @@ use wasmtime::component::{
 };
 
 pub(crate) use super::abi::{NextStep, RelationPage};
+pub(crate) use super::prices::Prices;
 pub(crate) use super::program::Answer;
-pub(crate) use super::rules::Prices;
 
 use super::abi::{ClientSession, Request};
 use super::call::{Call, EntryContext};

@@ -14,7 +14,7 @@ use wasmtime::{
     RegallocAlgorithm, Strategy, WasmBacktraceDetails,
 };
 
-use super::rules::Rules;
+use super::prices::PriceList;
 use crate::config::ModuleEngine;
 use crate::types::Level;
 
@@ -143,7 +143,7 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     match purpose {
         Purpose::Apply | Purpose::Rule(_) => {
             config.consume_fuel(true);
-            config.operator_cost(Rules::of(level).instructions());
+            config.operator_cost(PriceList::of(level).instructions());
             // Time must not decide an outcome.
             config.epoch_interruption(false);
         }

@@ -23,7 +23,7 @@ use super::abi::{Context, Deletion, Level, StorePage};
 use super::call::{Call, Event, JobChange};
 use super::call_error::{ImportError, panic_in};
 use super::overlay::successor;
-use super::rules::Prices;
+use super::prices::Prices;
 use super::tracer::{Data, Datum, SHOWN_PAIRS_MAX};
 use crate::types::{Pairs, Range, Scan};
 

@@ -21,8 +21,8 @@ use super::limiter::ReadLimiter;
 use super::module_log::{ModuleLog, Origin};
 use super::native::Native;
 use super::overlay::Overlay;
+use super::prices::Prices;
 use super::program::{CallEnd, Program, RunningInstance, START_FUEL, START_FUEL_USED_MAX};
-use super::rules::Prices;
 use super::structure;
 use crate::types::{Caller, Level, Lsn, ModuleDigest};
 

@@ -18,7 +18,7 @@ use super::exports::{self, Exports};
 use super::interfaces::MACHINE;
 use super::module::Host;
 use super::module_log::ModuleLog;
-use super::rules::Prices;
+use super::prices::Prices;
 use crate::types::Cancel;
 
 /// The fuel for starting an instance: about a second. It is the same for all modules. How much of

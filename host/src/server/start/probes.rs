@@ -45,7 +45,7 @@ impl Probes {
         let runtime = clients.handle();
         let _entered = runtime.enter();
         for listener in listeners {
-            // Otherwise the runtime that has bound the port would watch it.
+            // Moves the listener from the runtime that has bound the port to that for clients.
             let listener = TcpListener::from_std(listener.into_std()?)?;
             let tls = (Arc::clone(tls), Port::Http);
             let listener =

@@ -14,18 +14,18 @@ use crate::wasm::Fault;
 
 impl Host<'_> {
     /// Records which levels a frontend knows.
-    pub fn announce_levels(&mut self, node: NodeId, epochs: Levels) -> Result<u64, Halt> {
+    pub fn announce_levels(&mut self, node: NodeId, levels: Levels) -> Result<u64, Halt> {
         if !self.registry.frontends.contains_key(&node) {
             return Err(refuse(format!("frontend {node} is not registered")));
         }
-        if epochs.oldest > epochs.newest {
-            return Err(refuse(format!("{epochs} is not a valid range of engine epochs")));
+        if levels.oldest > levels.newest {
+            return Err(refuse(format!("{levels} is not a valid range of engine epochs")));
         }
-        if self.registry.levels_of(node) == epochs {
+        if self.registry.levels_of(node) == levels {
             return Ok(0);
         }
-        self.put(keys::levels(node), epochs.pack());
-        self.registry.levels.insert(node, epochs);
+        self.put(keys::levels(node), levels.pack());
+        self.registry.levels.insert(node, levels);
         Ok(1)
     }
 

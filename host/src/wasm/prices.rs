@@ -1,16 +1,16 @@
 //! The fuel that modules pay at each level, for instructions and for calls of the host.
 //!
 //! Fuel decides the outcome of a command near its limit, so the prices of a level never change. New
-//! prices are a new entry of [`RULES`], with a new level. Levels with the same rules share their
-//! engines and compiled modules.
+//! prices are a new entry of [`PRICE_LISTS`], with a new level. Levels with the same prices share
+//! their engines and compiled modules.
 
 use wasmtime::{OperatorCost, VariableOperatorCost};
 
 use crate::types::Level;
 
-/// The rules by which modules run, from one level on.
-pub(super) struct Rules {
-    /// The first level with these rules.
+/// The prices that modules pay, from one level on.
+pub(super) struct PriceList {
+    /// The first level with these prices.
     pub since: Level,
     pub prices: Prices,
     instructions: fn() -> OperatorCost,
@@ -45,22 +45,22 @@ impl Prices {
         Self { call: 400, seek: 6_000, row: 600, write: 4_000, job: 22_000, byte: 1 };
 }
 
-/// All rules, the oldest first.
-const RULES: &[Rules] = &[
-    Rules { since: Level::FIRST, prices: Prices::FIRST, instructions: first_instructions },
+/// All price lists, the oldest first.
+const PRICE_LISTS: &[PriceList] = &[
+    PriceList { since: Level::FIRST, prices: Prices::FIRST, instructions: first_instructions },
     // Tests have a level after the newest one, at which modules pay more.
     #[cfg(test)]
-    Rules {
+    PriceList {
         since: Level(Level::NEWEST.0 + 1),
         prices: Prices { write: 40_000, ..Prices::FIRST },
         instructions: || OperatorCost { LocalGet: 255, I32Const: 255, ..OperatorCost::new() },
     },
 ];
 
-impl Rules {
-    /// Returns the rules of a level.
+impl PriceList {
+    /// Returns the prices of a level.
     pub fn of(level: Level) -> &'static Self {
-        RULES.iter().rev().find(|rules| rules.since <= level).unwrap_or(&RULES[0])
+        PRICE_LISTS.iter().rev().find(|list| list.since <= level).unwrap_or(&PRICE_LISTS[0])
     }
 
     /// Returns the fuel for each instruction.
