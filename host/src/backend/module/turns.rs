@@ -4,7 +4,6 @@
 //! requests that a command serves wait for the same proposal, and each makes its own answer from
 //! the outcome. So none of them depends on the client of another one.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -17,11 +16,12 @@ use tokio::time::timeout_at;
 
 use super::documents::Written;
 use super::queue::{Place, Waiter, share_with};
+use super::stages::PendingCommand;
 use super::{Ended, Proposed, Services};
 use crate::backend::choice::beside;
 use crate::raft::{ProposeError, Turn};
 use crate::session::{Answer, Request, StatementContext};
-use crate::types::{Action, Lsn, ModuleDigest};
+use crate::types::{Action, Lsn};
 use crate::wasm::Given;
 
 /// Maximum number of commands of one request that are dropped because a companion has left. Then
@@ -46,14 +46,17 @@ pub struct Progress {
 }
 
 impl Progress {
+    pub fn is_proposed(&self) -> bool {
+        self.is_proposed.load(Ordering::Relaxed)
+    }
+
     pub fn set_proposed(&self, is_proposed: bool) {
         self.is_proposed.store(is_proposed, Ordering::Relaxed);
     }
 
     /// Returns true if no command does the work of the request, and none will once it is dropped.
     pub fn withdraw(&self) -> bool {
-        !self.is_proposed.load(Ordering::Relaxed)
-            && self.waiter.lock().as_ref().is_none_or(|waiter| waiter.withdraw())
+        !self.is_proposed() && self.waiter.lock().as_ref().is_none_or(|waiter| waiter.withdraw())
     }
 }
 
@@ -133,7 +136,7 @@ impl Services {
                 Ended::Applied(reply, lsn) => {
                     drop(place);
                     turns.note_served();
-                    let answer = self.answer(context, request, (reply, lsn), &share.written);
+                    let answer = self.answer(context, request, reply, lsn, &share.written);
                     return Ok(Waited::Served(Box::new(answer.await?)));
                 }
                 Ended::Again(..) | Ended::Refused(_) => place.waiter.clear(&share),
@@ -160,19 +163,19 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        (turn, served): (&mut OwnTurn<'_>, &BTreeSet<usize>),
-        (digest, payload): (ModuleDigest, Bytes),
-        written: &Written,
+        turn: &mut OwnTurn<'_>,
+        PendingCommand { digest, payload, written, served, .. }: &PendingCommand,
     ) -> Result<Option<Ended>, Failure> {
         let companions: Vec<_> =
             served.iter().filter_map(|index| turn.offered.get(*index)).cloned().collect();
         let deadline =
             companions.iter().map(|waiter| waiter.deadline).fold(context.deadline, Ord::max);
         let (proposer, caller) = (self.cluster.node().proposer(), context.caller.clone());
-        let action = Action::Module { digest, payload: payload.clone() };
+        let action = Action::Module { digest: *digest, payload: payload.clone() };
         let proposal = async move { proposer.propose(&caller, action, deadline).await };
         let proposal = proposal.boxed().shared();
-        let share = Arc::new(Share { proposal, payload, written: written.for_answers() });
+        let share =
+            Arc::new(Share { proposal, payload: payload.clone(), written: written.for_answers() });
         if !share_with(&companions, &share) {
             self.discard(written);
             turn.departures += 1;

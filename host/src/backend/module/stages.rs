@@ -1,0 +1,367 @@
+//! Takes one request through its [stages](RequestStage). Each stage is a function that returns the
+//! next one, or [why the request stops](RequestStop).
+//!
+//! ```text
+//! Begin ─> Evaluate ─┬─> Decide ─┬─> Admit ─> Propose ─┬─> Finish
+//!                    ├─> Queue   ├─> Reply             └─> CatchUp
+//!                    └─> Confirm └─> List
+//! ```
+//!
+//! All stages but `List` and `Finish` can lead back to `Evaluate`, and to no other earlier stage.
+//! So [`EVALUATIONS_MAX`] limits every kind of repetition.
+//!
+//! Steps that most requests do not need have futures in boxes of their own. Otherwise each request
+//! would take the memory of the largest step.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use quorate_wire::{Failure, Listing, Reply, errors};
+use tokio::time::Instant;
+
+use super::decide::{Decided, Decision, Evaluated};
+use super::documents::{self, Written};
+use super::failures::{passing, rejected};
+use super::turns::{OwnTurn, Progress, Waited};
+use super::{Ended, Services};
+use crate::cluster::modules::shares::Admitted;
+use crate::session::{Answer, FollowUp, Request, StatementContext};
+use crate::state_machine::MachineView;
+use crate::types::{Lsn, ModuleDigest, Rejection};
+
+/// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
+/// fails with a retryable error.
+const EVALUATIONS_MAX: usize = 1000;
+
+/// Maximum number of evaluations of one request because its command conflicted with another one.
+/// Each conflict means that another command has succeeded.
+const CONFLICTS_MAX: usize = 32;
+
+/// The next thing to do for a request.
+enum RequestStage {
+    /// Waits at the barrier until the state is recent enough, unless that may be deferred.
+    Begin,
+    /// Calls the module, and reads the documents that it asks for.
+    Evaluate,
+    /// Waits for the turn of a key, or until the command of another request has done the work.
+    Queue { key: Bytes },
+    /// Waits at the deferred barrier, because `apply` would not check the result of the evaluation.
+    Confirm,
+    /// Takes the decision from an evaluation, and makes its new documents durable.
+    Decide { evaluated: Evaluated, began: Instant },
+    /// Answers with rows of the state that the module has seen.
+    List { listing: Listing, view: MachineView },
+    /// Answers without a command, with the documents that the reply names.
+    Reply { reply: Reply, lsn: u64 },
+    /// Waits until the share of the user or of the module allows the command.
+    Admit(PendingCommand),
+    /// Proposes the command, also for the requests that it serves, and waits for its outcome.
+    Propose(PendingCommand),
+    /// Waits for the state in which the command has met a conflict or another module.
+    CatchUp { command: PendingCommand, lsn: Lsn },
+    /// Ends the turn, answers, and lets go of the documents that the applied command has replaced.
+    Finish { command: PendingCommand, reply: Reply, lsn: Lsn },
+}
+
+/// The reason why no stage follows.
+enum RequestStop {
+    /// The request has succeeded.
+    Answered(Box<Answer>),
+    /// The request has failed, or its outcome is unknown.
+    Failed(Failure),
+}
+
+impl From<Failure> for RequestStop {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+type NextStage = Result<RequestStage, RequestStop>;
+
+/// The command of one evaluation.
+pub(super) struct PendingCommand {
+    /// Its part of a share, which is given back when the command is dropped.
+    admitted: Option<Admitted>,
+    /// The module that has made it.
+    pub digest: ModuleDigest,
+    pub payload: Bytes,
+    pub written: Written,
+    /// The indexes of the waiting requests whose work it does too.
+    pub served: BTreeSet<usize>,
+    /// The work to expect, or 0 if there is no reason to take it for costly.
+    work: u64,
+    /// True if a conflict leads to another evaluation.
+    may_repeat: bool,
+}
+
+/// A request, and all that it remembers from one evaluation to the next.
+pub(super) struct StagedRequest<'a> {
+    services: &'a Services,
+    context: &'a StatementContext,
+    request: Arc<Request>,
+    progress: &'a Progress,
+    evaluations: usize,
+    conflicts: usize,
+    /// True if the wait at the barrier was put off, so that the state may be too old.
+    is_deferred: bool,
+    /// The document that the last reply has lacked.
+    missing: Option<String>,
+    /// The statement that follows the last decision.
+    follow_up: Option<FollowUp>,
+    /// The admission for which the request has given up a turn. It covers all later commands.
+    paid: Option<Admitted>,
+    turn: Option<OwnTurn<'a>>,
+}
+
+impl<'a> StagedRequest<'a> {
+    pub fn new(
+        services: &'a Services,
+        context: &'a StatementContext,
+        request: Request,
+        progress: &'a Progress,
+    ) -> Self {
+        Self {
+            services,
+            context,
+            request: Arc::new(request),
+            progress,
+            evaluations: 0,
+            conflicts: 0,
+            is_deferred: false,
+            missing: None,
+            follow_up: None,
+            paid: None,
+            turn: None,
+        }
+    }
+
+    /// Runs stages until one stops.
+    pub async fn run(mut self) -> Result<Answer, Failure> {
+        use RequestStage as Stage;
+        let mut stage = Stage::Begin;
+        loop {
+            self.assert_may_enter(&stage);
+            let next = match stage {
+                Stage::Begin => self.begin().await,
+                Stage::Evaluate => self.evaluate().await,
+                Stage::Queue { key } => Box::pin(self.queue(key)).await,
+                Stage::Confirm => self.confirm().await,
+                Stage::Decide { evaluated, began } => self.decide(evaluated, began).await,
+                Stage::List { listing, view } => Box::pin(self.list(listing, view)).await,
+                Stage::Reply { reply, lsn } => self.reply(reply, lsn).await,
+                Stage::Admit(command) => self.admit(command).await,
+                Stage::Propose(command) => self.propose(command).await,
+                Stage::CatchUp { command, lsn } => self.catch_up(command, lsn).await,
+                Stage::Finish { command, reply, lsn } => self.finish(command, reply, lsn).await,
+            };
+            stage = match next {
+                Ok(next) => next,
+                Err(RequestStop::Answered(answer)) => return Ok(*answer),
+                Err(RequestStop::Failed(failure)) => return Err(failure),
+            };
+        }
+    }
+
+    /// Asserts what follows from the order of the stages alone, whatever modules and clients do.
+    fn assert_may_enter(&self, stage: &RequestStage) {
+        // Otherwise a change could be made twice, or documents that the state names be deleted.
+        assert_eq!(
+            self.progress.is_proposed(),
+            matches!(stage, RequestStage::Finish { .. }),
+            "a request finishes after its command has run, and goes on only if none can run"
+        );
+        match stage {
+            RequestStage::Queue { .. } => {
+                assert!(self.turn.is_none(), "a request that waits for a turn holds none");
+            }
+            RequestStage::List { .. } | RequestStage::Reply { .. } => {
+                assert!(!self.is_deferred, "an answer without a command has passed the barrier");
+            }
+            RequestStage::Propose(command) => assert!(
+                !self.is_deferred || !command.written.documents.is_empty(),
+                "a command without new documents has passed the barrier"
+            ),
+            _ => {}
+        }
+    }
+
+    async fn begin(&mut self) -> NextStage {
+        let Self { services, context, .. } = *self;
+        self.is_deferred = services.barrier.may_defer(context);
+        if !self.is_deferred {
+            services.barrier.wait(context).await.map_err(|why| passing(&self.request, why))?;
+        }
+        if services.cluster.machine().view().module(context.module.as_deref()).is_none() {
+            // A frontend that has just joined may not have applied the first activation yet.
+            services.barrier.catch_up(context.deadline).await?;
+        }
+        Ok(RequestStage::Evaluate)
+    }
+
+    async fn evaluate(&mut self) -> NextStage {
+        let Self { services, context, .. } = *self;
+        if self.evaluations == EVALUATIONS_MAX {
+            return Err(rejected(&self.request, Rejection::ModuleChanged).into());
+        }
+        self.evaluations += 1;
+        let (began, given) = (Instant::now(), self.turn.as_mut().map(OwnTurn::offer));
+        let evaluated = services.evaluate_with_documents(context, &self.request, given).await;
+        let evaluated = match evaluated.map_err(|why| passing(&self.request, why)) {
+            Ok(evaluated) => evaluated,
+            Err(failure) if !self.is_deferred => return self.go_alone_or_fail(failure),
+            // No time is left to confirm the failure.
+            Err(failure) if Instant::now() >= context.deadline => return Err(failure.into()),
+            Err(_) => return Ok(RequestStage::Confirm),
+        };
+        if let Some(key) = evaluated.wanted_turn() {
+            drop((evaluated, self.turn.take()));
+            return Ok(RequestStage::Queue { key });
+        }
+        if self.is_deferred && !evaluated.replaces_documents() {
+            return Ok(RequestStage::Confirm);
+        }
+        Ok(RequestStage::Decide { evaluated, began })
+    }
+
+    async fn queue(&mut self, key: Bytes) -> NextStage {
+        match self.services.wait_for_turn(self.context, &self.request, key, self.progress).await? {
+            Waited::First(turn) => self.turn = Some(turn),
+            Waited::Served(answer) => return Err(RequestStop::Answered(answer)),
+        }
+        Ok(RequestStage::Evaluate)
+    }
+
+    async fn confirm(&mut self) -> NextStage {
+        self.services
+            .barrier
+            .wait(self.context)
+            .await
+            .map_err(|why| passing(&self.request, why))?;
+        self.is_deferred = false;
+        Ok(RequestStage::Evaluate)
+    }
+
+    async fn decide(&mut self, evaluated: Evaluated, began: Instant) -> NextStage {
+        let decided = self.services.decide(self.context, &self.request, evaluated).await;
+        let Decided { lsn, digest, decision, follow_up, served, work } = match decided {
+            Ok(decided) => decided,
+            Err(failure) => return self.go_alone_or_fail(failure),
+        };
+        let is_after_command = matches!(decision, Decision::Command(..));
+        self.follow_up = follow_up.map(|statement| FollowUp { statement, is_after_command });
+        let (payload, written) = match decision {
+            Decision::Listing(listing, view) => return Ok(RequestStage::List { listing, view }),
+            Decision::Reply(reply) => return Ok(RequestStage::Reply { reply, lsn }),
+            Decision::Command(payload, written) => (payload, written),
+        };
+        self.services.cluster.node().proposer().stages().evaluate.record(began.elapsed());
+        Ok(RequestStage::Admit(PendingCommand {
+            admitted: None,
+            digest,
+            payload,
+            // A command without documents is refused as it is: see `NextStep` of the interface.
+            may_repeat: written.is_some() && self.conflicts < CONFLICTS_MAX,
+            written: written.unwrap_or_default(),
+            served,
+            work,
+        }))
+    }
+
+    async fn list(&mut self, listing: Listing, view: MachineView) -> NextStage {
+        let answer = self.services.run_listing(self.context, view, listing).await?;
+        self.stop_with(answer)
+    }
+
+    async fn reply(&mut self, reply: Reply, lsn: u64) -> NextStage {
+        let Self { services, context, .. } = *self;
+        match services.contents(context, &self.request, &reply, &[]).await? {
+            Ok(documents) => {
+                if !documents.is_empty() {
+                    // They are charged already, even beyond the limit.
+                    services.memory.check()?;
+                }
+                return self.stop_with(Answer { reply, lsn, documents, follow_up: None });
+            }
+            Err(location) if self.missing.as_ref() == Some(&location) => {
+                return Err(documents::missing(&location).into());
+            }
+            // Another request may have replaced and removed it since the evaluation.
+            Err(location) => self.missing = Some(location),
+        }
+        services.barrier.catch_up(context.deadline).await?;
+        Ok(RequestStage::Evaluate)
+    }
+
+    async fn admit(&mut self, mut command: PendingCommand) -> NextStage {
+        let Self { services, context, .. } = *self;
+        let work = if self.paid.is_some() { 0 } else { command.work };
+        if self.turn.take_if(|_| services.must_wait(context, work)).is_some() {
+            // Others get the turn meanwhile, so this command would conflict with theirs.
+            services.discard(&command.written);
+            self.paid = services.admit(context, command.payload.len(), work).await?;
+            return Ok(RequestStage::Evaluate);
+        }
+        let admitted = services.admit(context, command.payload.len(), work).await;
+        command.admitted = admitted.inspect_err(|_| services.discard(&command.written))?;
+        Ok(RequestStage::Propose(command))
+    }
+
+    async fn propose(&mut self, command: PendingCommand) -> NextStage {
+        let Self { services, context, progress, .. } = *self;
+        progress.set_proposed(true);
+        let ended = match self.turn.as_mut().filter(|_| !command.served.is_empty()) {
+            Some(turn) => {
+                Box::pin(services.propose_together(context, &self.request, turn, &command)).await?
+            }
+            None => Some(services.propose(context, &self.request, &command).await?),
+        };
+        progress.set_proposed(matches!(ended, Some(Ended::Applied(..))));
+        match ended {
+            Some(Ended::Applied(reply, lsn)) => Ok(RequestStage::Finish { command, reply, lsn }),
+            Some(Ended::Again(lsn, failure)) => {
+                if errors::CONFLICT.is(&failure) {
+                    if !command.may_repeat {
+                        return Err(failure.into());
+                    }
+                    self.conflicts += 1;
+                }
+                Ok(RequestStage::CatchUp { command, lsn })
+            }
+            Some(Ended::Refused(failure)) => Err(failure.into()),
+            // A companion has left, or may have caused a refusal.
+            None => Ok(RequestStage::Evaluate),
+        }
+    }
+
+    async fn catch_up(&mut self, command: PendingCommand, lsn: Lsn) -> NextStage {
+        self.services.cluster.wait_applied(lsn, self.context.deadline).await?;
+        // The command keeps its part of the share until this frontend has applied it.
+        drop(command);
+        Ok(RequestStage::Evaluate)
+    }
+
+    async fn finish(&mut self, command: PendingCommand, reply: Reply, lsn: Lsn) -> NextStage {
+        let Self { services, context, .. } = *self;
+        if let Some(turn) = self.turn.take() {
+            turn.end(lsn);
+        }
+        let answer = services.answer(context, &self.request, reply, lsn, &command.written).await;
+        services.clean_up(command.written);
+        self.stop_with(answer?)
+    }
+
+    /// Evaluates again without the waiting requests if they may have caused the failure.
+    fn go_alone_or_fail(&mut self, failure: Failure) -> NextStage {
+        match self.turn.as_mut().is_some_and(|turn| turn.goes_alone_after(&failure)) {
+            true => Ok(RequestStage::Evaluate),
+            false => Err(failure.into()),
+        }
+    }
+
+    /// Stops with the answer to the last decision, and adds the statement that follows.
+    fn stop_with(&mut self, answer: Answer) -> NextStage {
+        Err(RequestStop::Answered(Box::new(Answer { follow_up: self.follow_up.take(), ..answer })))
+    }
+}
