@@ -1,7 +1,7 @@
 //! Compares how the host, the catalog and the clean-up read the URL of a folder.
 
 use catalog::iceberg::folders;
-use quorate_host::documents::Location;
+use quorate::documents::Location;
 use quorate_lake::Place;
 
 const SCHEMES: [&str; 12] =
@@ -58,7 +58,7 @@ fn all_who_accept_a_url_take_it_for_the_same_place() {
 fn normal_forms_and_refusals_of_urls_never_change() {
     let mut digests = [0_u64; 3];
     for text in texts() {
-        for (digest, (Ok(answer) | Err(answer))) in digests.iter_mut().zip(answers(&text)) {
+        for (digest, Ok(answer) | Err(answer)) in digests.iter_mut().zip(answers(&text)) {
             for byte in answer.bytes() {
                 *digest = (*digest ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
             }

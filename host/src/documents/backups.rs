@@ -67,6 +67,7 @@ fn contains(folder: &Location, place: &Location) -> bool {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
     use super::*;
 
     #[test]
