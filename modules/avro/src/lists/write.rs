@@ -34,17 +34,24 @@ pub struct Writer {
     plain: Vec<u8>,
     entries: usize,
     plain_bytes: usize,
+    count: u64,
 }
 
 impl Writer {
     /// Creates a writer for a format from 1 to 3. `sync` is random.
     pub fn new(format: u8, sync: [u8; SYNC_BYTES]) -> Self {
-        Self { format, sync, blocks: Vec::new(), plain: Vec::new(), entries: 0, plain_bytes: 0 }
+        let (blocks, plain) = (Vec::new(), Vec::new());
+        Self { format, sync, blocks, plain, entries: 0, plain_bytes: 0, count: 0 }
     }
 
     /// Returns the size of all entries without compression, in bytes.
     pub fn plain_bytes(&self) -> usize {
         self.plain_bytes
+    }
+
+    /// Returns the number of entries in the finished blocks. After a list, these are its entries.
+    pub fn count(&self) -> u64 {
+        self.count
     }
 
     /// Adds an entry.
@@ -80,6 +87,7 @@ impl Writer {
         let (entries, plain) = (std::mem::take(&mut self.entries), std::mem::take(&mut self.plain));
         if entries > 0 {
             self.blocks.push(output::block(entries, &plain, &self.sync)?);
+            self.count += entries as u64;
         }
         Ok(())
     }

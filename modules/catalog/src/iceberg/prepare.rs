@@ -75,11 +75,8 @@ pub enum Prepared {
     Repeated(Box<Object>),
 }
 
-/// A document of the state, or the need to read it first.
-pub(super) enum Found<'a> {
-    Content(Cow<'a, [u8]>),
-    Missing,
-}
+/// Documents to write: locations and contents.
+type Documents = Vec<(String, Vec<u8>)>;
 
 impl<'a> Scope<'a> {
     /// Returns the scope of a statement.
@@ -199,18 +196,18 @@ impl<'a> Scope<'a> {
     pub(super) fn metadata(
         &self,
         Pointer { location, digest: wanted }: &Pointer,
-    ) -> Result<Found<'a>, Refusal> {
+    ) -> Result<Option<Cow<'a, [u8]>>, Refusal> {
         let read = self.documents.iter().find(|document| document.location == *location);
-        let Some(document) = read else { return Ok(Found::Missing) };
+        let Some(document) = read else { return Ok(None) };
         let Some(content) = self.bytes_of(document) else { return Err(no_file(location)) };
         if !has_digest(&content, wanted) {
             let message = format!("The metadata file was changed by another program: {location}");
             return Err(Refusal::new(Reason::Damaged, message));
         }
         if let Cow::Owned(json) = plain(&content, DOCUMENT_BYTES_MAX)? {
-            return Ok(Found::Content(Cow::Owned(json)));
+            return Ok(Some(Cow::Owned(json)));
         }
-        Ok(Found::Content(content))
+        Ok(Some(content))
     }
 
     /// Returns a prepared request as an evaluation. Answers with `unchanged` if nothing changes.

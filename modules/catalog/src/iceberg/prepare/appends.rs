@@ -69,32 +69,33 @@ pub fn is_merging(settings: &Settings<'_>) -> bool {
 /// Takes the turn of a table with merging.
 ///
 /// # Errors
-/// Fails if the request must wait. The host drops this refusal.
+/// Fails if the request must wait.
 pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
-    match turns::take(scope.store, &object.id.to_be_bytes()) {
-        true => Ok(()),
-        false => Err(Refusal::new(Reason::Busy, "The commit waits for its turn")),
-    }
+    gets_turn(scope, object).then_some(()).ok_or_else(waits)
+}
+
+fn gets_turn(scope: &Scope<'_>, object: &Object) -> bool {
+    turns::take(scope.store, &object.id.to_be_bytes())
+}
+
+/// Returns the result of an evaluation that waits for its turn. The host drops it.
+pub(super) fn waits() -> Refusal {
+    Refusal::new(Reason::Busy, "The commit waits for its turn")
 }
 
 impl<'a> Appends<'a> {
-    /// Reads the settings and the counts of a table.
+    /// Reads the settings and the counts of a table that is not dropped.
     pub fn of(
         scope: &'a Scope<'a>,
         (warehouse, object): (&'a Warehouse, &'a Object),
         company: &'a Company<'a>,
     ) -> Self {
         let store = scope.store;
-        let switches = NAMESPACES.get(store, &object.namespace).map(|namespace| {
-            let around = Settings::of(store, warehouse, &namespace);
-            let settings = around.table(store, object.id);
-            (
-                settings.is_true(CHECK_APPENDS).unwrap_or(true),
-                is_merging(&settings),
-                settings.is_on(store),
-            )
-        });
-        let (is_checking, is_merging, is_maintained) = switches.unwrap_or_default();
+        let namespace = NAMESPACES.get(store, &object.namespace).expect("a table has a namespace");
+        let around = Settings::of(store, warehouse, &namespace);
+        let settings = around.table(store, object.id);
+        let is_checking = settings.is_true(CHECK_APPENDS).unwrap_or(true);
+        let (is_merging, is_maintained) = (is_merging(&settings), settings.is_on(store));
         let counts = COUNTS.get(store, &object.id).unwrap_or_default();
         Self { scope, warehouse, object, company, counts, is_checking, is_merging, is_maintained }
     }
@@ -122,10 +123,14 @@ impl<'a> Appends<'a> {
     /// # Errors
     /// As [`take_turn`].
     pub fn take_turn(&self) -> Result<(), Refusal> {
-        match self.is_merging && !self.company.has_turn.replace(true) {
-            true => take_turn(self.scope, self.object),
-            false => Ok(()),
-        }
+        self.gets_turn().then_some(()).ok_or_else(waits)
+    }
+
+    /// Works as [`take_turn`](Self::take_turn). Returns false if the request must wait.
+    pub(super) fn gets_turn(&self) -> bool {
+        !self.is_merging
+            || self.company.has_turn.replace(true)
+            || gets_turn(self.scope, self.object)
     }
 
     /// Returns the manifest lists that are read together with the metadata.

@@ -1,9 +1,9 @@
 //! New tables and views.
 
-use super::metadata::{Before, Metadata, effects};
-use super::{Place, Prepared, Scope, in_warehouse};
+use super::metadata::{Before, Metadata, NextDocument};
+use super::{Documents, Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
-use crate::iceberg::format::metadata::{NewTable, NewView, Origin, Table};
+use crate::iceberg::format::metadata::{Effects, NewTable, NewView, Origin, Table};
 use crate::iceberg::format::names::check_name;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
@@ -16,9 +16,6 @@ use crate::iceberg::state::owners::databases;
 /// is a document beside the folder of the table, which Trino wants empty.
 pub(super) const LOGGED_BYTES_MAX: usize = 256 << 10;
 
-/// Documents to write: locations and contents.
-type Documents = Vec<(String, Vec<u8>)>;
-
 impl Scope<'_> {
     /// Prepares a new table. A staged one only gets its folders: the client may write data there,
     /// and creates the table with a commit later.
@@ -28,15 +25,12 @@ impl Scope<'_> {
     pub fn create_table(&self, place: &Place, request: NewTable) -> Result<Prepared, Refusal> {
         let (name, is_staged, mut random) =
             (request.name.clone(), request.is_staged, self.random());
-        let origin = origin(request.location.as_ref());
+        let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
         let staged = is_staged.then(|| table.to_json()).transpose()?;
-        let metadata = Metadata::Table(table);
-        let (mut swap, document) = created(place, Kind::Table, name, &metadata, origin, random)?;
-        let Some(json) = staged else {
-            documents.push((swap.metadata.location.clone(), document));
-            return Ok(Prepared::Write(documents, Action::Commit(swap)));
-        };
+        let next = created(place, name, &Metadata::Table(table), &mut random)?;
+        let Some(json) = staged else { return Ok(next.commit(effects, documents)) };
+        let mut swap = Box::new(next.finish(effects).0);
         let mut metadata = None;
         if json.len() <= LOGGED_BYTES_MAX {
             metadata = String::from_utf8(json).ok();
@@ -71,11 +65,10 @@ impl Scope<'_> {
     ) -> Result<Prepared, Refusal> {
         self.check_creation(Kind::View, place)?;
         let (name, mut random) = (request.name.clone(), self.random());
-        let origin = origin(request.location.as_ref());
+        let effects = with_origin(request.location.as_ref());
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;
         let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
-        let (swap, document) = created(place, Kind::View, name, &view, origin, random)?;
-        Ok(Prepared::Write(vec![(swap.metadata.location.clone(), document)], Action::Commit(swap)))
+        Ok(created(place, name, &view, &mut random)?.commit(effects, Vec::new()))
     }
 
     fn new_table(
@@ -119,24 +112,21 @@ pub(super) fn staged_document(swap: &Swap) -> String {
     format!("{}.staged-{}.json", swap.metadata.spelling().write(&swap.location), swap.uuid)
 }
 
-fn origin(wanted: Option<&String>) -> Origin {
-    if wanted.is_some() { Origin::Chosen } else { Origin::Assigned }
+fn with_origin(wanted: Option<&String>) -> Effects {
+    let origin = if wanted.is_some() { Origin::Chosen } else { Origin::Assigned };
+    Effects { origin, ..Effects::default() }
 }
 
-/// Returns the swap that creates a table or view, and its document.
-fn created(
+/// Returns the first document of a table or view.
+pub(super) fn created(
     place: &Place,
-    kind: Kind,
     name: String,
     metadata: &Metadata<'_>,
-    origin: Origin,
-    mut random: Random,
-) -> Result<(Box<Swap>, Vec<u8>), Refusal> {
+    random: &mut Random,
+) -> Result<NextDocument, Refusal> {
+    let kind = if matches!(metadata, Metadata::Table(_)) { Kind::Table } else { Kind::View };
     let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
-    let (mut swap, document) =
-        metadata.swap(&place.warehouse, target, 0, Before::Nothing, &mut random)?;
-    effects(&mut swap).origin = origin;
-    Ok((Box::new(swap), document))
+    metadata.swap(&place.warehouse, target, 0, Before::Nothing, random)
 }
 
 /// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not

@@ -3,15 +3,16 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use quorate_guest::documents::{DELETIONS_MAX, delete_after_command};
+use quorate_guest::documents::DELETIONS_MAX;
 
-use super::appends;
-use super::commit::damaged;
-use super::metadata::{Metadata, effects};
+use super::commit::{CommitStop, damaged};
+use super::metadata::Metadata;
 use super::source::Source;
-use super::{Found, Place, Scope};
+use super::{Place, Scope, appends};
 use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::metadata::{Commit, Expiry, Need, Needed, Table, snapshots_of};
+use crate::iceberg::format::metadata::{
+    Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
+};
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::holds::ledger::Ledger;
 use crate::iceberg::state::holds::list::saved;
@@ -44,7 +45,7 @@ impl Scope<'_> {
         if appends::is_merging(&around.table(self.store, object.id)) {
             appends::take_turn(self, object)?;
         }
-        let Found::Content(document) = self.metadata(&object.metadata)? else { return Ok(None) };
+        let Some(document) = self.metadata(&object.metadata)? else { return Ok(None) };
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         if !may_delete_files(&old.properties) {
             return Ok(Some(Planned::default()));
@@ -85,16 +86,18 @@ impl Scope<'_> {
         }
         new.forget_documents(now_ms.saturating_sub(kept_ms));
         new.keep_documents(&old, || saved(self.store, warehouse, object.id));
-        let obsolete = self.obsolete(warehouse, object, &old, &new);
-        obsolete.iter().take(DELETIONS_MAX).for_each(|url| delete_after_command(self.store, url));
+        self.delete_obsolete(warehouse, object, &old, &new, DELETIONS_MAX);
 
         let (metadata, new) = (&Metadata::Table(old.clone()), Metadata::Table(new));
         let outline = self.outlined(object).map(|(outline, _)| outline);
         let source = Source { metadata, outline: outline.as_ref(), thin: None };
-        let exchanged = self.exchange((warehouse, object), &source, &new, &mut self.random())?;
-        let (mut swap, document) = exchanged.expect("whole metadata can be written");
-        effects(&mut swap).needs = vec![Need::Alter];
-        effects(&mut swap).earlier = earlier;
+        let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };
+        let next = self.exchange((warehouse, object), &source, &new, &mut self.random());
+        let (swap, document) = match next {
+            Ok(next) => next.finish(effects),
+            Err(CommitStop::Refused(why)) => return Err(why),
+            Err(_) => unreachable!("whole metadata can be written"),
+        };
         let documents = vec![(swap.metadata.location.clone(), document)];
         round.swap = Some(Box::new(swap));
         Ok(Some((round, documents)))

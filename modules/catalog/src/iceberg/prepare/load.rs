@@ -2,8 +2,8 @@
 
 use quorate_guest::{Evaluation, Reply};
 
+use super::Scope;
 use super::commit::damaged;
-use super::{Found, Scope};
 use crate::iceberg::format::metadata::Table;
 use crate::iceberg::format::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
 use crate::iceberg::format::refusal::Refusal;
@@ -30,7 +30,7 @@ impl Scope<'_> {
         let json = match outlined.and_then(|(outline, held)| without_cold(&outline, &held)) {
             Some(shown) => shown,
             None => {
-                let Found::Content(document) = self.metadata(&object.metadata)? else {
+                let Some(document) = self.metadata(&object.metadata)? else {
                     return Ok(Evaluation::Read(vec![self.to_read(object)]));
                 };
                 let table = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;

@@ -1,12 +1,15 @@
 //! The metadata of a table or of a view.
 
-use super::{DOCUMENT_BYTES_MAX, documents, in_warehouse};
+use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
+use crate::iceberg::format::metadata::outline::Outline;
 use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
-use crate::iceberg::format::metadata::{Effects, Path, Schema, Summary, Table, View, compressed};
+use crate::iceberg::format::metadata::{
+    Effects, Path, Schema, Size, Summary, Table, View, compressed,
+};
 use crate::iceberg::format::random::{Random, parse_uuid};
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::model::{Kind, Pointer, Properties, Warehouse};
 use crate::iceberg::state::moments::shown::check_unfenced;
 use crate::shared::digest::digest;
@@ -33,6 +36,36 @@ pub enum Before<'b, 'a> {
     Document(&'b Metadata<'a>),
     /// Another history, of which the new document keeps these properties.
     Replaced(&'b Properties),
+}
+
+/// The document to which a pointer will change. Its swap has no [`Effects`] of the request yet.
+pub struct NextDocument {
+    pub swap: Swap,
+    /// Empty if the host splices the document, or if it exists.
+    pub content: Vec<u8>,
+    pub paths: Vec<Path>,
+    pub size: Option<Size>,
+    pub outline: Option<Outline>,
+}
+
+impl NextDocument {
+    /// Returns the complete swap, and the content. `asked` has what only the request knows.
+    pub fn finish(self, asked: Effects) -> (Swap, Vec<u8>) {
+        let Self { mut swap, content, paths, size, outline } = self;
+        assert_ne!(swap.metadata.digest, [0; 16], "an announced document was written");
+        let Effects { irregular_names, snapshots, .. } =
+            swap.summary.effects.expect("only summaries in old logs lack effects");
+        let effects = Effects { irregular_names, snapshots, paths, size, outline, ..asked };
+        swap.summary.effects = Some(effects);
+        (swap, content)
+    }
+
+    /// Returns the commit that writes some other documents and this one.
+    pub fn commit(self, asked: Effects, mut documents: Documents) -> Prepared {
+        let (swap, content) = self.finish(asked);
+        documents.push((swap.metadata.location.clone(), content));
+        Prepared::Write(documents, Action::Commit(Box::new(swap)))
+    }
 }
 
 impl<'a> Metadata<'a> {
@@ -148,8 +181,7 @@ impl<'a> Metadata<'a> {
         })
     }
 
-    /// Returns the exchange of the pointer to a new document with this content, and the document.
-    /// `number` begins the name of the file.
+    /// Returns a new document with this content. `number` begins the name of the file.
     ///
     /// # Errors
     /// Fails if the location is not in the warehouse, or if the document is invalid or too large.
@@ -160,20 +192,21 @@ impl<'a> Metadata<'a> {
         number: u64,
         before: Before<'_, 'a>,
         random: &mut Random,
-    ) -> Result<(Swap, Vec<u8>), Refusal> {
+    ) -> Result<NextDocument, Refusal> {
         // The comparison comes first, so that its memory is free again for the document.
-        let mut swap = self.announce(warehouse, target, number, before, random)?;
-        let mut document = match self {
+        let mut next = self.announce(warehouse, target, number, before, random)?;
+        let mut content = match self {
+            Self::Table(table) if table.is_thin() => unreachable!("a thin table is spliced"),
             Self::Table(table) => table.to_json()?,
             Self::View(view) => view.to_json(),
         };
-        check_size(document.len())?;
-        self.measure(&mut swap, document.len());
+        check_size(content.len())?;
+        let size = self.measure(content.len());
         if is_compressed(self.properties()) {
-            document = compressed(&document);
+            content = compressed(&content);
         }
-        swap.metadata.digest = digest(&document);
-        Ok((swap, document))
+        next.swap.metadata.digest = digest(&content);
+        Ok(NextDocument { content, size, ..next })
     }
 
     /// Works as [`swap`](Self::swap), but writes no document. Digest and size are still missing.
@@ -187,18 +220,17 @@ impl<'a> Metadata<'a> {
         number: u64,
         before: Before<'_, 'a>,
         random: &mut Random,
-    ) -> Result<Swap, Refusal> {
+    ) -> Result<NextDocument, Refusal> {
         let folder = in_warehouse(warehouse, self.location())?;
         let name = format!("{number:05}-{}", random.uuid());
         let location = documents::location(warehouse, &folder, self.properties(), &name);
         self.swap_to(warehouse, target, Pointer { location, digest: [0; 16] }, folder, before)
     }
 
-    /// Notes the facts for maintenance in the swap to a document of this size.
-    pub fn measure(&self, swap: &mut Swap, bytes: usize) {
-        if let Self::Table(table) = self {
-            effects(swap).size = Some(table.measure(bytes));
-        }
+    /// Returns the facts for maintenance about a table whose document has this size.
+    pub fn measure(&self, bytes: usize) -> Option<Size> {
+        let Self::Table(table) = self else { return None };
+        Some(table.measure(bytes))
     }
 
     /// Returns the exchange of the pointer to a document that exists. `folder` is the location in
@@ -213,7 +245,7 @@ impl<'a> Metadata<'a> {
         metadata: Pointer,
         folder: String,
         before: Before<'_, 'a>,
-    ) -> Result<Swap, Refusal> {
+    ) -> Result<NextDocument, Refusal> {
         let (old, properties) = match before {
             Before::Nothing => (None, None),
             Before::Document(old) => (Some(old), Some(old.properties())),
@@ -226,15 +258,9 @@ impl<'a> Metadata<'a> {
         let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
         let location = Spelling::of(self.location()).write(&metadata.normal());
         let metadata = Pointer { location, ..metadata };
-        let mut swap = Swap { target, metadata, uuid, location: folder, summary };
-        effects(&mut swap).paths = paths;
-        Ok(swap)
+        let swap = Swap { target, metadata, uuid, location: folder, summary };
+        Ok(NextDocument { swap, paths, content: Vec::new(), size: None, outline: None })
     }
-}
-
-/// Returns the effects of a swap, for the facts that only the request knows.
-pub fn effects(swap: &mut Swap) -> &mut Effects {
-    swap.summary.effects.get_or_insert_default()
 }
 
 /// Fails if a document of this size is too large.

@@ -5,7 +5,7 @@ use quorate_avro::{Budget, lists};
 use quorate_guest::folders::{is_empty, survey};
 use quorate_guest::parts::{self, Reading};
 
-use super::{Found, Scope};
+use super::Scope;
 use crate::iceberg::format::folders::{self, is_in};
 use crate::iceberg::format::metadata::Table;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -72,7 +72,7 @@ impl Probe<'_> {
         let Some(id) = self.snapshot.filter(|_| self.source.kind == Kind::Table) else {
             return Ok(None);
         };
-        let Found::Content(json) = scope.metadata(&self.source.metadata)? else { return Ok(None) };
+        let Some(json) = scope.metadata(&self.source.metadata)? else { return Ok(None) };
         Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(&list)))
     }
 

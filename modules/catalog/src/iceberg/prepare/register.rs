@@ -2,19 +2,19 @@
 
 use std::borrow::Cow;
 
-use super::metadata::{Before, Metadata, SHRINK, effects};
-use super::{DOCUMENT_BYTES_MAX, Found, Place, Prepared, Scope, in_warehouse, no_file};
+use super::metadata::{Before, Metadata, NextDocument, SHRINK};
+use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::json::limited;
 use crate::iceberg::format::metadata::{
-    Column, Field, Need, Origin, Primitive, Schema, Type, plain,
+    Column, Effects, Field, Need, Origin, Primitive, Schema, Type, plain,
 };
 use crate::iceberg::format::names::{check_name, document_number};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys::{self, DEFINITIONS};
-use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
+use crate::iceberg::state::model::{Definition, Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};
 use crate::shared::digest::digest;
 
@@ -98,25 +98,31 @@ impl Scope<'_> {
         }
         let folder = in_warehouse(warehouse, metadata.location())?;
         let is_plain = matches!(json, Cow::Borrowed(_));
-        let (documents, mut swap) = if is_complete && is_plain && is_in(&location, &folder) {
+        let is_usable = is_complete && is_plain && is_in(&location, &folder);
+        let mut next = if is_usable {
             let pointer = Pointer { location, digest: digest(document) };
-            let mut swap = metadata.swap_to(warehouse, target, pointer, folder, before)?;
-            metadata.measure(&mut swap, document.len());
-            (Vec::new(), swap)
+            let next = metadata.swap_to(warehouse, target, pointer, folder, before)?;
+            NextDocument { size: metadata.measure(document.len()), ..next }
         } else {
-            let (swap, copy) = metadata.swap(warehouse, target, number + 1, before, &mut random)?;
-            (vec![(swap.metadata.location.clone(), copy)], swap)
+            metadata.swap(warehouse, target, number + 1, before, &mut random)?
         };
-        effects(&mut swap).origin = Origin::Registered;
         if let Some(object) = &existing {
-            self.compare(object, &metadata, &mut swap)?;
+            self.compare(object, &metadata, &mut next.swap)?;
         }
+        let (swap, copy) =
+            next.finish(Effects { origin: Origin::Registered, ..Effects::default() });
+        let documents =
+            Vec::from_iter((!is_usable).then(|| (swap.metadata.location.clone(), copy)));
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
+    }
+
+    fn definition(&self, object: &Object) -> Definition {
+        DEFINITIONS.get(self.store, &object.id).expect("only a purged table lacks its definition")
     }
 
     /// Returns the properties of the document at `location` that a table or view has already.
     fn kept(&self, object: &Object, location: &str, new: &Metadata<'_>) -> Properties {
-        let stored = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().properties;
+        let stored = self.definition(object).properties;
         let mut kept = new.properties().clone();
         if location != object.metadata.normal() {
             kept.retain(|name, value| stored.get(name) == Some(value));
@@ -126,7 +132,7 @@ impl Scope<'_> {
 
     /// Returns whether a commit rule keeps the columns of a table or view.
     fn keeps_columns(&self, Place { warehouse, namespace }: &Place, object: &Object) -> bool {
-        let own = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().properties;
+        let own = self.definition(object).properties;
         let around = Switches::of(self.store, warehouse, Some(namespace.clone())).inherited();
         let around = around.as_ref().unwrap_or(namespace);
         rules::keeps_columns(&[&own, &around.properties, &warehouse.properties])
@@ -135,15 +141,11 @@ impl Scope<'_> {
     /// Notes the columns that a table or view loses when it is replaced. Without its document, only
     /// the columns of its definition are known: registering repairs a table whose file is gone.
     fn compare(&self, object: &Object, new: &Metadata<'_>, swap: &mut Swap) -> Result<(), Refusal> {
-        let schema = match self.metadata(&object.metadata) {
-            Ok(Found::Content(json)) => {
-                Metadata::parse(object.kind, &json).and_then(|old| old.schema()).ok()
-            }
-            _ => None,
-        };
+        let json = self.metadata(&object.metadata).ok().flatten();
+        let schema = json.and_then(|json| Metadata::parse(object.kind, &json).ok()?.schema().ok());
         let has_ids = schema.is_some();
         let old = schema.unwrap_or_else(|| {
-            let columns = DEFINITIONS.get(self.store, &object.id).unwrap_or_default().columns;
+            let columns = self.definition(object).columns;
             let kind = Type::Primitive(Primitive::Unknown);
             let field = |column: &Column| Field::new(0, &column.name, false, kind.clone());
             Schema::numbered(columns.iter().map(field).collect())

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use super::metadata::{Before, Metadata, effects};
-use super::{Found, Scope, no_file};
-use crate::iceberg::format::metadata::{Earlier, Need, Restored, Table, View};
+use super::metadata::{Before, Metadata};
+use super::{Scope, no_file};
+use crate::iceberg::format::metadata::{Earlier, Effects, Need, Restored, Table, View};
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::command::{Swap, Target};
@@ -41,14 +41,13 @@ impl<'a> Scope<'a> {
         let (target, json) = (Target::Existing { id, version }, self.content(now)?);
         let other = (source.metadata != now.metadata).then(|| self.content(source)).transpose()?;
         let other = other.as_deref().unwrap_or(&json);
+        let needing = |needs: &[Need]| Effects { needs: needs.to_vec(), ..Effects::default() };
         if now.kind == Kind::View {
             let (old, then) = (View::parse(&json)?, View::parse(other)?);
             return old.restored(&then, now_ms)?.try_map(|new, needs| {
                 let (new, old) = (Metadata::View(new), Metadata::View(old.clone()));
                 let before = Before::Document(&old);
-                let mut written = new.swap(warehouse, target, version + 1, before, random)?;
-                effects(&mut written.0).needs = needs.to_vec();
-                Ok(written)
+                Ok(new.swap(warehouse, target, version + 1, before, random)?.finish(needing(needs)))
             });
         }
         let old = Table::parse(&json)?;
@@ -60,11 +59,9 @@ impl<'a> Scope<'a> {
             return restored.try_map(|new, needs| {
                 let (schema, target) = (new.schema()?, Target::Replaced { id, version });
                 let (new, before) = (Metadata::Table(new), Before::Replaced(&old.properties));
-                let (mut swap, document) =
-                    new.swap(warehouse, target, version + 1, before, random)?;
-                swap.summary.compare_names(&old.schema()?, &schema, true)?;
-                effects(&mut swap).needs = needs.to_vec();
-                Ok((swap, document))
+                let mut next = new.swap(warehouse, target, version + 1, before, random)?;
+                next.swap.summary.compare_names(&old.schema()?, &schema, true)?;
+                Ok(next.finish(needing(needs)))
             });
         }
         let then = table_at(past, then, old.clone())?;
@@ -74,19 +71,12 @@ impl<'a> Scope<'a> {
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;
             let (new, old) = (Metadata::Table(new), Metadata::Table(old.clone()));
-            let mut written =
-                new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
-            let effects = effects(&mut written.0);
-            (effects.needs, effects.earlier) = (needs.to_vec(), earlier);
-            effects.is_repartitioned = is_repartitioned;
-            Ok(written)
+            let next = new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
+            Ok(next.finish(Effects { earlier, is_repartitioned, ..needing(needs) }))
         })
     }
 
     fn content(&self, object: &Object) -> Result<Cow<'a, [u8]>, Refusal> {
-        match self.metadata(&object.metadata)? {
-            Found::Content(json) => Ok(json),
-            Found::Missing => Err(no_file(&object.metadata.location)),
-        }
+        self.metadata(&object.metadata)?.ok_or_else(|| no_file(&object.metadata.location))
     }
 }

@@ -7,15 +7,15 @@ use quorate_guest::parts::{self, Part, Reading};
 use quorate_guest::{Document, ReadStore};
 
 use super::Scope;
-use super::metadata::{Before, Metadata, check_size, effects};
+use super::commit::{CommitStop, Passed};
+use super::metadata::{Before, Metadata, NextDocument, check_size};
 use crate::iceberg::format::metadata::Commit;
 use crate::iceberg::format::metadata::outline::{
     Draft, Fields, Held, LARGE_BYTES, Outline, Piece, Thin, Wanted,
 };
 use crate::iceberg::format::metadata::properties::is_compressed;
 use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::command::Target;
 use crate::iceberg::state::keys::RECENT;
 use crate::iceberg::state::model::{Object, Warehouse};
 use crate::shared::digest::digest;
@@ -50,12 +50,12 @@ pub(super) struct Source<'s, 'm> {
 }
 
 impl Source<'_, '_> {
-    /// Returns whether a commit may be applied to this metadata: see [`Thin::decides`].
-    pub(super) fn decides(&self, commit: &Commit<'_>) -> bool {
-        match (self.thin, self.metadata) {
-            (Some((thin, held)), Metadata::Table(table)) => thin.decides(held, table, commit),
-            _ => true,
-        }
+    /// Stops unless a commit may be applied to this metadata: see [`Thin::decides`].
+    pub(super) fn decides(&self, commit: &Commit<'_>) -> Passed<()> {
+        let (Some((thin, held)), Metadata::Table(table)) = (self.thin, self.metadata) else {
+            return Ok(());
+        };
+        thin.decides(held, table, commit).then_some(()).ok_or(CommitStop::Cold)
     }
 }
 
@@ -103,16 +103,15 @@ impl<'a> Scope<'a> {
         outline.thin(&held, Wanted { schemas, ..Wanted::default() })
     }
 
-    /// Returns the exchange of the pointer of `object` to a document with the content `new`, and
-    /// that document. A large one is left to the host, and is empty here. Returns `None` if the
-    /// source is thin and the change reaches into its cold items.
+    /// Returns the next document of `object`, with the content `new`. The host splices that of a
+    /// thin source, unless the change reaches into its cold items.
     pub(super) fn exchange<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
         source: &Source<'_, 'm>,
         new: &Metadata<'m>,
         random: &mut Random,
-    ) -> Result<Option<(Swap, Vec<u8>)>, Refusal> {
+    ) -> Passed<NextDocument> {
         let Object { id, version, .. } = *object;
         let (target, before) =
             (Target::Existing { id, version }, Before::Document(source.metadata));
@@ -120,25 +119,29 @@ impl<'a> Scope<'a> {
             (Metadata::Table(old), Metadata::Table(new)) if !is_compressed(&new.properties) => {
                 (old, new)
             }
-            _ if source.thin.is_some() => return Ok(None),
-            _ => return new.swap(warehouse, target, version + 1, before, random).map(Some),
+            _ if source.thin.is_some() => return Err(CommitStop::Cold),
+            _ => return Ok(new.swap(warehouse, target, version + 1, before, random)?),
         };
-        let mut swap = new.announce(warehouse, target, version + 1, before, random)?;
+        let mut next = new.announce(warehouse, target, version + 1, before, random)?;
+        assert_eq!(table.is_thin(), source.thin.is_some(), "a thin table gets its cold items back");
         let runs = source.thin.map_or(&[][..], |(thin, _)| &thin.runs);
-        let Some(draft) = Draft::new(old, table, runs)? else { return Ok(None) };
+        let draft = Draft::new(old, table, runs)?.ok_or(CommitStop::Cold)?;
         let bytes = usize::try_from(draft.bytes()).unwrap_or(usize::MAX);
         check_size(bytes)?;
-        new.measure(&mut swap, bytes);
-        if draft.bytes() < LARGE_BYTES || !table.has_closed_log() {
-            swap.metadata.digest = digest(&draft.text);
-            return Ok(runs.is_empty().then_some((swap, draft.text)));
+        next.size = new.measure(bytes);
+        let pointer = &mut next.swap.metadata;
+        if draft.bytes() >= LARGE_BYTES && table.has_closed_log() {
+            let fields = Fields::after(source.outline.map(|outline| &outline.fields), old, table);
+            let outline = draft.outline(table, &pointer.location, fields);
+            pointer.digest = outline.digest;
+            next.outline = Some(outline);
+        } else if runs.is_empty() {
+            pointer.digest = digest(&draft.text);
+        } else {
+            return Err(CommitStop::Cold);
         }
-        let fields = Fields::after(source.outline.map(|outline| &outline.fields), old, table);
-        let outline = draft.outline(table, &swap.metadata.location, fields);
-        swap.metadata.digest = outline.digest;
-        effects(&mut swap).outline = Some(outline);
         if runs.is_empty() {
-            return Ok(Some((swap, draft.text)));
+            return Ok(NextDocument { content: draft.text, ..next });
         }
         let part = |piece| match piece {
             Piece::New(bytes) => Part::Bytes(bytes.to_vec()),
@@ -147,8 +150,8 @@ impl<'a> Scope<'a> {
             }
         };
         let pieces = draft.pieces().into_iter().map(part).collect();
-        parts::splice(self.store, &swap.metadata.location, pieces);
-        Ok(Some((swap, Vec::new())))
+        parts::splice(self.store, &pointer.location, pieces);
+        Ok(next)
     }
 
     /// Passes large documents to the host at once, which saves their copy in the result.

@@ -2,14 +2,12 @@
 
 use quorate_guest::documents::delete_after_command;
 
-use super::commit::Step;
-use super::create::{LOGGED_BYTES_MAX, staged_document};
-use super::metadata::{Before, Metadata, effects};
-use super::{Place, Scope};
-use crate::iceberg::format::metadata::{Commit, Origin};
+use super::create::{LOGGED_BYTES_MAX, created, staged_document};
+use super::metadata::Metadata;
+use super::{Place, Prepared, Scope};
+use crate::iceberg::format::metadata::{Commit, Effects, Origin};
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::Target;
 use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Kind;
@@ -23,15 +21,15 @@ impl Scope<'_> {
         name: &str,
         commit: &Commit<'_>,
         random: &mut Random,
-    ) -> Result<Step, Refusal> {
+    ) -> Result<Prepared, Refusal> {
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
             // The creator may lack SELECT, so it gets the answer only for a while.
             let is_young = self.context.time_us < object.created.time_us + LIFETIME_US;
             let is_recent = self.is_recent(&object, commit);
             return match is_recent || commit.assigns(&object.uuid) {
-                true if is_recent && is_young => Ok(Step::Repeated(Box::new(object))),
-                true => self.check_load(&object).map(|()| Step::Repeated(Box::new(object))),
+                true if is_recent && is_young => Ok(Prepared::Repeated(Box::new(object))),
+                true => self.check_load(&object).map(|()| Prepared::Repeated(Box::new(object))),
                 false => {
                     let full = place.full_name(name);
                     let message = format!("Requirement failed: table already exists: {full}");
@@ -46,15 +44,11 @@ impl Scope<'_> {
         self.check_lists(None, &table, commit)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
-        let (kind, namespace) = (Kind::Table, place.namespace.id);
-        let target = Target::New { kind, namespace, name: name.to_owned(), version: 0 };
-        let (mut swap, document) =
-            Metadata::Table(table).swap(&place.warehouse, target, 0, Before::Nothing, random)?;
+        let next = created(place, name.to_owned(), &Metadata::Table(table), random)?;
         if is_long {
-            delete_after_command(self.store, &staged_document(&swap));
+            delete_after_command(self.store, &staged_document(&next.swap));
         }
-        effects(&mut swap).origin = origin;
-        effects(&mut swap).request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(Step::Swap(Box::new(swap), document, Vec::new()))
+        let request = Some(commit.fingerprint(self.context.caller.id));
+        Ok(next.commit(Effects { origin, request, ..Effects::default() }, Vec::new()))
     }
 }

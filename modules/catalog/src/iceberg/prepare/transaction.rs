@@ -1,7 +1,6 @@
 //! Commits to several tables, all or none.
 
 use super::appends::Company;
-use super::commit::Step;
 use super::{Prepared, Scope};
 use crate::iceberg::format::metadata::{Commit, Identifier, columns};
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -33,22 +32,23 @@ impl Scope<'_> {
         let mut is_repeated = false;
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
-            match self.step(Kind::Table, table, commit, &mut random, company) {
-                Ok(Step::Read(locations)) => missing.extend(locations),
-                // Only in a transaction of one table.
-                Ok(Step::Lost(action)) => return Ok(Some(Prepared::Write(Vec::new(), *action))),
-                Ok(Step::Unchanged(object)) => match self.check_load(&object) {
+            match self.commit_with(Kind::Table, table, commit, &mut random, company) {
+                Ok(Prepared::Read(locations)) => missing.extend(locations),
+                Ok(Prepared::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
                     Err(why) => refusal = refusal.or(Some(why)),
                 },
                 // All tables of a transaction change together, so the others were changed too.
-                Ok(Step::Repeated(object)) if self.is_recent(&object, commit) => return Ok(None),
-                Ok(Step::Repeated(_)) => is_repeated = true,
-                Ok(Step::Swap(swap, document, lists)) => {
-                    documents.extend(lists);
-                    documents.push((swap.metadata.location.clone(), document));
+                Ok(Prepared::Repeated(object)) if self.is_recent(&object, commit) => {
+                    return Ok(None);
+                }
+                Ok(Prepared::Repeated(_)) => is_repeated = true,
+                Ok(Prepared::Write(written, Action::Commit(swap))) => {
+                    documents.extend(written);
                     swaps.push(*swap);
                 }
+                // A lost race is counted only in a transaction of one table.
+                Ok(counted @ Prepared::Write(..)) => return Ok(Some(counted)),
                 Err(why) => refusal = refusal.or(Some(why)),
             }
         }

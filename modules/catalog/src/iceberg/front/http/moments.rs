@@ -5,7 +5,7 @@ use quorate_guest::{Evaluation, HttpAnswer};
 use super::routes::Operation;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{Found, SHOWN_BYTES_MAX, Scope};
+use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::state::answer;
 use crate::iceberg::state::delegation::{self, Keys};
 use crate::iceberg::state::model::Object;
@@ -43,7 +43,7 @@ impl Call<'_> {
             let message = format!("{} cannot be read at this moment. {}", then.name, why.message);
             Refusal::new(why.reason, message)
         };
-        let Found::Content(document) = self.scope.metadata(&source).map_err(unreadable)? else {
+        let Some(document) = self.scope.metadata(&source).map_err(unreadable)? else {
             return Ok(Evaluation::Read(vec![source.location]));
         };
         let mut table = shown.table(then, &document)?;
@@ -73,7 +73,7 @@ impl Call<'_> {
         if keys.is_none() && self.knows(&etag) {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
-        let json = String::from_utf8(json).unwrap_or_default();
+        let json = String::from_utf8(json).expect("a table is written as UTF-8");
         Ok(reply(answer::of_moment(&location, &json, etag, keys.as_ref())))
     }
 }

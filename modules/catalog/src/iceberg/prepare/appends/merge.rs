@@ -221,6 +221,7 @@ impl Appends<'_> {
             lists.push((files.own(&list)?, content));
             rows = rows.and_then(|rows| rows.checked_add_signed(own.rows));
             manifests += own.entries.len() as u64;
+            assert_eq!(writer.count(), manifests, "a list has all manifests of its parent");
             appended.last = rows.map(|rows| Tally { list: name_of(&list), rows, manifests });
             appended.merged += u64::from(further.is_some() || append.is_stale(table));
             appended.further.extend(*further);
@@ -228,6 +229,7 @@ impl Appends<'_> {
             rebased.push(Rebased { append, list, sequence, first_row_id, rows, files });
             parent = Some(id);
         }
+        assert_eq!(appended.further.len() + 1, lists.len(), "each answered request has a list");
         let now_ms = (self.scope.context.time_us / 1000).cast_signed().max(table.last_updated_ms);
         Some(Merged { request: rebased_request(head, &rebased, now_ms), lists, appended })
     }

@@ -53,6 +53,7 @@ impl Draft {
             let Some(places) = places(old, new, runs) else { return Ok(None) };
             cold.extend(places.into_iter().zip(runs.iter().copied()));
         }
+        assert_eq!(cold.len(), runs.len(), "each cold range has a place");
         let (text, items) = new.written()?;
         Ok(Some(Self { text, items, cold }))
     }
@@ -67,6 +68,7 @@ impl Draft {
         let (mut pieces, mut from) = (Vec::new(), 0);
         for (at, run) in &self.cold {
             let to = self.items[run.list as usize][*at].start;
+            assert!(from <= to, "no byte is written twice");
             pieces.extend((from < to).then(|| Piece::New(&self.text[from..to])));
             pieces.push(Piece::Old(*run));
             from = to;
@@ -116,6 +118,9 @@ impl Draft {
                 index += 1;
             }
         }
+        let hot = found.gaps.iter().map(Range::len).sum::<usize>() + self.text.len() - found.end;
+        let cold: u64 = found.runs.iter().map(|run| run.bytes).sum();
+        assert_eq!(hot as u64 + cold, self.bytes(), "the outline covers the whole document");
         let mut sum = Hasher::new();
         for (gap, run) in found.gaps.into_iter().zip(&found.runs) {
             sum.update(&self.text[gap]);
