@@ -24,6 +24,9 @@ pub const JACK: u64 = 100;
 pub const TABLES: &str = "/v1/lake/namespaces/shop/tables";
 /// The path of the table that most tests use.
 pub const ORDERS: &str = "/v1/lake/namespaces/shop/tables/orders";
+/// The path that registers a table in `shop`.
+pub const REGISTER: &str = "/v1/lake/namespaces/shop/register";
+pub const DAY_US: u64 = 86_400_000_000;
 /// The path for a commit to several tables.
 pub const TRANSACTION: &str = "/v1/lake/transactions/commit";
 
@@ -194,6 +197,41 @@ impl Client {
         }
     }
 
+    /// Runs statements as `root`. Then `jack` continues.
+    pub fn run_for_jack(&mut self, statements: &[&str]) {
+        self.run_as_root(statements);
+        self.log_in(JACK);
+    }
+
+    /// Runs a statement that must fail and change nothing. Returns the message.
+    pub fn sql_refused(&mut self, statement: &str) -> String {
+        let before = (self.harness.store.clone(), self.harness.documents.clone());
+        let message = self.harness.text(statement).expect_err(statement).message;
+        assert!(before == (self.harness.store.clone(), self.harness.documents.clone()));
+        message
+    }
+
+    /// Lets time pass, and runs the jobs.
+    pub fn pass(&mut self, time_us: u64) {
+        self.harness.time_us += time_us;
+        self.harness.run_jobs().unwrap();
+    }
+
+    /// Returns the URL of the newest metadata file of `orders`.
+    pub fn pointer(&mut self) -> String {
+        self.get(ORDERS).text("/metadata-location").to_owned()
+    }
+
+    pub fn register(&mut self, name: &str, file: &str) -> Answer {
+        self.done("POST", REGISTER, &json!({ "name": name, "metadata-location": file }))
+    }
+
+    /// Registers a metadata file in the place of `orders`.
+    pub fn overwrite(&mut self, file: &str) {
+        let body = json!({ "name": "orders", "metadata-location": file, "overwrite": true });
+        self.done("POST", REGISTER, &body);
+    }
+
     /// Returns the rows of `quorate.warehouse_folders` without the catalog, each as one text.
     pub fn folders(&self) -> Vec<String> {
         let text = |cell: &quorate_guest::Value| match cell {
@@ -235,6 +273,23 @@ pub fn placed(name: &str, location: &str) -> Value {
     let mut table = new_table(name);
     table["location"] = location.into();
     table
+}
+
+/// Returns the request for a new namespace and name.
+pub fn renaming(from: [&str; 2], to: [&str; 2]) -> Value {
+    let named = |[namespace, name]: [&str; 2]| json!({ "namespace": [namespace], "name": name });
+    json!({ "source": named(from), "destination": named(to) })
+}
+
+/// Returns the update that sets a branch or tag.
+pub fn reference(kind: &str, name: &str, id: impl serde_core::Serialize) -> Value {
+    json!({ "action": "set-snapshot-ref", "ref-name": name, "type": kind, "snapshot-id": id })
+}
+
+/// Returns the updates that add a schema and make it the current one.
+pub fn to_schema(schema: &Value) -> [Value; 2] {
+    let add = json!({ "action": "add-schema", "schema": schema });
+    [add, json!({ "action": "set-current-schema", "schema-id": -1 })]
 }
 
 /// Returns the commit of one update.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot};
+use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot, to_schema};
 use crate::iceberg::state::keys::HISTORY;
 use crate::shared::keys::CHANGES;
 
@@ -48,10 +48,7 @@ fn a_commit_that_comes_again_is_no_conflict() {
         {
             "identifier": { "namespace": ["shop"], "name": "items" },
             "requirements": [{ "type": "assert-current-schema-id", "current-schema-id": 0 }],
-            "updates": [
-                { "action": "add-schema", "schema": schema },
-                { "action": "set-current-schema", "schema-id": -1 },
-            ],
+            "updates": to_schema(&schema),
         },
         change("orders", Some(snapshot(2)), snapshot(4)),
     ] });
@@ -211,7 +208,7 @@ fn a_transaction_changes_all_tables_or_none() {
 #[test]
 fn a_document_that_another_program_changed_is_never_built_upon() {
     let mut client = Client::with_table();
-    let location = client.get(ORDERS).text("/metadata-location").to_owned();
+    let location = client.pointer();
     let document = client.harness.documents.get(&location).unwrap().to_vec();
     let changed = String::from_utf8(document).unwrap().replace("orders", "others");
     client.harness.documents.put(&location, changed);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Answer, Client, JACK, LAKE, ORDERS, TABLES, new_table, request};
+use super::client::{Answer, Client, LAKE, ORDERS, TABLES, new_table, request};
 
 const DELEGATION: (&str, &str) =
     ("x-iceberg-access-delegation", "remote-signing, vended-credentials");
@@ -34,13 +34,6 @@ fn access(answer: &Answer) -> &str {
     key.split_once(' ').map_or("", |(access, _)| access)
 }
 
-/// Runs a statement as `root`. Then `jack` continues.
-fn by_root(client: &mut Client, statement: &str) {
-    client.harness.caller = client.harness.accounts.caller(1, &[1]);
-    client.harness.text(statement).unwrap();
-    client.harness.caller = client.harness.accounts.caller(JACK, &[]);
-}
-
 #[test]
 fn an_engine_gets_keys_only_if_it_asks_and_the_catalog_allows_it() {
     let mut client = client();
@@ -66,32 +59,32 @@ fn an_engine_gets_keys_only_if_it_asks_and_the_catalog_allows_it() {
 #[test]
 fn the_keys_of_a_user_can_do_what_the_user_may_do() {
     let mut client = client();
-    by_root(&mut client, "GRANT INSERT ON TABLE lake.shop.orders TO USER jack");
+    client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
     let none = Value::Null;
     assert_eq!(ask(&mut client, "GET", ORDERS, &none).status, 403);
     assert_eq!(client.get(&format!("{ORDERS}/credentials")).status, 403);
-    by_root(&mut client, "GRANT SELECT ON TABLE lake.shop.orders TO USER jack");
+    client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     assert_eq!(access(&ask(&mut client, "GET", ORDERS, &none)), "write");
-    by_root(&mut client, "REVOKE INSERT ON TABLE lake.shop.orders FROM USER jack");
+    client.run_for_jack(&["REVOKE INSERT ON TABLE lake.shop.orders FROM USER jack"]);
     assert_eq!(access(&ask(&mut client, "GET", ORDERS, &none)), "read");
 }
 
 #[test]
 fn a_new_table_comes_with_keys_only_for_users_who_may_use_all_tables() {
     let mut client = client();
-    by_root(&mut client, "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack");
+    client.run_for_jack(&["GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack"]);
     let mut staged = new_table("c");
     staged["stage-create"] = json!(true);
     assert_eq!(access(&ask(&mut client, "POST", TABLES, &new_table("a"))), "");
     assert_eq!(access(&ask(&mut client, "POST", TABLES, &staged)), "");
-    by_root(&mut client, "GRANT SELECT, INSERT ON ALL TABLES IN DATABASE lake.shop TO USER jack");
+    client.run_for_jack(&["GRANT SELECT, INSERT ON ALL TABLES IN DATABASE lake.shop TO USER jack"]);
     assert_eq!(access(&ask(&mut client, "POST", TABLES, &staged)), "write");
     let key = ("idempotency-key", "017F22E2-79B0-7CC3-98C4-DC0C0C07398F");
     let create = request("POST", TABLES, &new_table("b"), &[DELEGATION, key]);
     assert_eq!(access(&client.send(&create)), "write");
     assert_eq!(access(&client.send(&create)), "write");
     let all = "REVOKE SELECT, INSERT ON ALL TABLES IN DATABASE lake.shop FROM USER jack";
-    by_root(&mut client, all);
+    client.run_for_jack(&[all]);
     assert_eq!(access(&client.send(&create)), "", "the recorded answer has no keys");
     client.check();
 }
@@ -112,7 +105,7 @@ fn a_staged_table_gets_no_keys_for_the_folder_of_another_one() {
 #[test]
 fn a_table_gets_no_folder_in_which_others_may_have_left_files() {
     let mut client = client();
-    by_root(&mut client, "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack");
+    client.run_for_jack(&["GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack"]);
     for is_staged in [true, false] {
         for (folder, status) in [("finance", 403), ("shop/a/b", 403), ("shop/t", 200)] {
             let mut table = new_table("t");
@@ -122,13 +115,13 @@ fn a_table_gets_no_folder_in_which_others_may_have_left_files() {
             assert_eq!(answer.status, status, "{folder}: {answer:?}");
         }
     }
-    by_root(&mut client, "GRANT ALTER ON TABLE lake.shop.t TO USER jack");
+    client.run_for_jack(&["GRANT ALTER ON TABLE lake.shop.t TO USER jack"]);
     let location = format!("{LAKE}/finance");
     let moved = json!({ "updates": [{ "action": "set-location", "location": location }] });
     let table = format!("{TABLES}/t");
     assert_eq!(client.ask("POST", &table, &moved).error().0, 403);
     let off = "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'false')";
-    by_root(&mut client, off);
+    client.run_for_jack(&[off]);
     client.done("POST", &table, &moved);
     client.check();
 }

@@ -95,8 +95,7 @@ fn a_dropped_table_keeps_its_folders_until_it_is_forgotten() {
     }
     client.run_as_root(&["RECOVER TABLE lake.shop.a", "DROP TABLE lake.shop.a"]);
     client.check();
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     client.done("POST", TABLES, &table);
     client.check();
 }
@@ -105,17 +104,15 @@ fn a_dropped_table_keeps_its_folders_until_it_is_forgotten() {
 fn a_table_can_be_created_again_under_its_name_in_its_folder() {
     let mut client = client();
     let again = placed("orders", client.get(ORDERS).text("/metadata/location"));
-    client.run_as_root(&[
+    client.run_for_jack(&[
         "DROP TABLE lake.shop.orders FORCE",
         "REVOKE SELECT ON ALL TABLES IN DATABASE lake.shop FROM USER jack",
     ]);
-    client.log_in(JACK);
     assert_eq!(client.refused("POST", TABLES, &again).0, 400);
     client.run_as_root(&[]);
     client.done("POST", TABLES, &again);
     client.check();
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     assert!(client.folders().iter().all(|row| row.contains(" LIVE ")), "nothing is purged there");
     client.check();
 }
@@ -125,8 +122,7 @@ fn a_new_table_in_the_folder_of_a_purged_one_ends_the_purge() {
     let mut client = client();
     let folder = client.get(ORDERS).text("/metadata/location").to_owned();
     client.done("DELETE", &format!("{ORDERS}?purgeRequested=true"), &Value::Null);
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     assert!(client.folders().contains(&format!("lake.shop.orders TABLE PURGED LOCATION {folder}")));
     client.done("POST", TABLES, &placed("t", &folder));
     assert_eq!(client.harness.rows("quorate.warehouse_tables", &[]).unwrap().len(), 1);
@@ -142,8 +138,7 @@ fn a_dropped_table_is_registered_only_by_those_who_could_recover_it() {
     let secret = placed("secret", &format!("{LAKE}/free"));
     let secret = client.done("POST", "/v1/lake/namespaces/fin/tables", &secret);
     let own = client.get(ORDERS);
-    client.run_as_root(&["DROP TABLE lake.fin.secret", "DROP TABLE lake.shop.orders FORCE"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["DROP TABLE lake.fin.secret", "DROP TABLE lake.shop.orders FORCE"]);
     let body = json!({ "name": "t", "metadata-location": secret.body["metadata-location"] });
     let refused = client.refused("POST", REGISTER, &body);
     assert!(refused.2.contains("another database, table or view"), "{refused:?}");
@@ -245,8 +240,7 @@ fn a_data_path_in_another_catalog_is_taken_there() {
 fn all_tables_can_have_the_data_path_that_the_catalog_gives() {
     let mut client = client();
     let given = format!("ALTER CATALOG lake SET ('table-default.write.data.path' = '{LAKE}')");
-    client.run_as_root(&[&given]);
-    client.log_in(JACK);
+    client.run_for_jack(&[&given]);
     for name in ["a", "b"] {
         client.create(name);
         assert_eq!(opened(&mut client, &format!("{TABLES}/{name}")).len(), 1);
@@ -278,8 +272,7 @@ fn a_staged_table_has_its_folder_and_renews_its_keys() {
     client.log_in(JACK);
     client.done("POST", &format!("{TABLES}/ctas"), &creation(&metadata));
     client.done("POST", TABLES, &staged("failed"));
-    client.harness.time_us += STAGED_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(STAGED_US);
     client.run_as_root(&[]);
     assert!(client.folders().iter().all(|row| row.contains(" LIVE ")));
     client.check();

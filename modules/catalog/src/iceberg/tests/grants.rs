@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, JACK, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
+use super::client::{
+    Client, JACK, LAKE, ORDERS, TABLES, append, new_table, renaming, request, snapshot,
+};
 use crate::iceberg::state::removal::RECOVERABLE_US;
 use crate::shared::keys::GRANTS;
 
@@ -14,21 +16,8 @@ fn client() -> Client {
     let mut client = Client::with_table();
     client.create("users");
     client.harness.accounts.add_user(JILL, "jill");
-    log_in(&mut client, JACK);
+    client.log_in(JACK);
     client
-}
-
-fn log_in(client: &mut Client, user: u64) {
-    client.harness.caller = client.harness.accounts.caller(user, &[]);
-}
-
-/// Runs statements for `root`. Then `jack` continues.
-fn by_root(client: &mut Client, statements: &[&str]) {
-    client.harness.caller = client.harness.accounts.caller(1, &[1]);
-    for statement in statements {
-        client.harness.text(statement).unwrap();
-    }
-    log_in(client, JACK);
 }
 
 /// Checks that a request is refused for the lack of `privilege`.
@@ -51,10 +40,7 @@ fn a_user_without_privileges_changes_and_loads_nothing() {
     let none = Value::Null;
     let mut staged = new_table("t");
     staged["stage-create"] = json!(true);
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "orders" },
-        "destination": { "namespace": ["shop"], "name": "t" },
-    });
+    let rename = renaming(["shop", "orders"], ["shop", "t"]);
     let registered = json!({ "name": "t", "metadata-location": "s3://bucket/lake/x.json" });
     let namespace = json!({ "namespace": ["a"] });
     for (method, path, body, privilege) in [
@@ -97,7 +83,7 @@ fn the_url_of_a_warehouse_tells_nothing_to_a_user_without_privileges() {
 #[test]
 fn a_commit_needs_the_privilege_for_its_kind_of_change() {
     let mut client = client();
-    by_root(&mut client, &["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     assert_eq!(client.get("/v1/config").text("/overrides/prefix"), "lake");
     assert_eq!(names(&mut client, "/v1/lake/namespaces", "namespaces"), ["shop"]);
     assert_eq!(names(&mut client, TABLES, "identifiers"), ["orders"]);
@@ -110,13 +96,13 @@ fn a_commit_needs_the_privilege_for_its_kind_of_change() {
     overwrite["updates"][0]["snapshot"]["summary"]["operation"] = json!("overwrite");
 
     denied(&mut client, "POST", ORDERS, &rows, "INSERT privilege(s) on TABLE orders");
-    by_root(&mut client, &["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
     denied(&mut client, "POST", ORDERS, &both, "ALTER privilege(s) on TABLE orders");
     client.done("POST", ORDERS, &rows);
     denied(&mut client, "POST", ORDERS, &overwrite, "UPDATE privilege(s) on TABLE orders");
     let set = json!({ "updates": [property] });
     denied(&mut client, "POST", ORDERS, &set, "ALTER privilege(s) on TABLE orders");
-    by_root(&mut client, &["GRANT ALTER, UPDATE ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&["GRANT ALTER, UPDATE ON TABLE lake.shop.orders TO USER jack"]);
     client.done("POST", ORDERS, &set);
     client.done("POST", ORDERS, &overwrite);
     client.check();
@@ -125,32 +111,25 @@ fn a_commit_needs_the_privilege_for_its_kind_of_change() {
 #[test]
 fn a_table_keeps_its_privileges_when_it_moves_or_is_recovered() {
     let mut client = client();
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "orders" },
-        "destination": { "namespace": ["old"], "name": "orders" },
-    });
-    by_root(
-        &mut client,
-        &[
-            "CREATE DATABASE lake.old",
-            "GRANT SELECT, ALTER, DROP ON TABLE lake.shop.orders TO USER jack",
-        ],
-    );
+    let rename = renaming(["shop", "orders"], ["old", "orders"]);
+    client.run_for_jack(&[
+        "CREATE DATABASE lake.old",
+        "GRANT SELECT, ALTER, DROP ON TABLE lake.shop.orders TO USER jack",
+    ]);
     let path = "/v1/lake/tables/rename";
     denied(&mut client, "POST", path, &rename, "CREATE TABLE privilege(s) on DATABASE old");
-    by_root(&mut client, &["GRANT CREATE TABLE ON DATABASE lake.old TO USER jack"]);
+    client.run_for_jack(&["GRANT CREATE TABLE ON DATABASE lake.old TO USER jack"]);
     client.done("POST", path, &rename);
     let moved = "/v1/lake/namespaces/old/tables/orders";
     assert_eq!(client.get(moved).status, 200);
 
-    by_root(&mut client, &["DROP DATABASE lake.old FORCE", "CREATE DATABASE lake.old"]);
-    by_root(&mut client, &["CREATE TABLE lake.old.orders (a INT)"]);
+    client.run_for_jack(&["DROP DATABASE lake.old FORCE", "CREATE DATABASE lake.old"]);
+    client.run_for_jack(&["CREATE TABLE lake.old.orders (a INT)"]);
     assert_eq!(client.get(moved).status, 403, "another table with the old name");
-    by_root(&mut client, &["DROP TABLE lake.old.orders"]);
+    client.run_for_jack(&["DROP TABLE lake.old.orders"]);
     assert_eq!(client.harness.text("RECOVER TABLE lake.old.orders").unwrap_err().code, 5203);
     client.check();
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     assert_eq!(GRANTS.iter(&client.harness.store).count(), 0);
     client.check();
 }
@@ -158,16 +137,13 @@ fn a_table_keeps_its_privileges_when_it_moves_or_is_recovered() {
 #[test]
 fn a_recovered_table_has_its_privileges_again() {
     let mut client = client();
-    by_root(
-        &mut client,
-        &[
-            "GRANT SELECT ON TABLE lake.shop.orders TO USER jack",
-            "DROP DATABASE lake.shop FORCE",
-            "CREATE DATABASE lake.shop",
-            "RECOVER TABLE lake.shop.orders",
-            "RECOVER TABLE lake.shop.users",
-        ],
-    );
+    client.run_for_jack(&[
+        "GRANT SELECT ON TABLE lake.shop.orders TO USER jack",
+        "DROP DATABASE lake.shop FORCE",
+        "CREATE DATABASE lake.shop",
+        "RECOVER TABLE lake.shop.orders",
+        "RECOVER TABLE lake.shop.users",
+    ]);
     assert_eq!(names(&mut client, TABLES, "identifiers"), ["orders"]);
     assert_eq!(client.get(ORDERS).status, 200);
     client.check();
@@ -176,9 +152,9 @@ fn a_recovered_table_has_its_privileges_again() {
 #[test]
 fn a_privilege_that_was_revoked_before_the_commit_does_not_count() {
     let mut client = client();
-    by_root(&mut client, &["GRANT SELECT, INSERT ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&["GRANT SELECT, INSERT ON TABLE lake.shop.orders TO USER jack"]);
     let writing = client.evaluate(&request("POST", ORDERS, &append(None, snapshot(1)), &[]));
-    by_root(&mut client, &["REVOKE INSERT ON TABLE lake.shop.orders FROM USER jack"]);
+    client.run_for_jack(&["REVOKE INSERT ON TABLE lake.shop.orders FROM USER jack"]);
     assert_eq!(client.write(&writing).error().0, 403);
 }
 
@@ -186,25 +162,19 @@ fn a_privilege_that_was_revoked_before_the_commit_does_not_count() {
 fn nobody_sees_the_rest_of_a_large_database_that_was_dropped() {
     let mut client = client();
     let tables: Vec<_> = (0..100).map(|n| format!("CREATE TABLE lake.shop.t{n} (a INT)")).collect();
-    by_root(&mut client, &tables.iter().map(String::as_str).collect::<Vec<_>>());
-    by_root(
-        &mut client,
-        &[
-            "CREATE DATABASE lake.`shop.old`",
-            "CREATE TABLE lake.`shop.old`.t (a INT)",
-            "GRANT SELECT ON TABLE lake.`shop.old`.t TO USER jack",
-        ],
-    );
+    client.run_for_jack(&tables.iter().map(String::as_str).collect::<Vec<_>>());
+    client.run_for_jack(&[
+        "CREATE DATABASE lake.`shop.old`",
+        "CREATE TABLE lake.`shop.old`.t (a INT)",
+        "GRANT SELECT ON TABLE lake.`shop.old`.t TO USER jack",
+    ]);
     let grants = |client: &Client| client.harness.rows("quorate.object_grants", &[]).unwrap().len();
     assert_eq!(grants(&client), 1);
-    by_root(
-        &mut client,
-        &[
-            "DROP DATABASE lake.shop FORCE",
-            "CREATE DATABASE lake.shop",
-            "GRANT DROP ON DATABASE lake.shop TO USER jack",
-        ],
-    );
+    client.run_for_jack(&[
+        "DROP DATABASE lake.shop FORCE",
+        "CREATE DATABASE lake.shop",
+        "GRANT DROP ON DATABASE lake.shop TO USER jack",
+    ]);
     assert_eq!(grants(&client), 1);
     client.harness.text("DROP DATABASE lake.shop FORCE").unwrap();
     client.check();
@@ -213,19 +183,16 @@ fn nobody_sees_the_rest_of_a_large_database_that_was_dropped() {
 #[test]
 fn nested_databases_are_dropped_only_with_the_privilege_on_each() {
     let mut client = client();
-    by_root(
-        &mut client,
-        &[
-            "CREATE DATABASE lake.`shop.old`",
-            "CREATE DATABASE lake.`shop.old.older`",
-            "GRANT DROP ON DATABASE lake.shop TO USER jack",
-            "GRANT DROP ON DATABASE lake.`shop.old` TO USER jack",
-        ],
-    );
+    client.run_for_jack(&[
+        "CREATE DATABASE lake.`shop.old`",
+        "CREATE DATABASE lake.`shop.old.older`",
+        "GRANT DROP ON DATABASE lake.shop TO USER jack",
+        "GRANT DROP ON DATABASE lake.`shop.old` TO USER jack",
+    ]);
     let drop = "DROP DATABASE lake.shop FORCE";
     let failure = client.harness.text(drop).unwrap_err();
     assert!(failure.message.contains("on DATABASE shop.old.older"), "{failure}");
-    by_root(&mut client, &["GRANT DROP ON DATABASE lake.`shop.old.older` TO USER jack"]);
+    client.run_for_jack(&["GRANT DROP ON DATABASE lake.`shop.old.older` TO USER jack"]);
     client.harness.text(drop).unwrap();
     client.check();
 }
@@ -234,23 +201,23 @@ fn nested_databases_are_dropped_only_with_the_privilege_on_each() {
 fn a_commit_to_a_dropped_catalog_is_not_refused_for_a_lack_of_privileges() {
     let mut client = client();
     let databases: Vec<_> = (0..100).map(|n| format!("CREATE DATABASE lake.d{n}")).collect();
-    by_root(&mut client, &databases.iter().map(String::as_str).collect::<Vec<_>>());
-    by_root(&mut client, &["GRANT SELECT, INSERT ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&databases.iter().map(String::as_str).collect::<Vec<_>>());
+    client.run_for_jack(&["GRANT SELECT, INSERT ON TABLE lake.shop.orders TO USER jack"]);
     let writing = client.evaluate(&request("POST", ORDERS, &append(None, snapshot(1)), &[]));
-    by_root(&mut client, &["DROP CATALOG lake FORCE"]);
+    client.run_for_jack(&["DROP CATALOG lake FORCE"]);
     assert_eq!(client.write(&writing).error().0, 409);
 }
 
 #[test]
 fn an_answer_is_repeated_only_for_its_user() {
     let mut client = client();
-    by_root(&mut client, &["GRANT CREATE DATABASE ON CATALOG lake TO USER jack"]);
+    client.run_for_jack(&["GRANT CREATE DATABASE ON CATALOG lake TO USER jack"]);
     let headers = [("idempotency-key", "017F22E2-79B0-7CC3-98C4-DC0C0C07398F")];
     let body = json!({ "namespace": ["a"] });
     let create = request("POST", "/v1/lake/namespaces", &body, &headers);
     let first = client.send(&create);
     assert_eq!((first.status, client.send(&create)), (200, first.clone()));
-    log_in(&mut client, JILL);
+    client.log_in(JILL);
     let lsn = client.harness.lsn;
     assert_eq!(client.send(&create).error().0, 400);
     let other = [("idempotency-key", "017F22E2-79B0-7CC3-98C4-DC0C0C073990")];
@@ -262,7 +229,7 @@ fn an_answer_is_repeated_only_for_its_user() {
 #[test]
 fn the_list_for_cleaning_is_whole_or_refused() {
     let mut client = client();
-    by_root(&mut client, &["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
+    client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     let relation = "quorate.warehouse_tables";
     assert_eq!(client.harness.rows(relation, &[]).unwrap_err().code, 5203);
     assert_eq!(client.harness.rows("quorate.warehouse_folders", &[]).unwrap_err().code, 5203);

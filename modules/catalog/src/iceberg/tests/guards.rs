@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, ORDERS, TABLES, append, logged, new_table, placed, set, snapshot, update,
+    Client, LAKE, ORDERS, TABLES, append, logged, new_table, placed, set, snapshot, update,
 };
 use super::folders::{REGISTER, client, moved, opened};
 use crate::iceberg::state::command::Action;
@@ -46,18 +46,16 @@ fn a_chosen_folder_has_the_time_of_its_first_choice() {
 fn only_a_reader_of_a_dropped_table_registers_it() {
     let mut client = Client::with_table();
     let file = client.create("secret").body["metadata-location"].clone();
-    client.run_as_root(&[
+    client.run_for_jack(&[
         "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack",
         "GRANT ALL ON TABLE lake.shop.orders TO USER jack",
         "DROP TABLE lake.shop.secret",
     ]);
-    client.log_in(JACK);
     for name in ["orders", "other", "secret"] {
         let body = json!({ "name": name, "metadata-location": file, "overwrite": true });
         assert!(client.refused("POST", REGISTER, &body).2.contains("overlaps"), "{name}");
     }
-    client.run_as_root(&["GRANT SELECT ON ALL TABLES IN DATABASE lake.shop TO USER jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT SELECT ON ALL TABLES IN DATABASE lake.shop TO USER jack"]);
     client.done("POST", REGISTER, &json!({ "name": "other", "metadata-location": file }));
     client.check();
 }
@@ -66,8 +64,7 @@ fn only_a_reader_of_a_dropped_table_registers_it() {
 fn with_keys_a_database_moves_only_to_its_own_folders() {
     let mut client = client();
     let to = |name: &str| format!("ALTER DATABASE lake.shop SET ('location' = '{LAKE}/{name}')");
-    client.run_as_root(&["GRANT ALTER ON DATABASE lake.shop TO USER jack", &to("given")]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT ALTER ON DATABASE lake.shop TO USER jack", &to("given")]);
     assert!(client.harness.text(&to("hive")).unwrap_err().message.contains("Access denied"));
     for name in ["shop", "given"] {
         client.harness.text(&to(name)).unwrap();

@@ -3,7 +3,7 @@
 use quorate_guest::HttpRequest;
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, ORDERS, append, new_table, request, snapshot};
+use super::client::{Client, LAKE, ORDERS, append, new_table, request, snapshot, to_schema};
 
 /// The paths that accept a body.
 const PATHS: [&str; 10] = [
@@ -107,10 +107,7 @@ fn a_change_that_the_host_would_reject_is_not_logged() {
     table["schema"]["fields"][1]["name"] = long.into();
     client.done("POST", "/v1/lake/namespaces/shop/tables", &table);
     let schema = json!({ "type": "struct", "fields": [table["schema"]["fields"][0]] });
-    let drop = json!({ "updates": [
-        { "action": "add-schema", "schema": schema },
-        { "action": "set-current-schema", "schema-id": -1 },
-    ] });
+    let drop = json!({ "updates": to_schema(&schema) });
     client.done("POST", "/v1/lake/namespaces/shop/tables/t", &drop);
     assert!(client.harness.events.last().unwrap().body.len() < 10_000);
 }

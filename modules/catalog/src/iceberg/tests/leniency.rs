@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Answer, Client, NAMESPACES, ORDERS, TABLES, TRANSACTION, append, new_table, request, snapshot,
-    update,
+    Answer, Client, NAMESPACES, ORDERS, TABLES, TRANSACTION, append, new_table, reference, request,
+    snapshot, update,
 };
 
 const PYTHON: &str = "PyIceberg 0.12.0";
@@ -123,7 +123,6 @@ fn a_minus_one_that_can_never_hold_is_no_conflict() {
         let commit = json!({ "requirements": [requirement], "updates": [] });
         assert_eq!(client.ask("POST", ORDERS, &commit).status, status, "{field}");
     }
-    let tag =
-        json!({ "action": "set-snapshot-ref", "ref-name": "t", "type": "tag", "snapshot-id": -1 });
+    let tag = reference("tag", "t", -1);
     assert_eq!(client.refused("POST", ORDERS, &update(tag)).0, 400);
 }

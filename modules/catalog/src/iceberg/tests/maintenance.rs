@@ -39,10 +39,6 @@ fn texts(row: &[Value]) -> Vec<String> {
 trait Maintained {
     /// Runs a statement and the due jobs. Returns its first row, if any.
     fn sql(&mut self, statement: &str) -> Vec<String>;
-    /// Returns the message of a statement that must fail.
-    fn error(&mut self, statement: &str) -> String;
-    /// Lets time pass, and runs the jobs.
-    fn pass(&mut self, time_us: u64);
     /// Returns some columns of the rows of a relation in `quorate`, each row as one text.
     fn shown(&self, relation: &str, columns: &[usize]) -> Vec<String>;
     /// Returns `TASK n LEASE k` for a due task of this kind.
@@ -65,18 +61,6 @@ impl Maintained for Client {
             Body::Rows(rows) => rows.rows.first().map(|row| texts(row)).unwrap_or_default(),
             _ => Vec::new(),
         }
-    }
-
-    fn error(&mut self, statement: &str) -> String {
-        let before = self.harness.store.clone();
-        let message = self.harness.text(statement).expect_err(statement).message;
-        assert!(self.harness.store.pairs().eq(before.pairs()), "{statement}");
-        message
-    }
-
-    fn pass(&mut self, time_us: u64) {
-        self.harness.time_us += time_us;
-        self.harness.run_jobs().unwrap();
     }
 
     fn shown(&self, relation: &str, columns: &[usize]) -> Vec<String> {

@@ -3,7 +3,7 @@
 use quorate_guest::{Body, Evaluation, ReadStore, Request};
 use serde_json::{Value, json};
 
-use super::client::{Client, JACK, ORDERS, TABLES, append, request, set, update};
+use super::client::{Client, DAY_US, JACK, ORDERS, TABLES, append, request, set, update};
 use crate::shared::keys::tag;
 
 mod bytes;
@@ -11,7 +11,6 @@ mod fence;
 mod keeping;
 mod model;
 
-const DAY_US: u64 = 86_400_000_000;
 const RETAIN: &str = "ALTER CATALOG lake SET ('history.retention' = '7d')";
 const TAG: &str = "CREATE TAG t ON CATALOG lake";
 const UNTAG: &str = "DROP TAG t ON CATALOG lake";
@@ -50,18 +49,6 @@ fn snapshots(metadata: &Value) -> Vec<i64> {
     all.iter().map(|one| one["snapshot-id"].as_i64().unwrap()).collect()
 }
 
-fn pass(client: &mut Client, time_us: u64) {
-    client.harness.time_us += time_us;
-    client.harness.run_jobs().unwrap();
-}
-
-fn failure(client: &mut Client, statement: &str) -> String {
-    let before = client.harness.store.clone();
-    let message = client.harness.text(statement).unwrap_err().message;
-    assert!(before == client.harness.store, "{statement}");
-    message
-}
-
 /// Returns the answer to a statement as a text.
 fn shown(client: &mut Client, statement: &str) -> String {
     match client.harness.text(statement).unwrap().body {
@@ -80,7 +67,7 @@ fn a_tag_shows_no_later_snapshot_column_or_property() {
     let mut before = fenced(metadata(&mut client, ORDERS));
     client.run_as_root(&[TAG]);
     assert_eq!(metadata(&mut client, &at("t", "orders")), before);
-    pass(&mut client, DAY_US);
+    client.pass(DAY_US);
     grow(&mut client, 3..=4);
     client.done("POST", ORDERS, &set(json!({ "owner": "ann", "format-version": "3" })));
     client.run_as_root(&["ALTER TABLE lake.shop.orders DROP COLUMN name"]);
@@ -100,7 +87,7 @@ fn a_tag_shows_no_later_snapshot_column_or_property() {
 fn sql_reads_a_moment_as_a_catalog() {
     let mut client = with_snapshots(1);
     client.run_as_root(&[RETAIN, TAG]);
-    pass(&mut client, 1_000_000);
+    client.pass(1_000_000);
     grow(&mut client, 2..=2);
     client.run_as_root(&[
         "ALTER TABLE lake.shop.orders DROP COLUMN name",
@@ -116,7 +103,7 @@ fn sql_reads_a_moment_as_a_catalog() {
         for write in
             ["DROP TABLE orders", "CREATE DATABASE d", "GRANT DROP ON ALL DATABASES TO jack"]
         {
-            assert!(failure(&mut client, write).contains("can only be read"), "{write}");
+            assert!(client.sql_refused(write).contains("can only be read"), "{write}");
         }
     }
     assert_eq!(client.harness.rows("lake@t.shop.orders$snapshots", &[]).unwrap().len(), 1);
@@ -153,7 +140,7 @@ fn a_moment_exists_only_while_it_is_retained() {
         client.refused("GET", &path, &Value::Null).2
     };
     assert!(why(&mut client, "1:2").contains("only the moments of tags"));
-    pass(&mut client, DAY_US);
+    client.pass(DAY_US);
     client.run_as_root(&[RETAIN]);
     let position = format!("1:{}", client.harness.lsn);
     for (moment, reason) in [
@@ -168,7 +155,7 @@ fn a_moment_exists_only_while_it_is_retained() {
         assert!(why(&mut client, moment).contains(reason), "{moment}");
     }
     for id in 2..=4 {
-        pass(&mut client, 2 * DAY_US);
+        client.pass(2 * DAY_US);
         grow(&mut client, id..=id);
     }
     for (moment, last) in [("2026-01-03", 1), ("2026-01-04T12:00:00Z", 2), ("2026-01-08", 3)] {
@@ -180,7 +167,7 @@ fn a_moment_exists_only_while_it_is_retained() {
     for moment in ["2026-01-03", &position] {
         assert!(why(&mut client, moment).contains("before the retention"), "{moment}");
     }
-    pass(&mut client, 40 * DAY_US);
+    client.pass(40 * DAY_US);
     assert_eq!(client.harness.store.jobs().count(), 0);
     assert_eq!(snapshots(&metadata(&mut client, &at("t", "orders"))), [1, 2]);
     client.check();
@@ -202,13 +189,13 @@ fn wrong_statements_change_nothing() {
         ("DROP CATALOG lake", "has tags"),
         ("ERASE TABLE lake.shop.orders FROM HISTORY", "doesn't exist"),
     ] {
-        let message = failure(&mut client, statement);
+        let message = client.sql_refused(statement);
         assert!(message.contains(reason), "{statement}: {message}");
     }
     let changes = format!("{:?}", client.harness.rows("quorate.changes", &[]).unwrap());
     assert!(changes.contains("create tag") && changes.contains("lake@t"), "{changes}");
     client.run_as_root(&["DROP CATALOG lake FORCE"]);
-    pass(&mut client, 0);
+    client.pass(0);
     assert_eq!(rows_of_moments(&client), 0);
 }
 
@@ -228,7 +215,7 @@ fn the_privileges_of_today_count_and_keys_only_read() {
     };
     assert!(keys(&mut client).contains("\"read "));
     for statement in [UNTAG, RETAIN, "ERASE TABLE shop.orders FROM HISTORY"] {
-        assert!(failure(&mut client, statement).contains("Access denied"), "{statement}");
+        assert!(client.sql_refused(statement).contains("Access denied"), "{statement}");
     }
     client.run_as_root(&[]);
     let name = |namespace| json!({ "namespace": [namespace], "name": "orders" });
@@ -237,7 +224,7 @@ fn the_privileges_of_today_count_and_keys_only_read() {
     assert_eq!(keys(&mut client), "null");
     client
         .run_as_root(&["GRANT SELECT ON TABLE secret.orders TO jack", "DROP TABLE secret.orders"]);
-    pass(&mut client, 5 * DAY_US);
+    client.pass(5 * DAY_US);
     assert!(keys(&mut client).contains("\"read "));
 }
 
@@ -248,7 +235,7 @@ fn a_catalog_without_history_writes_nothing_more_and_a_tag_little() {
     client.run_as_root(&[TAG]);
     assert_eq!(rows_of_moments(&client), 3);
     grow(&mut client, 4..=9);
-    pass(&mut client, 60_000_000);
+    client.pass(60_000_000);
     assert_eq!(client.harness.store.jobs().count(), 0);
     assert_eq!(rows_of_moments(&client), 7);
 }

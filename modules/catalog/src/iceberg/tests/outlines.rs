@@ -3,7 +3,9 @@
 use quorate_guest::{BodyPart, Codec, Evaluation, Failure, Request, Then};
 use serde_json::{Value, json};
 
-use super::client::{Client, Logged, NAMESPACES, ORDERS, TRANSACTION, request, set, update};
+use super::client::{
+    Client, Logged, ORDERS, TRANSACTION, reference, request, set, to_schema, update,
+};
 use crate::iceberg::format::metadata::outline::{Fields, List, Outline, Run};
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::keys::{OBJECTS, RECENT};
@@ -44,16 +46,12 @@ fn schema(id: i64, columns: i64) -> Value {
     json!({ "type": "struct", "schema-id": id, "fields": fields })
 }
 
-fn point(name: &str, kind: &str, id: i64) -> Value {
-    json!({ "action": "set-snapshot-ref", "ref-name": name, "type": kind, "snapshot-id": id })
-}
-
 /// Returns the updates that add a snapshot after the one with the number before.
 fn appended(number: i64, branch: &str) -> Vec<Value> {
     let snapshot = snapshot(number, Some(id(number - 1)));
     vec![
         json!({ "action": "add-snapshot", "snapshot": snapshot }),
-        point(branch, "branch", id(number)),
+        reference("branch", branch, id(number)),
     ]
 }
 
@@ -75,8 +73,7 @@ fn with_history(format: u8, snapshots: i64, (schemas, columns): (i64, i64)) -> C
     table["next-row-id"] = (snapshots * 10 + 10).into();
     let location = format!("{}/metadata/old.json", table["location"].as_str().unwrap());
     client.harness.documents.put(&location, table.to_string());
-    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    client.overwrite(&location);
     client.done("POST", ORDERS, &set(json!({ "owner": "jack" })));
     client
 }
@@ -135,7 +132,7 @@ fn a_commit_copies_as_little_with_ten_thousand_snapshots_as_with_ten() {
         for (path, body) in [
             (ORDERS, json!({ "updates": described })),
             (ORDERS, json!({ "updates": appended(count + 3, "audit") })),
-            (ORDERS, update(point("main", "branch", id(count + 3)))),
+            (ORDERS, update(reference("branch", "main", id(count + 3)))),
             (TRANSACTION, json!({ "table-changes": [change] })),
             (ORDERS, set(json!({ "owner": "jill" }))),
         ] {
@@ -158,10 +155,7 @@ fn a_commit_copies_as_little_with_ten_thousand_snapshots_as_with_ten() {
 fn a_new_column_does_not_read_old_schemas() {
     let mut client = with_history(2, 3, (100, 100));
     let bytes = document(&client).len();
-    let add = json!({ "updates": [
-        { "action": "add-schema", "schema": schema(0, 200) },
-        { "action": "set-current-schema", "schema-id": -1 },
-    ] });
+    let add = json!({ "updates": to_schema(&schema(0, 200)) });
     assert!(cost(&mut client, "POST", ORDERS, &add) < bytes / 10);
     client.run_as_root(&["ALTER TABLE lake.shop.orders ADD COLUMN price INT"]);
     assert!(copied(&client) < bytes / 10, "{} of {bytes}", copied(&client));
@@ -228,8 +222,7 @@ fn the_outline_follows_each_move_of_the_pointer() {
     assert_eq!((is_current(&client), recent.snapshots), (Some(true), 151));
 
     let location = orders(&client).metadata.location;
-    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    client.overwrite(&location);
     assert_eq!(is_current(&client), None);
     for (codec, has_outline) in [("none", Some(true)), ("gzip", None), ("none", Some(true))] {
         let at = orders(&client).version.to_string();

@@ -3,14 +3,13 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request, set, snapshot, update,
+    Client, LAKE, NAMESPACES, ORDERS, REGISTER, TABLES, new_table, placed, request, set, snapshot,
+    update,
 };
 use super::staging::{creation, staged};
 use crate::iceberg::format::metadata::{Extent, Table, compressed};
 use crate::iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
 use crate::iceberg::state::keys::{DEFINITIONS, DROPPED};
-
-const REGISTER: &str = "/v1/lake/namespaces/shop/register";
 
 /// Writes a document of another catalog, and returns the request that registers it.
 fn foreign(client: &mut Client, name: &str, content: impl Into<Vec<u8>>) -> Value {
@@ -131,7 +130,7 @@ fn each_value_but_true_switches_the_deletion_of_files_off() {
 fn documents_that_leave_the_log_are_deleted_if_the_table_says_so() {
     for (enabled, left) in [("true", 3), ("false", 13)] {
         let mut client = Client::with_table();
-        let mut written = vec![client.get(ORDERS).text("/metadata-location").to_owned()];
+        let mut written = vec![client.pointer()];
         for number in 0..12 {
             let change = set(json!({
                 "write.metadata.delete-after-commit.enabled": enabled,

@@ -2,14 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, TABLES, TRANSACTION, append, new_table, request, snapshot};
+use super::client::{
+    Client, ORDERS, TABLES, TRANSACTION, append, new_table, renaming, request, snapshot,
+};
 
 #[test]
 fn a_request_on_a_moved_state_changes_nothing() {
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "orders" },
-        "destination": { "namespace": ["shop"], "name": "t" },
-    });
+    let rename = renaming(["shop", "orders"], ["shop", "t"]);
     let commit = append(None, snapshot(1));
     let none = Value::Null;
     let empty = json!({ "namespace": ["shop", "a"] });

@@ -30,8 +30,7 @@ fn a_table_is_not_recovered_over_another_one_or_after_a_day() {
     client.create("orders");
     let command = recover(&client, "orders").unwrap();
     assert!(client.harness.apply(&command).unwrap_err().message.contains("already exists"));
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     assert_eq!(recover(&client, "orders"), None);
     let store = &client.harness.store;
     assert_eq!((DROPPED.iter(store).count(), HISTORY.iter(store).count()), (0, 0));
@@ -68,13 +67,11 @@ fn a_purged_table_leaves_the_name_of_its_folder() {
     let mut client = Client::with_table();
     let location = client.get(ORDERS).text("/metadata/location").to_owned();
     client.done("DELETE", &format!("{ORDERS}?purgeRequested=true"), &Value::Null);
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     let left: Vec<_> = DROPPED.iter(&client.harness.store).map(|(_, dropped)| dropped).collect();
     assert_eq!((left.len(), left[0].purge, &left[0].object.location), (1, true, &location));
     assert_eq!(recover(&client, "orders"), None);
     client.check();
-    client.harness.time_us += 90 * RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(90 * RECOVERABLE_US);
     assert_eq!(DROPPED.iter(&client.harness.store).count(), 0);
 }

@@ -20,8 +20,7 @@ fn tables_are_listed_until_their_files_can_be_deleted() {
         client.create(&format!("t{number}"));
     }
     client.done("DELETE", "/v1/lake/namespaces/shop/tables/t0?purgeRequested=true", &Value::Null);
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     client.done("DELETE", "/v1/lake/namespaces/shop/tables/t1", &Value::Null);
     let rows = client.harness.rows("quorate.warehouse_tables", &[]).unwrap();
     assert_eq!(rows.len(), 601);

@@ -13,10 +13,9 @@ use std::collections::BTreeMap;
 use quorate_guest::{Body, Reply, Value as Cell};
 use serde_json::{Value, json};
 
-use super::client::{Client, JACK, append, update};
+use super::client::{Client, DAY_US, JACK, append, update};
 use crate::iceberg::format::metadata::Table;
 
-const DAY_US: u64 = 86_400_000_000;
 const CATALOG: &str = "RESTORE CATALOG lake TO 'm'";
 const TABLE: &str = "RESTORE TABLE lake.shop.orders TO 'm'";
 
@@ -50,14 +49,6 @@ fn warnings(reply: &Reply) -> Vec<&str> {
 impl Client {
     fn sql(&mut self, statement: &str) -> Reply {
         self.harness.text_to_end(statement).unwrap_or_else(|why| panic!("{statement}: {why}"))
-    }
-
-    /// Runs a statement that must fail and change nothing. Returns the message.
-    fn sql_refused(&mut self, statement: &str) -> String {
-        let before = (self.harness.store.clone(), self.harness.documents.clone());
-        let message = self.harness.text(statement).expect_err(statement).message;
-        assert!(before == (self.harness.store.clone(), self.harness.documents.clone()));
-        message
     }
 
     /// Runs the statements that the answer to a restore names.
@@ -200,12 +191,10 @@ fn the_answer_names_the_way_back_which_a_tag_keeps_for_seven_days() {
 
     client.sql("DROP TAG m ON CATALOG lake");
     client.change("shop.orders", json!({ "action": "remove-snapshots", "snapshot-ids": [20] }));
-    client.harness.time_us += 6 * DAY_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(6 * DAY_US);
     client.undo(&restored);
     assert_eq!(client.content("lake"), before);
-    client.harness.time_us += 7 * DAY_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(7 * DAY_US);
     assert!(texts(&client.sql("SHOW TAGS FROM lake")).is_empty());
     assert_eq!(client.harness.store.jobs().count(), 0);
     client.check();
@@ -258,22 +247,18 @@ fn a_restore_needs_the_privileges_of_its_changes_and_shows_no_other_objects() {
     let mut client = tagged();
     client.write_rows("shop.orders");
     client.create("secret");
-    client.run_as_root(&["GRANT INSERT ON TABLE lake.shop.orders TO jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO jack"]);
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
     assert_eq!(texts(&explained), [["shop.orders", "table", "change", "NULL", "NULL", "rows"]]);
     assert!(!format!("{explained:?}").contains("secret"));
     assert!(client.sql_refused(CATALOG).contains("objects on which you have no privilege"));
     assert!(client.sql_refused(TABLE).contains("the UPDATE privilege"));
 
-    client.run_as_root(&["GRANT UPDATE ON TABLE lake.shop.orders TO jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT UPDATE ON TABLE lake.shop.orders TO jack"]);
     let writing = client.prepared(TABLE);
-    client.run_as_root(&["REVOKE UPDATE ON TABLE lake.shop.orders FROM jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["REVOKE UPDATE ON TABLE lake.shop.orders FROM jack"]);
     assert!(client.harness.write(&writing).unwrap_err().message.contains("the UPDATE privilege"));
-    client.run_as_root(&["GRANT UPDATE ON TABLE lake.shop.orders TO jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT UPDATE ON TABLE lake.shop.orders TO jack"]);
     assert_eq!(texts(&client.sql(TABLE))[0][0], "1");
 }
 

@@ -3,7 +3,9 @@
 use quorate_guest::errors;
 use serde_json::{Value, json};
 
-use super::client::{Client, JACK, LAKE, NAMESPACES, ORDERS, TABLES, new_table};
+use super::client::{
+    Client, JACK, LAKE, NAMESPACES, ORDERS, TABLES, new_table, renaming, to_schema,
+};
 
 fn set(properties: Value) -> Value {
     json!({ "updates": properties })
@@ -15,10 +17,7 @@ fn columns(columns: &[(i32, &str)]) -> Value {
     let fields: Vec<_> = columns.iter().map(field).collect();
     json!({
         "requirements": [],
-        "updates": [
-            { "action": "add-schema", "schema": { "type": "struct", "fields": fields } },
-            { "action": "set-current-schema", "schema-id": -1 },
-        ],
+        "updates": to_schema(&json!({ "type": "struct", "fields": fields })),
     })
 }
 
@@ -27,10 +26,7 @@ fn a_change_that_breaks_a_rule_is_forbidden() {
     let mut client = Client::with_table();
     let path = "/v1/lake/namespaces/shop/properties";
     client.done("POST", path, &set(json!({ "rule.naming": "snake_case", "rule.columns": "keep" })));
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "orders" },
-        "destination": { "namespace": ["shop"], "name": "Orders" },
-    });
+    let rename = renaming(["shop", "orders"], ["shop", "Orders"]);
     for (path, body, message) in [
         (TABLES, new_table("newOrders"), "newOrders is not in snake_case"),
         ("/v1/lake/tables/rename", rename, "Orders is not in snake_case"),
@@ -123,10 +119,7 @@ fn an_exception_needs_alter_where_the_rule_was_set() {
     for statement in [off, create, nested] {
         denied(&mut client, statement, "DATABASE shop");
     }
-    let rename = json!({
-        "source": { "namespace": ["free"], "name": "t" },
-        "destination": { "namespace": ["shop"], "name": "t" },
-    });
+    let rename = renaming(["free", "t"], ["shop", "t"]);
     assert_eq!(client.refused("POST", "/v1/lake/tables/rename", &rename).0, 403);
     client.run_as_root(&["GRANT ALTER ON DATABASE lake.shop TO USER jack"]);
     denied(&mut client, create, "CATALOG lake");

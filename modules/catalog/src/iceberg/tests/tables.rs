@@ -2,32 +2,17 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, ORDERS, TABLES, append, new_table, request, snapshot};
+use super::client::{
+    Client, LAKE, ORDERS, TABLES, append, new_table, placed, renaming, request, snapshot, update,
+};
 use crate::iceberg::state::removal::RECOVERABLE_US;
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {
     let mut client = Client::with_table();
-    let view = json!({
-        "name": "seen",
-        "schema": new_table("seen")["schema"],
-        "view-version": {
-            "version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {},
-            "default-namespace": ["shop"],
-            "representations": [{ "type": "sql", "dialect": "spark", "sql": "SELECT 1" }],
-        },
-        "properties": {},
-    });
-    client.done("POST", "/v1/lake/namespaces/shop/views", &view);
-    let placed = |location: &str| {
-        let mut table = new_table("t");
-        table["location"] = location.into();
-        table
-    };
-    let inside = {
-        let orders = client.get(ORDERS);
-        format!("{}/data/x", orders.text("/metadata/location"))
-    };
+    client.done("POST", "/v1/lake/namespaces/shop/views", &super::views::view("seen"));
+    let placed = |location: &str| placed("t", location);
+    let inside = format!("{}/data/x", client.get(ORDERS).text("/metadata/location"));
     for (body, status, kind, message) in [
         (new_table("orders"), 409, "AlreadyExistsException", "Table already exists: shop.orders"),
         (
@@ -60,10 +45,7 @@ fn an_impossible_table_is_refused_and_leaves_no_file() {
 #[test]
 fn a_missing_table_is_told_by_each_operation() {
     let mut client = Client::with_table();
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "x" },
-        "destination": { "namespace": ["shop"], "name": "y" },
-    });
+    let rename = renaming(["shop", "x"], ["shop", "y"]);
     let report = json!({ "report-type": "scan-report", "table-name": "x" });
     for (method, path, body) in [
         ("GET", "/v1/lake/namespaces/shop/tables/x", Value::Null),
@@ -151,12 +133,7 @@ fn a_table_keeps_its_data_under_another_name() {
     let mut client = Client::with_table();
     client.create("other");
     client.done("POST", "/v1/lake/namespaces", &json!({ "namespace": ["old"] }));
-    let rename = |namespace: &str, name: &str| {
-        json!({
-            "source": { "namespace": ["shop"], "name": "orders" },
-            "destination": { "namespace": [namespace], "name": name },
-        })
-    };
+    let rename = |namespace: &str, name: &str| renaming(["shop", "orders"], [namespace, name]);
     let path = "/v1/lake/tables/rename";
     let taken = client.refused("POST", path, &rename("shop", "other"));
     assert_eq!((taken.0, taken.1.as_str()), (409, "AlreadyExistsException"));
@@ -207,12 +184,10 @@ fn a_document_that_exists_becomes_a_table() {
 fn a_table_that_moves_keeps_its_old_files_to_itself() {
     let mut client = Client::with_table();
     let old = client.get(ORDERS).text("/metadata/location").to_owned();
-    let update = |update: Value| json!({ "updates": [update] });
     let moved = |to: &str| update(json!({ "action": "set-location", "location": to }));
     client.append("orders", None, snapshot(1));
     client.done("POST", ORDERS, &moved(&format!("{LAKE}/new")));
-    let mut other = new_table("other");
-    other["location"] = old.clone().into();
+    let other = placed("other", &old);
     let refused = client.refused("POST", TABLES, &other);
     assert!(refused.2.contains("overlaps with the folder of table orders"), "{refused:?}");
     client.check();
@@ -224,8 +199,7 @@ fn a_table_that_moves_keeps_its_old_files_to_itself() {
     }
     assert_eq!(client.refused("POST", ORDERS, &moved(&format!("{LAKE}/last"))).0, 400);
     client.done("DELETE", ORDERS, &Value::Null);
-    client.harness.time_us += RECOVERABLE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(RECOVERABLE_US);
     client.done("POST", TABLES, &other);
     client.check();
 
@@ -247,8 +221,7 @@ fn a_compressed_document_is_copied() {
     let compressed = format!("{LAKE}/00004-x.gz.metadata.json");
     client.harness.documents.put(&compressed, gzip.finish().unwrap());
     client.done("DELETE", ORDERS, &Value::Null);
-    let body = json!({ "name": "back", "metadata-location": compressed });
-    let back = client.done("POST", "/v1/lake/namespaces/shop/register", &body);
+    let back = client.register("back", &compressed);
     assert_eq!(back.body["metadata"], loaded.body["metadata"]);
     assert!(back.text("/metadata-location").contains("/metadata/00005-"));
     client.check();
@@ -263,8 +236,7 @@ fn a_document_in_a_foreign_folder_is_copied() {
     let document = other.body["metadata"].to_string();
     client.harness.documents.put(&foreign, document);
     client.done("DELETE", &format!("{TABLES}/other"), &Value::Null);
-    let body = json!({ "name": "back", "metadata-location": foreign });
-    let back = client.done("POST", "/v1/lake/namespaces/shop/register", &body);
+    let back = client.register("back", &foreign);
     assert_eq!(back.body["metadata"], other.body["metadata"]);
     assert!(back.text("/metadata-location").starts_with(other.text("/metadata/location")));
     client.check();

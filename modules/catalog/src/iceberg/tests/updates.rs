@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, ORDERS, TABLES, TRANSACTION, append, new_table, set, update,
+    Client, JACK, LAKE, ORDERS, TABLES, TRANSACTION, append, new_table, reference, set, to_schema,
+    update,
 };
 use super::staging::{creation, staged};
 use crate::iceberg::format::random::Random;
@@ -17,10 +18,6 @@ fn snapshot(id: i64, parent: Option<i64>, summary: Value) -> Value {
 
 fn operation(name: &str) -> Value {
     json!({ "operation": name })
-}
-
-fn reference(kind: &str, name: &str, id: i64) -> Value {
-    json!({ "action": "set-snapshot-ref", "ref-name": name, "type": kind, "snapshot-id": id })
 }
 
 fn unset(name: &str) -> Value {
@@ -42,10 +39,7 @@ fn schema() -> [Value; 2] {
     let mut schema = new_table("t")["schema"].clone();
     let field = json!({ "id": 3, "name": "more", "type": "int", "required": false });
     schema["fields"].as_array_mut().unwrap().push(field);
-    [
-        json!({ "action": "add-schema", "schema": schema }),
-        json!({ "action": "set-current-schema", "schema-id": -1 }),
-    ]
+    to_schema(&schema)
 }
 
 fn spec() -> Value {
@@ -170,11 +164,10 @@ fn random_updates_pass_exactly_with_the_privileges_that_each_needs() {
         let is_allowed = cases.iter().all(|(_, sets)| sets.iter().any(|set| set.chars().all(has)));
 
         let mut client = client();
-        client.run_as_root(&[&format!(
+        client.run_for_jack(&[&format!(
             "GRANT {} ON TABLE lake.shop.orders TO USER jack",
             granted.join(", ")
         )]);
-        client.log_in(JACK);
         let updates: Vec<_> = cases.into_iter().flat_map(|(updates, _)| updates).collect();
         let mut body = json!({ "requirements": [at(name, Some(head))], "updates": updates });
         let mut path = ORDERS;
@@ -209,11 +202,10 @@ fn a_writer_cannot_use_up_the_sequence_numbers() {
 fn a_request_that_changes_nothing_needs_select() {
     let mut client = client();
     let metadata = client.get(ORDERS).body["metadata"].clone();
-    client.run_as_root(&[
+    client.run_for_jack(&[
         "GRANT INSERT, ALTER, DROP ON TABLE lake.shop.orders TO USER jack",
         "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack",
     ]);
-    client.log_in(JACK);
     for body in
         [json!({ "updates": [] }), update(reference("branch", "main", 4)), creation(&metadata)]
     {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, new_table};
+use super::client::{Client, LAKE, new_table, renaming};
 
 const VIEWS: &str = "/v1/lake/namespaces/shop/views";
 
@@ -64,10 +64,7 @@ fn a_view_is_replaced_renamed_and_dropped() {
         list.as_array().unwrap().iter().map(|one| one["name"].clone()).collect::<Vec<_>>()
     };
     assert_eq!(names(&mut client), ["v"]);
-    let rename = json!({
-        "source": { "namespace": ["shop"], "name": "v" },
-        "destination": { "namespace": ["shop"], "name": "w" },
-    });
+    let rename = renaming(["shop", "v"], ["shop", "w"]);
     client.done("POST", "/v1/lake/views/rename", &rename);
     assert_eq!(names(&mut client), ["w"]);
     let location = replaced.text("/metadata-location");

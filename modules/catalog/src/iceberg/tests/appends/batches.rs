@@ -1,7 +1,7 @@
 //! Appends that wait together.
 
 use super::*;
-use crate::iceberg::tests::client::{JACK, update};
+use crate::iceberg::tests::client::update;
 
 fn keyed(commit: &Value, key: u8) -> HttpRequest {
     let key = format!("00000000-0000-0000-0000-{key:012}");
@@ -99,8 +99,7 @@ fn a_batch_needs_the_privilege_to_insert_and_no_other() {
     let requests = [lake.request(&stale), lake.request(&other)];
     for (privilege, status) in [("DELETE", 403), ("INSERT", 200)] {
         let grant = format!("GRANT {privilege} ON TABLE shop.orders TO USER jack");
-        lake.client.run_as_root(&["SET CATALOG lake", &grant]);
-        lake.client.log_in(JACK);
+        lake.client.run_for_jack(&["SET CATALOG lake", &grant]);
         assert_eq!(lake.together(&requests), [status; 2]);
     }
 }

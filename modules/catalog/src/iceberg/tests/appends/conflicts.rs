@@ -10,7 +10,7 @@ fn a_commit_that_has_lost_is_refused_without_the_metadata() {
     let mut lake = Lake::new(2, false);
     let stale = lake.draft(4);
     lake.append(1);
-    let location = lake.client.get(ORDERS).text("/metadata-location").to_owned();
+    let location = lake.client.pointer();
     lake.client.harness.documents.remove(&location);
     let (status, _, message) = lake.refused(&stale);
     assert_eq!(

@@ -79,8 +79,7 @@ fn a_registered_table_with_a_foreign_list_goes_on_but_no_merge_copies_from_it() 
     let (documents, file) = (&mut lake.client.harness.documents, format!("{}/m.json", lake.folder));
     documents.put(&foreign, documents.get(own.as_str().unwrap()).unwrap().to_vec());
     documents.put(&file, table.to_string());
-    let register = json!({ "name": "orders", "metadata-location": file, "overwrite": true });
-    lake.client.done("POST", "/v1/lake/namespaces/shop/register", &register);
+    lake.client.overwrite(&file);
     assert_eq!(lake.refused(&stale).0, 409);
     lake.append(2);
     assert_eq!(lake.rows(), [1, 3]);

@@ -1,9 +1,8 @@
 //! Snapshots whose manifest lists do not exist.
 
 use super::*;
-use crate::iceberg::tests::client::LAKE;
+use crate::iceberg::tests::client::{DAY_US, LAKE};
 
-const DAY_US: u64 = 86_400_000_000;
 const MAINTAIN: &str = "ALTER CATALOG lake SET ('maintenance' = 'on')";
 
 fn assert_gone(lake: &mut Lake, draft: &Draft) {

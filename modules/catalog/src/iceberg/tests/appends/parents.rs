@@ -1,7 +1,7 @@
 //! Snapshots whose parent is not the head that their requirement names.
 
 use super::*;
-use crate::iceberg::tests::client::{JACK, update};
+use crate::iceberg::tests::client::{reference, update};
 
 /// Returns an append that has missed a commit, but has the requirement and numbers from after it.
 fn torn(lake: &mut Lake, branch: &'static str) -> Draft {
@@ -11,10 +11,6 @@ fn torn(lake: &mut Lake, branch: &'static str) -> Draft {
     torn.snapshot["parent-snapshot-id"] = early.parent.into();
     torn.entries.remove(1);
     torn
-}
-
-fn branch(name: &str, id: &Value) -> Value {
-    json!({ "action": "set-snapshot-ref", "ref-name": name, "type": "branch", "snapshot-id": id })
 }
 
 #[test]
@@ -51,8 +47,7 @@ fn all_other_operations_on_an_old_parent_get_a_conflict() {
 fn a_writer_that_may_only_insert_learns_of_the_conflict() {
     let mut lake = Lake::new(2, false);
     let torn = torn(&mut lake, "main");
-    lake.client.run_as_root(&["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
-    lake.client.log_in(JACK);
+    lake.client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
     assert_eq!(lake.refused(&torn).0, 409);
 }
 
@@ -77,8 +72,10 @@ fn a_commit_that_shows_its_intent_may_leave_the_head() {
         lake.append(1);
         let mut torn = torn(&mut lake, "main");
         let before = match way {
-            "roll back first" => Some(branch("main", &torn.snapshot["parent-snapshot-id"])),
-            "take another branch" => Some(branch("audit", &torn.id.into())),
+            "roll back first" => {
+                Some(reference("branch", "main", &torn.snapshot["parent-snapshot-id"]))
+            }
+            "take another branch" => Some(reference("branch", "audit", torn.id)),
             "replace the table" => {
                 torn.snapshot["parent-snapshot-id"].take();
                 Some(json!({ "action": "remove-snapshot-ref", "ref-name": "main" }))
@@ -105,7 +102,7 @@ fn an_append_may_continue_snapshots_that_continue_the_head() {
         let head = lake.metadata()["current-snapshot-id"].take();
         (0..count).for_each(|_| lake.append(1));
         let draft = Draft { parent: head.as_i64(), ..lake.draft(4) };
-        lake.client.done("POST", ORDERS, &update(branch("main", &head)));
+        lake.client.done("POST", ORDERS, &update(reference("branch", "main", &head)));
         assert_eq!((lake.send(&draft), lake.rows().pop()), (200, Some(count + 5)));
     }
 }

@@ -24,7 +24,7 @@ fn a_dropped_table_comes_back_only_with_its_files() {
     let draft = lake.draft(1);
     assert_eq!(lake.send(&draft), 200);
     lake.client.run_as_root(&[TAG]);
-    let document = lake.client.get(ORDERS).text("/metadata-location").to_owned();
+    let document = lake.client.pointer();
     for file in [&document, draft.list(), &draft.entries[0].path] {
         lake.client.run_as_root(&["DROP TABLE lake.shop.orders"]);
         assert_needs(&mut lake.client, file);

@@ -1,7 +1,7 @@
 //! The ways in which merging could lose or repeat rows.
 
 use super::*;
-use crate::iceberg::tests::client::{LAKE, update};
+use crate::iceberg::tests::client::{LAKE, reference, to_schema, update};
 
 /// Checks that a stale append gets a conflict after a change of it or of its table.
 fn assert_conflict(format: u8, change: impl FnOnce(&mut Lake, &mut Draft)) {
@@ -76,13 +76,7 @@ fn an_append_is_not_merged_into_a_table_that_has_become_another_one() {
     for (format, updates) in [
         (1, json!([{ "action": "upgrade-format-version", "format-version": 2 }])),
         (2, json!([{ "action": "upgrade-format-version", "format-version": 3 }])),
-        (
-            2,
-            json!([
-                { "action": "add-schema", "schema": { "type": "struct", "fields": fields } },
-                { "action": "set-current-schema", "schema-id": -1 },
-            ]),
-        ),
+        (2, json!(to_schema(&json!({ "type": "struct", "fields": fields })))),
         (
             2,
             json!([
@@ -98,9 +92,7 @@ fn an_append_is_not_merged_into_a_table_that_has_become_another_one() {
     assert_conflict(2, |lake, stale| {
         let first = stale.parent;
         *stale = lake.draft(4);
-        let rollback = json!({
-            "action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": first,
-        });
+        let rollback = reference("branch", "main", first);
         lake.client.done("POST", ORDERS, &update(rollback));
         lake.append(8);
     });

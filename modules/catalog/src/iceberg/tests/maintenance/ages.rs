@@ -2,14 +2,13 @@
 
 use serde_json::json;
 
-use super::super::client::{Client, ORDERS, update};
+use super::super::client::{Client, ORDERS, reference, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
 use crate::iceberg::state::history::USED;
 use crate::iceberg::state::holds::ledger::LEDGERS;
 
 fn point(client: &mut Client, name: &str, id: i64) {
-    let set = json!({ "action": "set-snapshot-ref", "ref-name": name, "type": "branch",
-        "snapshot-id": id });
+    let set = reference("branch", name, id);
     client.done("POST", ORDERS, &update(set));
 }
 
@@ -91,7 +90,7 @@ fn the_files_of_a_snapshot_that_a_person_expires_stay_for_their_age() {
     client.commit(json!({}));
     client.pass(6 * DAY);
     client.commit(json!({ "operation": "overwrite" }));
-    let document = client.get(ORDERS).text("/metadata-location").to_owned();
+    let document = client.pointer();
     client.sql("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots(now() - INTERVAL 1 DAY)");
     assert_eq!(client.snapshots(), [2]);
     assert_eq!(client.shown("holds", &[2, 3, 4]), [format!("orders EXPIRED {document}")]);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::super::client::{Client, JACK, ORDERS, set};
+use super::super::client::{Client, ORDERS, set};
 use super::{DAY, Maintained, SECOND, assert_idle, maintained};
 
 /// Sends the statement for a procedure, and returns its follow-up.
@@ -55,11 +55,13 @@ fn rewrite_data_files_gives_the_error_of_the_engine_or_says_that_there_is_none()
     client.pass(SECOND);
     let lease = client.claim("merge").unwrap();
     client.finish(&lease, "failed", ", 'message' = 'Trino is away'");
-    assert!(client.error(&wait).ends_with("has failed: Trino is away"));
+    assert!(client.sql_refused(&wait).ends_with("has failed: Trino is away"));
     let wait = execute(&mut client, "rewrite_data_files()");
     client.pass(60 * SECOND);
     assert!(
-        client.error(&wait).contains("No worker with an engine has taken it within 60 seconds")
+        client
+            .sql_refused(&wait)
+            .contains("No worker with an engine has taken it within 60 seconds")
     );
     assert_idle(&mut client);
 }
@@ -68,7 +70,8 @@ fn rewrite_data_files_gives_the_error_of_the_engine_or_says_that_there_is_none()
 fn wrong_calls_change_nothing() {
     let mut client = Client::with_table();
     let refused = |client: &mut Client, procedure: &str, wanted: &str| {
-        let message = client.error(&format!("ALTER TABLE lake.shop.orders EXECUTE {procedure}"));
+        let message =
+            client.sql_refused(&format!("ALTER TABLE lake.shop.orders EXECUTE {procedure}"));
         assert!(message.contains(wanted), "{procedure}: {message}");
     };
     refused(&mut client, "expire_snapshots('yesterday')", "is no time");
@@ -77,8 +80,7 @@ fn wrong_calls_change_nothing() {
     client.done("POST", ORDERS, &set(json!({ "gc.enabled": "false" })));
     refused(&mut client, "expire_snapshots()", "gc.enabled");
     refused(&mut client, "remove_orphan_files()", "gc.enabled");
-    client.run_as_root(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT SELECT ON TABLE lake.shop.orders TO USER jack"]);
     refused(&mut client, "rewrite_data_files()", "ALTER privilege");
     client.pass(DAY);
     assert_eq!(client.shown("table_health", &[2]), ["orders"]);

@@ -131,8 +131,7 @@ fn very_long() -> Client {
     table["refs"] = json!({ "main": { "type": "branch", "snapshot-id": 30_001_i64 << 40 } });
     let location = format!("{}/metadata/9.metadata.json", table["location"].as_str().unwrap());
     client.harness.documents.put(&location, table.to_string());
-    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
-    client.done("POST", "/v1/lake/namespaces/shop/register", &register);
+    client.overwrite(&location);
     client.pass(6 * DAY);
     client
 }

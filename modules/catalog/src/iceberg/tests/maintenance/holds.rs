@@ -3,18 +3,12 @@
 use quorate_guest::Codec;
 use serde_json::json;
 
-use super::super::client::{Client, JACK, LAKE, ORDERS, TABLES, placed, set, update};
+use super::super::client::{Client, JACK, LAKE, ORDERS, REGISTER, TABLES, placed, set, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
 use crate::AnyCommand;
 use crate::iceberg::state::holds::Care;
 use crate::iceberg::state::holds::ledger::LEDGERS;
 use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
-
-const REGISTER: &str = "/v1/lake/namespaces/shop/register";
-
-fn document(client: &mut Client) -> String {
-    client.get(ORDERS).text("/metadata-location").to_owned()
-}
 
 /// Returns a column of the holds of one kind, as a clean gets them.
 fn for_clean(client: &Client, kind: &str, column: usize) -> Vec<String> {
@@ -35,9 +29,9 @@ fn a_backup_keeps_its_snapshot_and_its_metadata_file_until_it_is_released() {
         "write.metadata.previous-versions-max": "1" });
     client.done("POST", ORDERS, &set(tidy));
     client.commit(json!({}));
-    let (saved, lsn) = (document(&mut client), client.sql("HOLD BACKUP").remove(0));
+    let (saved, lsn) = (client.pointer(), client.sql("HOLD BACKUP").remove(0));
     client.commit(json!({ "operation": "overwrite" }));
-    let unsaved = document(&mut client);
+    let unsaved = client.pointer();
     (0..2).for_each(|_| client.commit(json!({})));
     let expiry = json!({ "action": "remove-snapshots", "snapshot-ids": [1] });
     client.done("POST", ORDERS, &update(expiry));
@@ -99,19 +93,18 @@ fn the_backups_of_an_idle_lake_make_no_work_due_and_hinder_no_drop() {
 fn a_take_over_remembers_where_the_histories_part_whatever_is_committed_later() {
     let mut client = maintained();
     let mut table = client.get(ORDERS).body["metadata"].take();
-    let (base, uuid) = (document(&mut client), table["table-uuid"].as_str().unwrap().to_owned());
+    let (base, uuid) = (client.pointer(), table["table-uuid"].as_str().unwrap().to_owned());
     client.sql(&format!("HOLD WAREHOUSE '{LAKE}/'"));
     client.commit(json!({}));
-    let first = document(&mut client);
+    let first = client.pointer();
     client.commit(json!({}));
     assert_eq!(for_clean(&client, "FORK", 3), [&*base]);
     assert_eq!(for_clean(&client, "FORK", 4), [format!("{uuid} {first}")]);
 
-    let displaced = document(&mut client);
+    let displaced = client.pointer();
     let lost = format!("{}/metadata/00001-x.metadata.json", table["location"].as_str().unwrap());
     client.harness.documents.put(&lost, table.take().to_string());
-    let register = json!({ "name": "orders", "metadata-location": lost, "overwrite": true });
-    client.done("POST", REGISTER, &register);
+    client.overwrite(&lost);
     assert_eq!(for_clean(&client, "FORK", 3), [&*base]);
     assert_eq!(for_clean(&client, "REGISTERED", 3), [lost]);
     assert_eq!(for_clean(&client, "DOCUMENT", 3), [displaced, base]);
@@ -160,10 +153,10 @@ fn a_streaming_writer_does_not_end_while_its_longest_pause_is_not_understood() {
 fn a_registered_table_has_the_writers_of_its_document_and_the_holds_of_its_dropped_self() {
     let mut client = maintained();
     client.commit(json!({ "flink.job-id": "j" }));
-    let (older, pending) = (document(&mut client), for_clean(&client, "LAST-WRITER", 5));
+    let (older, pending) = (client.pointer(), for_clean(&client, "LAST-WRITER", 5));
     client.pass(9 * DAY);
     client.commit(json!({}));
-    let last = document(&mut client);
+    let last = client.pointer();
     LEDGERS.clear(&mut client.harness.store);
     client.sql(&format!("HOLD WAREHOUSE '{LAKE}'"));
     client.sql("DROP TABLE lake.shop.orders");
@@ -202,11 +195,10 @@ fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
     let mut crm = client.get(ORDERS).body["metadata"].take();
     crm["location"] = folder("crm").into();
     client.harness.documents.put(&folder("crm.metadata.json"), crm.to_string());
-    client.run_as_root(&[
+    client.run_for_jack(&[
         "GRANT ALTER ON TABLE lake.shop.orders TO jack",
         "GRANT CREATE TABLE ON DATABASE lake.shop TO jack",
     ]);
-    client.log_in(JACK);
     client.done("POST", ORDERS, &set(json!({ "write.data.path": folder("sales") })));
     client.done(
         "POST",

@@ -21,9 +21,9 @@ fn a_task_passes_to_another_worker_when_its_lease_ends() {
     client.pass(9 * SECOND);
     assert_eq!(client.claim("clean"), None);
     client.pass(SECOND);
-    assert!(client.error("RENEW TASK 1 LEASE 1").contains("has ended"));
+    assert!(client.sql_refused("RENEW TASK 1 LEASE 1").contains("has ended"));
     assert_eq!(client.claim("clean").unwrap(), "TASK 1 LEASE 2");
-    let late = client.error("FINISH TASK 1 LEASE 1 PROPERTIES ('state' = 'done')");
+    let late = client.sql_refused("FINISH TASK 1 LEASE 1 PROPERTIES ('state' = 'done')");
     assert!(late.contains("is at lease 2"), "{late}");
     (0..2).for_each(|_| client.finish("TASK 1 LEASE 2", "done", ", 'files' = '3', 'bytes' = '4'"));
     assert_eq!(
@@ -89,8 +89,8 @@ fn a_pause_stops_workers_and_users_until_it_ends() {
     let lease = client.claim("clean").unwrap();
     client.sql("PAUSE MAINTENANCE");
     assert_eq!(client.claim("merge"), None);
-    assert!(client.error(&format!("RENEW {lease}")).contains("is paused"));
-    let refused = client.error("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots()");
+    assert!(client.sql_refused(&format!("RENEW {lease}")).contains("is paused"));
+    let refused = client.sql_refused("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots()");
     assert!(refused.contains("RESUME MAINTENANCE"));
     assert_eq!(client.shown("warehouse_folders", &[7]), ["0", "0"]);
     client.finish(&lease, "failed", "");
@@ -110,7 +110,9 @@ fn tasks_follow_a_rename_and_end_with_a_drop() {
     assert_eq!(row[5..8], [r#"["shop"]"#, "o'ld", "{}"]);
     assert_eq!(row[8..], client.shown("warehouse_tables", &[4]));
     client.sql("DROP TABLE lake.shop.`o'ld`");
-    assert!(client.error(&format!("RENEW TASK {} LEASE 1", row[0])).contains("There is no task"));
+    assert!(
+        client.sql_refused(&format!("RENEW TASK {} LEASE 1", row[0])).contains("There is no task")
+    );
     client.sql("RECOVER TABLE lake.shop.`o'ld`");
     assert!(client.claim("merge").is_some());
     client.sql("DROP CATALOG lake FORCE");
@@ -145,15 +147,15 @@ fn wrong_statements_of_workers_change_nothing() {
         ("FINISH TASK 1 LEASE 1", "'state' is missing"),
         ("FINISH TASK 1 LEASE 1 PROPERTIES ('state' = 'done', 'files' = '-1')", "whole number"),
     ] {
-        assert!(client.error(statement).contains(wanted), "{statement}");
+        assert!(client.sql_refused(statement).contains(wanted), "{statement}");
     }
     client.log_in(JACK);
     for statement in
         ["CLAIM TASK", "RENEW TASK 1 LEASE 1", "RUN TASK 1 LEASE 1", "PAUSE MAINTENANCE"]
     {
-        assert!(client.error(statement).contains("OPERATE"), "{statement}");
+        assert!(client.sql_refused(statement).contains("OPERATE"), "{statement}");
     }
-    assert!(client.error("WAIT FOR TASK 1").contains("There is no task 1"));
+    assert!(client.sql_refused("WAIT FOR TASK 1").contains("There is no task 1"));
     for relation in ["maintenance", "maintenance_counts", "table_health"] {
         assert_eq!(client.shown(relation, &[0]), [""; 0]);
     }

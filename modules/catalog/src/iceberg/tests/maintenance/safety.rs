@@ -2,15 +2,10 @@
 
 use serde_json::json;
 
-use super::super::client::{Client, JACK, LAKE, ORDERS, request};
+use super::super::client::{Client, LAKE, ORDERS, request};
 use super::{DAY, Maintained, SECOND, maintained};
 use crate::iceberg::state::keys::WAREHOUSES;
 use crate::iceberg::state::maintenance::settings::Settings;
-
-/// Returns the URL of the newest metadata file of `orders`.
-fn newest(client: &mut Client) -> String {
-    client.get(ORDERS).body["metadata-location"].as_str().unwrap().to_owned()
-}
 
 /// Returns the status of a registration.
 fn register(client: &mut Client, name: &str, url: &str) -> u16 {
@@ -21,7 +16,7 @@ fn register(client: &mut Client, name: &str, url: &str) -> u16 {
 #[test]
 fn an_old_metadata_file_is_not_registered_while_a_clean_has_a_lease() {
     let mut client = maintained();
-    let old = newest(&mut client);
+    let old = client.pointer();
     client.commit(json!({}));
     let lease = client.claim("clean").unwrap();
     assert_eq!(register(&mut client, "orders", &old), 503);
@@ -35,7 +30,7 @@ fn an_old_metadata_file_is_not_registered_while_a_clean_has_a_lease() {
 #[test]
 fn a_purged_table_is_registered_once_the_lease_of_the_clean_has_ended() {
     let mut client = maintained();
-    let last = newest(&mut client);
+    let last = client.pointer();
     client.sql("DROP TABLE lake.shop.orders FORCE");
     client.pass(2 * DAY);
     client.claim("clean").unwrap();
@@ -47,7 +42,7 @@ fn a_purged_table_is_registered_once_the_lease_of_the_clean_has_ended() {
 #[test]
 fn a_clean_delays_no_registration_of_files_that_it_spares() {
     let mut client = maintained();
-    let (last, mut table) = (newest(&mut client), client.get(ORDERS).body["metadata"].take());
+    let (last, mut table) = (client.pointer(), client.get(ORDERS).body["metadata"].take());
     client.claim("clean").unwrap();
     assert_eq!(register(&mut client, "orders", &last), 200);
     client.sql("DROP TABLE lake.shop.orders");
@@ -74,12 +69,10 @@ fn a_limit_of_expiry_that_cannot_be_read_keeps_the_snapshots() {
 #[test]
 fn alter_on_a_database_lets_no_snapshot_of_its_tables_expire() {
     let mut client = maintained();
-    client.run_as_root(&["GRANT ALTER ON DATABASE lake.shop TO USER jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT ALTER ON DATABASE lake.shop TO USER jack"]);
     client.sql("ALTER DATABASE lake.shop SET ('maintenance.interval' = '2h')");
     let statement = "ALTER DATABASE lake.shop SET ('history.expire.max-snapshot-age-ms' = '1')";
-    assert!(client.error(statement).contains("lets snapshots expire"));
-    client.run_as_root(&["GRANT ALTER ON CATALOG lake TO USER jack"]);
-    client.log_in(JACK);
+    assert!(client.sql_refused(statement).contains("lets snapshots expire"));
+    client.run_for_jack(&["GRANT ALTER ON CATALOG lake TO USER jack"]);
     client.sql(statement);
 }

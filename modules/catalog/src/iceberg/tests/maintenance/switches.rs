@@ -6,7 +6,7 @@ use quorate_guest::{
 };
 use serde_json::json;
 
-use super::super::client::{Client, JACK, ORDERS, set};
+use super::super::client::{Client, ORDERS, set};
 use super::{DAY, Maintained, ON, assert_idle, files, maintained};
 use crate::Catalog;
 use crate::iceberg::state::keys::RECENT;
@@ -67,7 +67,7 @@ fn switching_on_reaches_all_existing_tables_in_steps() {
     assert_eq!(client.shown("maintenance_counts", &[1, 2]), ["expire 140", "clean 1", "merge 1"]);
     let lease = client.claim("merge").unwrap();
     client.sql("ALTER CATALOG lake SET ('maintenance' = 'off')");
-    client.error(&format!("RENEW {lease}"));
+    client.sql_refused(&format!("RENEW {lease}"));
     assert_eq!(client.shown("maintenance", &[0]), [""; 0]);
     assert_idle(&mut client);
 }
@@ -124,21 +124,19 @@ fn a_clean_enters_only_the_folders_whose_nearest_switch_is_on() {
 #[test]
 fn only_a_user_who_could_delete_the_files_switches_maintenance_on() {
     let mut client = Client::with_table();
-    client.run_as_root(&[
+    client.run_for_jack(&[
         "GRANT ALTER ON TABLE lake.shop.orders TO USER jack",
         "GRANT ALTER, CREATE TABLE ON DATABASE lake.shop TO USER jack",
     ]);
-    client.log_in(JACK);
     let table = "ALTER TABLE lake.shop.orders SET ('maintenance' = 'on')";
     for statement in [
         table,
         "ALTER DATABASE lake.shop SET ('maintenance' = 'on')",
         "CREATE TABLE lake.shop.t (id INT) PROPERTIES ('maintenance' = 'on')",
     ] {
-        assert!(client.error(statement).contains("maintenance deletes files"), "{statement}");
+        assert!(client.sql_refused(statement).contains("maintenance deletes files"), "{statement}");
     }
-    client.run_as_root(&["GRANT DROP ON TABLE lake.shop.orders TO USER jack"]);
-    client.log_in(JACK);
+    client.run_for_jack(&["GRANT DROP ON TABLE lake.shop.orders TO USER jack"]);
     client.sql(table);
     client.run_as_root(&[]);
     // Its switch does not reach a folder that a property merely names.
@@ -208,7 +206,7 @@ fn no_switch_and_no_order_cleans_while_the_age_of_files_is_unclear() {
     client.sql("ALTER DATABASE lake.shop SET ('maintenance.min-file-age' = '90d')");
     assert_eq!(cleaned(&client), [""; 0]);
     let order = "ALTER TABLE lake.shop.orders EXECUTE remove_orphan_files()";
-    assert!(client.error(order).contains("not understood"));
+    assert!(client.sql_refused(order).contains("not understood"));
 }
 
 #[test]
@@ -233,7 +231,7 @@ fn a_setting_is_refused_if_keeping_it_would_delete_too_much() {
         ("'history.retension' = '90d'", "Set history.retention"),
         ("'maintenance.min-file-age' = '1h'", "files of running writers"),
     ] {
-        let message = client.error(&format!("ALTER CATALOG lake SET ({property})"));
+        let message = client.sql_refused(&format!("ALTER CATALOG lake SET ({property})"));
         assert!(message.contains(wanted), "{property}: {message}");
     }
 }

@@ -80,8 +80,7 @@ fn an_unchanged_table_that_is_too_large_for_an_answer_comes_with_its_heads() {
         "x".repeat(crate::iceberg::prepare::SHOWN_BYTES_MAX).into();
     let location = format!("{}/metadata/9.metadata.json", table["location"].as_str().unwrap());
     client.harness.documents.put(&location, table.to_string());
-    let register = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &register);
+    client.overwrite(&location);
     client.run_as_root(&[TAG]);
     let shown = metadata(&mut client, &at("t", "orders"));
     assert!(shown["snapshots"] == json!([table["snapshots"][1]]));

@@ -1,5 +1,6 @@
 //! Snapshots and files that stay as long as moments need them.
 
+use super::super::client::reference;
 use super::*;
 
 fn expire(client: &mut Client, ids: &[i64]) -> Value {
@@ -28,7 +29,7 @@ fn an_expiry_leaves_the_retained_ancestors_without_a_hole() {
     let table = expire(&mut client, &[1, 2, 3]);
     assert_eq!((snapshots(&table), refs(&table)), (vec![2, 3, 4], vec!["main"]));
     assert_eq!(table["snapshot-log"].as_array().unwrap().len(), 2);
-    pass(&mut client, 8 * DAY_US);
+    client.pass(8 * DAY_US);
     assert_eq!(snapshots(&expire(&mut client, &[2, 3])), [4]);
 }
 
@@ -43,8 +44,7 @@ fn a_snapshot_behind_a_hole_has_a_tag_and_goes_with_it() {
     assert_eq!((snapshots(&then), refs(&then)), (vec![2], vec!["main"]));
     for change in [
         json!({ "action": "remove-snapshot-ref", "ref-name": "quorate-moment-2" }),
-        json!({ "action": "set-snapshot-ref", "ref-name": "quorate-moment-2", "type": "tag",
-            "snapshot-id": 4 }),
+        reference("tag", "quorate-moment-2", 4),
     ] {
         assert_eq!(client.refused("POST", ORDERS, &update(change)).0, 400);
     }
@@ -56,7 +56,7 @@ fn a_snapshot_behind_a_hole_has_a_tag_and_goes_with_it() {
     let guard = refs(&table)[1];
     assert!(guard.starts_with("quorate-moment-guard-"), "{guard}");
     assert_eq!(table["refs"][guard]["snapshot-id"], 6);
-    pass(&mut client, DAY_US);
+    client.pass(DAY_US);
     grow(&mut client, 7..=7);
     assert_eq!(refs(&metadata(&mut client, ORDERS)), ["main"]);
     client.check();
@@ -68,8 +68,7 @@ fn a_needed_snapshot_gets_a_tag_also_if_the_expiry_spares_it() {
     client.run_as_root(&[TAG]);
     grow(&mut client, 2..=4);
     client.run_as_root(&["CREATE TAG u ON CATALOG lake"]);
-    let back = json!({ "action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
-        "snapshot-id": 3 });
+    let back = reference("branch", "main", 3);
     client.done("POST", ORDERS, &update(back));
     let table = expire(&mut client, &[2]);
     assert_eq!(refs(&table), ["main", "quorate-moment-1", "quorate-moment-4-aside"]);
@@ -91,12 +90,12 @@ fn a_schema_stays_while_a_moment_has_it() {
 fn a_purged_table_keeps_its_files_and_folder_until_its_tag_goes() {
     let mut client = with_snapshots(1);
     client.run_as_root(&[TAG, "DROP TABLE lake.shop.orders FORCE"]);
-    pass(&mut client, 100 * DAY_US);
+    client.pass(100 * DAY_US);
     assert_eq!(states(&client), ["DROPPED".into()]);
     assert!(client.folders().iter().any(|row| row.contains("TABLE DROPPED")));
     assert_eq!(client.harness.store.jobs().count(), 0);
     client.run_as_root(&[UNTAG]);
-    pass(&mut client, 0);
+    client.pass(0);
     assert_eq!(states(&client), ["PURGED".into()]);
     client.check();
 }
@@ -104,14 +103,13 @@ fn a_purged_table_keeps_its_files_and_folder_until_its_tag_goes() {
 #[test]
 fn a_replaced_table_is_read_from_its_own_last_document_or_fails() {
     let mut client = with_snapshots(1);
-    let first = client.get(ORDERS).text("/metadata-location").to_owned();
+    let first = client.pointer();
     grow(&mut client, 2..=2);
     client.run_as_root(&[TAG]);
     grow(&mut client, 3..=3);
-    let last = client.get(ORDERS).text("/metadata-location").to_owned();
-    let body = json!({ "name": "orders", "metadata-location": first, "overwrite": true });
-    client.done("POST", "/v1/lake/namespaces/shop/register", &body);
-    pass(&mut client, 0);
+    let last = client.pointer();
+    client.overwrite(&first);
+    client.pass(0);
     assert_eq!(states(&client), ["LIVE".into(), "DROPPED".into()]);
     assert_eq!(snapshots(&metadata(&mut client, &at("t", "orders"))), [1, 2]);
     assert_eq!(client.harness.rows("lake@t.shop.orders$snapshots", &[]).unwrap().len(), 2);
@@ -134,7 +132,7 @@ fn an_erased_table_is_in_no_earlier_moment() {
         client.run_as_root(&[&format!("ERASE TABLE lake.shop.{name} FROM HISTORY")]);
         assert_eq!(client.get(&at("t", name)).status, 404);
     }
-    pass(&mut client, 1_000_000);
+    client.pass(1_000_000);
     let listed = client.get("/v1/lake@t/namespaces/shop/tables").body;
     assert_eq!(listed["identifiers"], json!([{ "namespace": ["shop"], "name": "other" }]));
     assert_eq!(client.get(&at("2026-01-01T12:00:01Z", "new")).status, 200);
@@ -146,15 +144,14 @@ fn an_erased_table_is_in_no_earlier_moment() {
 #[test]
 fn an_erasure_reaches_a_table_that_was_dropped_and_registered_again() {
     let mut client = with_snapshots(1);
-    let last = client.get(ORDERS).text("/metadata-location").to_owned();
+    let last = client.pointer();
     client.run_as_root(&[TAG, "DROP TABLE lake.shop.orders"]);
-    let body = json!({ "name": "orders", "metadata-location": last });
-    client.done("POST", "/v1/lake/namespaces/shop/register", &body);
+    client.register("orders", &last);
     assert_eq!(client.get(&at("t", "orders")).status, 200);
     client.run_as_root(&["ERASE TABLE lake.shop.orders FROM HISTORY"]);
     assert_eq!(client.get(&at("t", "orders")).status, 404);
     assert_eq!(states(&client), ["LIVE".into()]);
-    pass(&mut client, DAY_US);
+    client.pass(DAY_US);
     client.check();
 }
 
@@ -165,8 +162,8 @@ fn the_recycle_bin_tells_how_long_moments_keep_a_table() {
     let bin = |client: &mut Client| shown(client, "SHOW CATALOG RECYCLE BIN");
     assert!(bin(&mut client).contains("Null"));
     client.run_as_root(&[UNTAG]);
-    pass(&mut client, 6 * DAY_US);
+    client.pass(6 * DAY_US);
     assert!(bin(&mut client).contains("2026-01-08 12:00:00"));
-    pass(&mut client, 2 * DAY_US);
+    client.pass(2 * DAY_US);
     assert_eq!(bin(&mut client), "[]");
 }

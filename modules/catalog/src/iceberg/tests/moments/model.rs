@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::client::new_table;
+use super::super::client::{new_table, reference};
 use super::super::views::view;
 use super::*;
 use crate::iceberg::format::random::Random;
@@ -72,10 +72,7 @@ fn change(client: &mut Client, dice: [u8; 16], number: i64) {
     let (current, tag) = (table["current-snapshot-id"].as_i64(), pick(3, &["t", "u", "v"]));
     let all = if table.is_null() { Vec::new() } else { snapshots(&table) };
     let any = all.get(usize::from(dice[4]) % all.len().max(1));
-    let refer = |name, kind| {
-        update(json!({ "action": "set-snapshot-ref", "ref-name": name, "type": kind,
-            "snapshot-id": any }))
-    };
+    let refer = |name, kind| update(reference(kind, name, any));
     let mut post = |path: &str, body: Value| {
         assert!(client.ask("POST", path, &body).status < 500);
         String::new()
@@ -125,7 +122,7 @@ fn each_kept_moment_reads_as_it_was_and_nothing_is_left_in_the_end() {
             model.insert(client.harness.lsn, content(&mut client, "lake"));
             client.harness.time_us += u64::from(dice[6]) * DAY_US / 1000;
             if dice[7] % 2 == 0 {
-                pass(&mut client, 0);
+                client.pass(0);
             }
             if number % 15 != 0 {
                 continue;
@@ -149,7 +146,7 @@ fn each_kept_moment_reads_as_it_was_and_nothing_is_left_in_the_end() {
         }
         client.run_as_root(&["ALTER CATALOG lake SET ('history.retention' = '')"]);
         for days in [2, 91] {
-            pass(&mut client, days * DAY_US);
+            client.pass(days * DAY_US);
         }
         let jobs = client.harness.store.jobs().count();
         let dropped = crate::iceberg::state::keys::DROPPED.iter(&client.harness.store).count();
@@ -184,10 +181,10 @@ fn a_large_database_is_dropped_listed_and_pruned_in_steps() {
         let lake = crate::iceberg::state::keys::warehouse_id(store, "lake").unwrap();
         let past = crate::iceberg::state::moments::Past::new(store, lake, lsn);
         assert!(names(&past, false) == rows && names(&past, true) == rows);
-        pass(&mut client, days * DAY_US);
+        client.pass(days * DAY_US);
     }
     client.run_as_root(&[UNTAG]);
-    pass(&mut client, 0);
+    client.pass(0);
     assert_eq!(rows_of_moments(&client), 0);
     client.check();
 }

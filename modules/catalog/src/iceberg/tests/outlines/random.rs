@@ -3,9 +3,9 @@
 use quorate_guest::{Evaluation, Request};
 use serde_json::{Value, json};
 
-use super::super::client::{ORDERS, request};
+use super::super::client::{ORDERS, reference, request};
 use super::{
-    MAINTAIN, RETAIN, comparable, document, id, orders, outline, point, schema, slowly, snapshot,
+    MAINTAIN, RETAIN, comparable, document, id, orders, outline, schema, slowly, snapshot,
     statistics, with_history,
 };
 use crate::iceberg::format::metadata::Table;
@@ -57,7 +57,7 @@ impl Dice {
             }
             let id = new["snapshot-id"].as_i64().unwrap();
             updates.push(json!({ "action": "add-snapshot", "snapshot": new }));
-            updates.extend((self.below(9) > 0).then(|| point(branch, "branch", id)));
+            updates.extend((self.below(9) > 0).then(|| reference("branch", branch, id)));
             let described = json!({ "action": "set-statistics", "statistics": statistics(id) });
             updates.extend((self.below(3) == 0).then_some(described));
             parent = Some(id);
@@ -77,7 +77,7 @@ impl Dice {
             19 if table.snapshots.len() > 50 && small < 3 => {
                 json!({ "action": "remove-snapshots", "snapshot-ids": [any] })
             }
-            20 | 21 => point(name, if name.starts_with('v') { "tag" } else { "branch" }, any),
+            20 | 21 => reference(if name.starts_with('v') { "tag" } else { "branch" }, name, any),
             22 => json!({ "action": "remove-snapshot-ref", "ref-name": name }),
             23 => json!({ "action": "set-statistics", "statistics": statistics(any) }),
             24 => json!({ "action": "remove-statistics", "snapshot-id": any }),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{CATALOG, TABLE, new_query, tagged, texts, warnings};
-use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS, set};
+use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS, reference, set};
 use crate::iceberg::tests::views::view;
 
 pub(super) fn partition_by(client: &mut Client, source: i32, name: &str) {
@@ -22,8 +22,7 @@ fn the_content_goes_back_and_no_counter_does() {
     client.sql("ALTER TABLE lake.shop.orders ADD COLUMN note STRING");
     partition_by(&mut client, 2, "name");
     client.write_rows("shop.orders");
-    let branch = json!({ "action": "set-snapshot-ref", "ref-name": "b", "type": "branch",
-        "snapshot-id": 20 });
+    let branch = reference("branch", "b", 20);
     client.change("shop.orders", branch);
     client.done("POST", ORDERS, &set(json!({ "format-version": "3", "owner": "ann" })));
     let before = client.get(ORDERS);
@@ -115,11 +114,10 @@ fn a_view_gets_a_query_that_its_document_has_forgotten() {
 #[test]
 fn a_table_that_was_registered_again_gets_its_earlier_history() {
     let mut client = Client::with_table();
-    let first = client.get(ORDERS).text("/metadata-location").to_owned();
+    let first = client.pointer();
     client.write_rows("shop.orders");
     client.sql("CREATE TAG m ON CATALOG lake");
-    let body = json!({ "name": "orders", "metadata-location": first, "overwrite": true });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &body);
+    client.overwrite(&first);
     client.sql("ALTER TABLE lake.shop.orders ADD COLUMN note STRING");
     let before = client.content("lake");
     let restored = client.sql(TABLE);
@@ -137,7 +135,7 @@ fn a_lost_document_refuses_the_whole_restore() {
     let mut client = tagged();
     client.write_rows("shop.orders");
     client.create("young");
-    let location = client.get(ORDERS).text("/metadata-location").to_owned();
+    let location = client.pointer();
     client.harness.documents.remove(&location);
     assert!(client.sql_refused(CATALOG).ends_with(&location));
     assert_eq!(texts(&client.sql(&format!("EXPLAIN {CATALOG}")))[0][2], "impossible");

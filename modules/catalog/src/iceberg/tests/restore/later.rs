@@ -4,7 +4,9 @@ use serde_json::{Value, json};
 
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
 use crate::iceberg::state::moments::UNDO;
-use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS, TABLES, new_table, set};
+use crate::iceberg::tests::client::{
+    Client, NAMESPACES, ORDERS, TABLES, new_table, set, to_schema,
+};
 
 const MAPPING: &str = "schema.name-mapping.default";
 const TAG: &str = "CREATE TAG m ON CATALOG lake";
@@ -22,11 +24,7 @@ fn keyed(identifiers: &[i32], fields: &[Value]) -> Value {
 }
 
 fn set_schema(client: &mut Client, schema: &Value) {
-    let updates = json!([
-        { "action": "add-schema", "schema": schema },
-        { "action": "set-current-schema", "schema-id": -1 },
-    ]);
-    client.done("POST", ORDERS, &json!({ "updates": updates }));
+    client.done("POST", ORDERS, &json!({ "updates": to_schema(schema) }));
 }
 
 /// Restores the table, and returns it with the warnings. `EXPLAIN` must have the same warnings, and
@@ -102,10 +100,9 @@ fn a_key_comes_back_whole_or_not_at_all_and_the_columns_of_a_later_one_stay() {
 #[test]
 fn a_table_that_was_registered_again_gets_no_narrower() {
     let mut client = tagged();
-    let file = client.get(ORDERS).body["metadata-location"].take();
+    let file = client.pointer();
     client.write_rows("shop.orders");
-    let body = json!({ "name": "orders", "metadata-location": file, "overwrite": true });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &body);
+    client.overwrite(&file);
     client.sql("ALTER TABLE lake.shop.orders DROP COLUMN id");
     client.sql(TABLE);
     let id = current_schema(&client.table("shop.orders"))["fields"][0].take();
@@ -176,15 +173,13 @@ fn a_database_comes_back_with_its_last_guards_also_after_days() {
     let mut client = tagged();
     client.sql("ALTER DATABASE lake.shop SET ('maintenance' = 'off', 'note' = 'x')");
     client.sql("DROP DATABASE lake.shop FORCE");
-    client.harness.time_us += 3 * DAY_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(3 * DAY_US);
     assert_eq!(warnings(&client.sql(CATALOG)), ["shop: property maintenance stays as it is now"]);
     let shop = client.get(&format!("{NAMESPACES}/shop")).body["properties"].take();
     assert_eq!((&shop["maintenance"], &shop["note"]), (&json!("off"), &Value::Null));
     client.sql("DROP TAG m ON CATALOG lake");
     for _ in 0..2 {
-        client.harness.time_us += 8 * DAY_US;
-        client.harness.run_jobs().unwrap();
+        client.pass(8 * DAY_US);
     }
     assert_eq!(UNDO.iter(&client.harness.store).count(), 0);
 }

@@ -1,9 +1,7 @@
 //! Tables and databases that were dropped, created or renamed since the moment.
 
-use serde_json::json;
-
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
-use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS};
+use crate::iceberg::tests::client::Client;
 
 const SHOP: &str = "RESTORE DATABASE lake.shop TO 'm'";
 
@@ -23,8 +21,7 @@ fn a_purged_table_comes_back_after_its_day_and_its_successor_can_be_recovered() 
     client.write_rows("shop.orders");
     client.sql("DROP TABLE lake.shop.orders FORCE");
     client.create("orders");
-    client.harness.time_us += 200 * DAY_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(200 * DAY_US);
     there_and_back(&mut client, TABLE);
     client.sql(TABLE);
     let bin = texts(&client.sql("SHOW CATALOG RECYCLE BIN"));
@@ -102,10 +99,9 @@ fn other_databases_stay_as_they_are() {
 #[test]
 fn a_table_whose_folder_has_another_owner_is_refused() {
     let mut client = tagged();
-    let location = client.get(ORDERS).text("/metadata-location").to_owned();
+    let location = client.pointer();
     client.sql("DROP TABLE lake.shop.orders");
-    let body = json!({ "name": "copy", "metadata-location": location });
-    client.done("POST", &format!("{NAMESPACES}/shop/register"), &body);
+    client.register("copy", &location);
     assert!(client.sql_refused(SHOP).contains("a registered table has its folder now"));
 }
 

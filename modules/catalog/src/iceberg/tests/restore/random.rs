@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::{DAY_US, new_query, path};
-use crate::iceberg::tests::client::{Client, NAMESPACES, update};
+use crate::iceberg::tests::client::{Client, NAMESPACES, reference, update};
 use crate::iceberg::tests::views::view;
 
 const DATABASES: [&str; 3] = ["shop", "shop.eu", "attic"];
@@ -37,15 +37,13 @@ fn try_change(client: &mut Client, number: usize, (kind, one, other): (u8, usize
             return;
         }
         12 => {
-            client.harness.time_us += DAY_US / 2;
-            client.harness.run_jobs().unwrap();
+            client.pass(DAY_US / 2);
             return;
         }
         _ if loaded.status != 200 => return,
         13 => {
             let head = &loaded.body["metadata"]["current-snapshot-id"];
-            let branch = json!({ "action": "set-snapshot-ref", "ref-name": format!("b{other}"),
-                "type": "branch", "snapshot-id": head });
+            let branch = reference("branch", &format!("b{other}"), head);
             client.ask("POST", &url, &update(branch));
             return;
         }

@@ -82,8 +82,7 @@ fn an_abandoned_restore_leaves_nothing() {
     let mut client = many(130);
     let before = client.content("lake");
     let resume = client.step(CATALOG);
-    client.harness.time_us += 60 * MINUTE_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(60 * MINUTE_US);
     assert!(!client.has_restore_rows());
     assert_eq!(texts(&client.sql("SHOW TAGS FROM lake")).len(), 1);
     assert!(client.sql_refused(&resume).starts_with("You have no restore"));

@@ -46,8 +46,7 @@ fn a_tag_with_the_name_that_a_restore_wants_neither_stops_it_nor_ends_with_it() 
     assert_eq!(texts(&restored)[0][2], format!("{taken}-2"));
     client.undo(&restored);
     assert_eq!(client.table("shop.orders")["properties"]["x"], "1");
-    client.harness.time_us += 8 * DAY_US;
-    client.harness.run_jobs().unwrap();
+    client.pass(8 * DAY_US);
     let mut left = tags(&mut client);
     left.sort();
     assert_eq!(left, [taken.as_str(), "m"]);
