@@ -128,17 +128,10 @@ pub fn etag(object: &Object, is_partial: bool) -> String {
 pub fn namespace(namespace: &Namespace) -> HttpAnswer {
     let mut out = Output::default();
     out.open('{');
-    levels(out.field("namespace"), &namespace.levels);
+    out.field("namespace").strings(&namespace.levels);
     out.field("properties").map(&namespace.properties);
     out.close('}');
     HttpAnswer::json(200, out.into_bytes())
-}
-
-/// Writes the levels of a namespace.
-pub(in crate::iceberg) fn levels(out: &mut Output, levels: &[String]) {
-    out.open('[');
-    levels.iter().for_each(|level| out.string(level));
-    out.close(']');
 }
 
 /// Returns the answer to a change of a namespace's properties.
@@ -151,9 +144,7 @@ pub fn changed_properties<'n>(
     out.open('{');
     let updated: Vec<_> = updated.collect();
     for (field, names) in [("updated", &updated[..]), ("removed", removed), ("missing", missing)] {
-        out.field(field).open('[');
-        names.iter().for_each(|name| out.string(name));
-        out.close(']');
+        out.field(field).strings(names);
     }
     out.close('}');
     HttpAnswer::json(200, out.into_bytes())

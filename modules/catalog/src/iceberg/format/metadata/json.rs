@@ -336,6 +336,24 @@ impl Output {
         self.close(']');
     }
 
+    /// Writes an array of strings.
+    pub(in crate::iceberg) fn strings(&mut self, texts: impl IntoIterator<Item: AsRef<str>>) {
+        self.open('[');
+        texts.into_iter().for_each(|text| self.string(text.as_ref()));
+        self.close(']');
+    }
+
+    /// Writes an array with an object for each item.
+    pub(in crate::iceberg) fn objects<T>(&mut self, items: &[T], fields: impl Fn(&mut Self, &T)) {
+        self.open('[');
+        for item in items {
+            self.open('{');
+            fields(self, item);
+            self.close('}');
+        }
+        self.close(']');
+    }
+
     /// Writes an object of strings.
     pub(in crate::iceberg) fn map(&mut self, pairs: &BTreeMap<String, String>) {
         self.open('{');

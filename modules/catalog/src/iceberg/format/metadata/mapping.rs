@@ -138,21 +138,15 @@ impl Mapping {
     }
 
     fn write(&self, out: &mut Output) {
-        out.open('[');
-        for Mapped { id, names, fields } in &self.0 {
-            out.open('{');
+        out.objects(&self.0, |out, Mapped { id, names, fields }| {
             if let Some(id) = id {
                 out.field("field-id").number(*id);
             }
-            out.field("names").open('[');
-            names.iter().for_each(|name| out.string(name));
-            out.close(']');
+            out.field("names").strings(names);
             if !fields.0.is_empty() {
                 fields.write(out.field("fields"));
             }
-            out.close('}');
-        }
-        out.close(']');
+        });
     }
 }
 

@@ -101,16 +101,12 @@ impl SortOrder {
     }
 
     fn write_fields(&self, out: &mut Output) {
-        out.open('[');
-        for field in &self.fields {
-            out.open('{');
+        out.objects(&self.fields, |out, field| {
             out.field("transform").string(&field.transform.to_string());
             out.field("source-id").number(field.source_id);
             out.field("direction").string(field.direction());
             out.field("null-order").string(field.null_order());
-            out.close('}');
-        }
-        out.close(']');
+        });
     }
 
     /// Checks that the columns exist and that their types fit.

@@ -103,18 +103,14 @@ impl PartitionSpec {
     }
 
     fn write_fields(&self, with_ids: bool, out: &mut Output) {
-        out.open('[');
-        for field in &self.fields {
-            out.open('{');
+        out.objects(&self.fields, |out, field| {
             out.field("name").string(&field.name);
             out.field("transform").string(&field.transform.to_string());
             out.field("source-id").number(field.source_id);
             if let Some(id) = field.field_id.filter(|_| with_ids) {
                 out.field("field-id").number(id);
             }
-            out.close('}');
-        }
-        out.close(']');
+        });
     }
 
     /// Returns the highest number of a field, or the one before the first if there are none.

@@ -113,9 +113,7 @@ impl Schema {
 }
 
 fn write_fields(fields: &[Field], out: &mut Output) {
-    out.open('[');
-    for field in fields {
-        out.open('{');
+    out.objects(fields, |out, field| {
         out.field("id").number(field.id);
         out.field("name").string(&field.name);
         out.field("required").flag(field.required);
@@ -127,9 +125,7 @@ fn write_fields(fields: &[Field], out: &mut Output) {
         for (name, value) in &field.others {
             out.field(name).raw(value);
         }
-        out.close('}');
-    }
-    out.close(']');
+    });
 }
 
 fn write_type(kind: &Type, out: &mut Output) {

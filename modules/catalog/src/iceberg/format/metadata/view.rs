@@ -107,9 +107,7 @@ impl ViewVersion {
         out.map(&self.queries);
         out.list(self.others.iter().map(String::as_str));
         out.string(self.default_catalog.as_deref().unwrap_or_default());
-        out.open('[');
-        self.default_namespace.iter().for_each(|level| out.string(level));
-        out.close(']');
+        out.strings(&self.default_namespace);
         out.map(&self.summary);
         out.close(']');
         out.finish()
@@ -187,14 +185,10 @@ impl<'a> View<'a> {
         out.field("schemas").list(self.schemas.iter().map(|schema| &*schema.json));
         out.field("current-version-id").number(self.current_version_id);
         out.field("versions").list(self.versions.iter().map(|version| &*version.json));
-        out.field("version-log").open('[');
-        for (time, version) in &self.version_log {
-            out.open('{');
+        out.field("version-log").objects(&self.version_log, |out, (time, version)| {
             out.field("timestamp-ms").number(*time);
             out.field("version-id").number(*version);
-            out.close('}');
-        }
-        out.close(']');
+        });
         for (name, json) in &self.others {
             out.field(name).raw(json);
         }

@@ -93,9 +93,7 @@ fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
     out.open('{');
     out.field("defaults").map(&defaults);
     out.field("overrides").map(&overrides);
-    out.field("endpoints").open('[');
-    routes::endpoints(moment.is_some()).for_each(|endpoint| out.string(&endpoint));
-    out.close(']');
+    out.field("endpoints").strings(routes::endpoints(moment.is_some()));
     out.field("idempotency-key-lifetime").string(outcome::LIFETIME);
     out.close('}');
     HttpAnswer::json(200, out.into_bytes())

@@ -37,7 +37,7 @@ impl Call<'_> {
         let names = found.map(|((.., name), _)| name);
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
         let answer = page.answer("namespaces", names, |out, name| {
-            answer::levels(out, &[&parent[..], &[name.to_owned()]].concat());
+            out.strings([&parent[..], &[name.to_owned()]].concat());
         });
         answer.map(reply)
     }

@@ -32,7 +32,7 @@ impl Call<'_> {
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
         let answer = page.answer("identifiers", names, |out, name| {
             out.open('{');
-            answer::levels(out.field("namespace"), &levels);
+            out.field("namespace").strings(&levels);
             out.field("name").string(name);
             out.close('}');
         });

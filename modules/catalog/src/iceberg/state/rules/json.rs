@@ -32,9 +32,9 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
     });
     out.field("kind").string(case.object.kind.name());
     out.field("user").string(user);
-    texts(out.field("roles"), roles);
+    out.field("roles").strings(roles);
     out.field("catalog").string(&case.warehouse.name);
-    texts(out.field("database"), case.named().levels);
+    out.field("database").strings(case.named().levels);
     out.field("name").string(case.named().name);
     let unchanged = Summary::default();
     let summary = case.summary.unwrap_or(&unchanged);
@@ -44,15 +44,11 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
             None => out.field(field).raw("null"),
         }
     }
-    texts(out.field("dropped-columns"), &summary.dropped);
-    out.field("renamed-columns").open('[');
-    for (from, to) in &summary.renamed {
-        out.open('{');
+    out.field("dropped-columns").strings(&summary.dropped);
+    out.field("renamed-columns").objects(&summary.renamed, |out, (from, to)| {
         out.field("from").string(from);
         out.field("to").string(to);
-        out.close('}');
-    }
-    out.close(']');
+    });
     out.field("rollback").flag(append_only::jumps(summary));
     let omitted = summary.added.len().saturating_sub(SNAPSHOTS_MAX);
     out.field("snapshots").open('[');
@@ -66,7 +62,7 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
 fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     let definition = side.definition;
     out.open('{');
-    texts(out.field("database"), side.levels);
+    out.field("database").strings(side.levels);
     out.field("name").string(side.name);
     count(out.field("format-version"), side.format);
     out.field("location").string(side.location);
@@ -134,12 +130,6 @@ fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
     }
     out.close('}');
     out.close('}');
-}
-
-fn texts(out: &mut Output, texts: &[String]) {
-    out.open('[');
-    texts.iter().for_each(|text| out.string(text));
-    out.close(']');
 }
 
 fn count(out: &mut Output, count: u64) {
