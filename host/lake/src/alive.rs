@@ -322,7 +322,8 @@ impl<'a> Alive<'a> {
             for (document, _) in stray.documents {
                 let metadata = self.reader.metadata(document).await;
                 let mut tree = self.follow(document, metadata).await;
-                // The client of a failed commit deletes its manifests.
+                // The client of a failed commit deletes its manifests, so a missing file is no
+                // reason to keep others.
                 tree.fault.take_if(|(_, fault)| *fault == Fault::Missing);
                 let tells = |fault: &Fault| {
                     !is_foreign && (is_among_known || matches!(fault, Fault::Failed(_)))
@@ -347,6 +348,13 @@ impl<'a> Alive<'a> {
     /// Returns whether a table is known to need a file.
     pub fn contains(&self, file: &Place) -> bool {
         self.names.contains(file.as_str())
+    }
+
+    /// Returns whether a file was seen as the newest document of a live or recoverable table, or as
+    /// a manifest list in one. Such a file is always [contained](Self::contains).
+    pub fn is_root_of_tree(&self, file: &Place) -> bool {
+        self.trees.contains_key(&(file.clone(), false))
+            || self.unnamed.present.contains(file.as_str())
     }
 
     /// Returns the reason to keep a file that is not [contained](Self::contains), or `None` if it

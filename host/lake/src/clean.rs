@@ -13,6 +13,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use anyhow::bail;
 use futures_util::{StreamExt, stream};
 
 use crate::alive::{Alive, Sightings};
@@ -260,10 +261,28 @@ async fn remove(
     if alive.is_linked(&file.place).await? {
         return Ok(Some(Kept::Link));
     }
-    assert!(file.place.is_in(&wanted.warehouse), "{} is outside of the warehouse", file.place);
-    assert!(file.created_us < wanted.before_us, "{} is too young", file.place);
+    check_garbage(alive, wanted, file)?;
     if wanted.delete {
         alive.reader.store.delete(&file.place).await?;
     }
     Ok(None)
+}
+
+/// Checks what is true of all garbage, without the filter of names on which the rule relies. Only
+/// a defect can fail here. That is an error and no panic, so that other tables are still cleaned.
+fn check_garbage(alive: &Alive<'_>, wanted: &Wanted, file: &Listed) -> anyhow::Result<()> {
+    let place = &file.place;
+    let needs_owner = !wanted.other_files && !wanted.unknown_tables;
+    let fault = if !place.is_in(&wanted.warehouse) {
+        "is outside of the warehouse"
+    } else if file.created_us >= wanted.before_us {
+        "is too young"
+    } else if alive.is_root_of_tree(place) {
+        "is the metadata file or a manifest list of a table"
+    } else if needs_owner && alive.owners.table_folder(place).is_none() {
+        "is in no folder of a table"
+    } else {
+        return Ok(());
+    };
+    bail!("{place} {fault}, but was taken for garbage. It is kept; please report this defect")
 }

@@ -286,7 +286,7 @@ pub fn is_document(path: &str) -> bool {
 /// Returns the number in the name of a metadata document, which grows with each commit: 7 for
 /// `00007-<uuid>.metadata.json`, and for `v7.metadata.json`. Returns 0 if it has none.
 pub fn document_number(path: &str) -> u64 {
-    let name = path.rsplit('/').next().unwrap_or_default();
+    let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
     let name = name.strip_prefix('v').unwrap_or(name);
     let end = name.find(|c: char| !c.is_ascii_digit()).unwrap_or(name.len());
     name[..end].parse().unwrap_or(0)

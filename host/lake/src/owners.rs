@@ -86,7 +86,7 @@ impl Owners {
 /// Returns whether a file can be one that the owner of a folder has written there.
 pub fn is_own(file: &Place, folder: &Place, role: Role) -> bool {
     let name = file.name();
-    let path = file.below(folder).unwrap_or_default();
+    let Some(path) = file.below(folder) else { return false };
     // The name of a partition's column may begin with any character.
     let mut folders = path.rsplit('/').skip(1).filter(|folder| !folder.contains('='));
     if folders.any(is_hidden) || role == Role::Database {

@@ -291,16 +291,20 @@ fn a_doubt_keeps_the_files_of_its_table_and_of_strangers_and_no_others() {
 fn a_doubt_also_keeps_the_folders_in_which_its_table_can_have_files() {
     let properties = |name: &str, value: &str| json!({ "properties": { name: value } });
     let lender = json!([{ "statistics-path": "/lake/u/x.puffin" }]);
+    let garbage_with = |fields: &serde_json::Value| {
+        let lake = lake();
+        lake.edit(&at(DOCUMENT), &at(DOCUMENT), fields);
+        lake.fail(MANIFEST, u32::MAX);
+        garbage(&lake, &everything())
+    };
+    assert_eq!(garbage_with(&properties("owner", "ann")), ["u/data/lost"]);
     for fields in [
         properties("schema.name-mapping.default", "[]"),
         properties("gc.enabled", "false"),
         properties("write.data.path", "/lake/u/data"),
         json!({ "statistics": lender }),
     ] {
-        let lake = lake();
-        lake.edit(&at(DOCUMENT), &at(DOCUMENT), &fields);
-        lake.fail(MANIFEST, u32::MAX);
-        assert!(garbage(&lake, &everything()).is_empty(), "{fields}");
+        assert_eq!(garbage_with(&fields), [""; 0], "{fields}");
     }
 }
 
@@ -429,4 +433,25 @@ fn a_table_on_the_folder_of_a_database_owns_it() {
     assert_eq!(garbage(&lake, &Wanted { delete: false, ..usual() }), BOTH);
     lake.edit(&at(DOCUMENT), &at(DOCUMENT), &json!({ "properties": { "gc.enabled": "false" } }));
     assert_eq!(garbage(&lake, &everything()), BOTH[1..]);
+}
+
+#[test]
+fn a_file_that_a_defect_has_taken_for_garbage_stays_and_is_reported() {
+    let (lake, wanted) = (lake(), usual());
+    let mut alive = run(Alive::new(&lake.store, &wanted.warehouse)).unwrap();
+    run(alive.mark(lake.inventory.clone(), &mut |_| {})).unwrap();
+    let listed = |path, created_us| Listed { place: at(path), bytes: 5, created_us };
+    for (file, fault) in [
+        (listed(DOCUMENT, 0), "is the metadata file"),
+        (listed(LIST, 0), "a manifest list"),
+        (listed("t/data/old", 1), "is too young"),
+    ] {
+        let error = run(remove(&alive, &(), &wanted, &file)).unwrap_err().to_string();
+        assert!(error.contains(fault) && lake.store.has(&file.place), "{error}");
+    }
+    for (path, fault) in [("/lake2/t/x", "is outside"), ("x", "is in no folder")] {
+        let error = check_garbage(&alive, &wanted, &listed(path, 0)).unwrap_err().to_string();
+        assert!(error.contains(fault), "{error}");
+    }
+    assert_eq!(run(remove(&alive, &(), &wanted, &listed("u/data/lost", 0))).unwrap(), None);
 }
