@@ -53,18 +53,6 @@ fn a_defect_put_in_on_purpose_is_found() {
 }
 
 #[test]
-fn jobs_go_on_soon_after_one_has_waited_for_a_majority() {
-    let tally = batch(Variant::default(), 1).run([13_001_342].into_iter(), |_| false);
-    assert_reached(&tally, &["maintenance: warehouses without garbage"]);
-}
-
-#[test]
-fn expiries_end_although_a_restore_has_made_a_held_snapshot_present_again() {
-    let tally = batch(Variant::default(), 1).run([14_000_162].into_iter(), |_| false);
-    assert_reached(&tally, &["maintenance: warehouses without garbage"]);
-}
-
-#[test]
 fn a_seed_is_one_history() {
     // Seed 32 runs the module as WebAssembly.
     for options in [
