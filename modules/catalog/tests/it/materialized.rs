@@ -65,22 +65,33 @@ fn wrong_statements_are_refused() {
     for (rest, code) in [
         ("m REFRESH MANUAL AS SELECT k FROM t", 1050),
         ("x REFRESH MANUAL AS SELECT k FROM nothing", 1146),
-        ("x REFRESH MANUAL AS SELECT 1", 1064),
         ("x (a, b) REFRESH MANUAL AS SELECT k FROM t", 1353),
         ("x DISTRIBUTED BY HASH (v) AS SELECT k FROM t", 1054),
-        ("x DISTRIBUTED BY HASH (j) AS SELECT j FROM t", 1064),
         ("x PARTITION BY day REFRESH MANUAL AS SELECT k FROM t", 1054),
-        ("x REFRESH MANUAL REFRESH ASYNC AS SELECT k FROM t", 1064),
-        ("x REFRESH ASYNC EVERY (INTERVAL 1 YEAR) AS SELECT k FROM t", 1064),
-        ("x REFRESH ASYNC START ('soon') EVERY (INTERVAL 1 DAY) AS SELECT k FROM t", 1064),
         ("x REFRESH INCREMENTAL AS SELECT k FROM t", 1235),
-        ("x REFRESH MANUAL PROPERTIES ('replication_num' = '0') AS SELECT k FROM t", 1064),
-        ("x AS SELECT t.k FROM t JOIN p USING (k)", 1064),
-        ("x AS SELECT k FROM v", 1064),
-        ("x AS SELECT k FROM p", 1064),
     ] {
         assert_eq!(client.code(&format!("CREATE MATERIALIZED VIEW {rest}")), code, "{rest}");
     }
+    client.refuses(
+        "CREATE MATERIALIZED VIEW x",
+        &[
+            ("REFRESH MANUAL AS SELECT 1", "find base table"),
+            ("DISTRIBUTED BY HASH (j) AS SELECT j FROM t", "of type json cannot"),
+            ("REFRESH MANUAL REFRESH ASYNC AS SELECT k FROM t", "REFRESH is given twice"),
+            ("REFRESH ASYNC EVERY (INTERVAL 1 YEAR) AS SELECT k FROM t", "EVERY needs"),
+            (
+                "REFRESH ASYNC START ('soon') EVERY (INTERVAL 1 DAY) AS SELECT k FROM t",
+                "START needs",
+            ),
+            (
+                "REFRESH MANUAL PROPERTIES ('replication_num' = '0') AS SELECT k FROM t",
+                "Invalid replication_num",
+            ),
+            ("AS SELECT t.k FROM t JOIN p USING (k)", "one SELECT from one table"),
+            ("AS SELECT k FROM v", "reads a table of its own"),
+            ("AS SELECT k FROM p", "a primary key table"),
+        ],
+    );
     for (statement, code) in [
         ("REFRESH MATERIALIZED VIEW m", 1235),
         ("CANCEL REFRESH MATERIALIZED VIEW m", 1235),

@@ -274,7 +274,7 @@ fn partitions_that_went_by_time_or_by_a_condition_can_be_recovered() {
     client.run("ALTER TABLE t DROP PARTITIONS (p20251231) FORCE");
     client.run("RECOVER PARTITION p20251229 FROM t");
     client.run("RECOVER PARTITION p20251230 FROM t");
-    assert_eq!(client.code("RECOVER PARTITION p20251231 FROM t"), 1064);
+    client.refuses("RECOVER PARTITION", &[("p20251231 FROM t", "No partition named 'p20251231'")]);
     pass(&mut client, 1);
     assert_eq!(names(&mut client, "t"), "p20251229 p20251230 p20260101");
 }

@@ -107,8 +107,9 @@ fn sql_reads_a_moment_as_a_catalog() {
         }
     }
     assert_eq!(client.harness.rows("lake@t.shop.orders$snapshots", &[]).unwrap().len(), 1);
-    let history = format!("{:?}", client.harness.rows("quorate.history", &[]).unwrap());
-    assert!(history.contains("\"7d\"") && history.contains("UInt(1)"), "{history}");
+    let noon = || "2026-01-01 12:00:00".into();
+    let row = ["lake".into(), "7d".into(), noon(), quorate_guest::Value::UInt(1), noon()];
+    assert_eq!(client.harness.rows("quorate.history", &[]).unwrap(), [row]);
 }
 
 #[test]

@@ -20,8 +20,13 @@ fn a_view_reads_an_iceberg_table_under_its_full_name() {
     client.run("CREATE VIEW w AS SELECT snapshot_id FROM lake.shop.`orders$snapshots`");
     client.run("CREATE MATERIALIZED VIEW m REFRESH MANUAL AS SELECT id FROM lake.shop.orders");
     assert_eq!(client.column("SHOW MATERIALIZED VIEWS", 4), ["true"]);
-    assert_eq!(client.code("CREATE MATERIALIZED VIEW s AS SELECT id FROM lake.shop.orders"), 1064);
-    assert_eq!(client.code("CREATE VIEW x AS SELECT nothing FROM lake.shop.orders"), 1064);
+    client.refuses(
+        "CREATE",
+        &[
+            ("MATERIALIZED VIEW s AS SELECT id FROM lake.shop.orders", "of its own database"),
+            ("VIEW x AS SELECT nothing FROM lake.shop.orders", "'nothing' cannot be resolved"),
+        ],
+    );
     assert_eq!(client.code("CREATE VIEW x AS SELECT 1 FROM lake.shop.nothing"), 1146);
     client.harness.accounts.add_user(100, "jack");
     client.run("GRANT CREATE VIEW ON DATABASE d TO USER jack");
