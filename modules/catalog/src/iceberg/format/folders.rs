@@ -1,6 +1,8 @@
 //! The URLs of folders: their normal form, and the default folders of databases, tables and views.
 //! [`owners`](crate::iceberg::state::owners) knows whose they are.
 
+use quorate_guest::store_url::{SCHEME_ALIASES, StoreUrl, has_ambiguous_character};
+
 use super::random::Random;
 use super::refusal::{Reason, Refusal};
 use crate::shared::digest;
@@ -14,8 +16,6 @@ const DEPTH_MAX: usize = 64;
 const NAME_CHARS_MAX: usize = 64;
 /// The number of levels of a namespace in a default location.
 const LEVELS_SHOWN: usize = 4;
-/// Schemes that name the same storage, and the one that is stored. Hadoop's clients write `s3a`.
-const ALIASES: [(&str, &str); 3] = [("s3a", "s3"), ("s3n", "s3"), ("abfs", "abfss")];
 
 /// Returns a URL in the form in which URLs are stored and compared: with one scheme for each kind
 /// of storage, with single slashes, and without one at the end.
@@ -33,36 +33,26 @@ pub fn normal(url: &str) -> Result<String, Refusal> {
     if url.len() > URL_BYTES_MAX {
         return Err(refused(&format!("it has more than {URL_BYTES_MAX} bytes")));
     }
-    let (scheme, rest) = url.split_once(":/").ok_or_else(|| refused("it is no URL"))?;
-    let scheme = scheme.to_ascii_lowercase();
-    let alias = ALIASES.iter().find(|(alias, _)| *alias == scheme);
-    let scheme = alias.map_or(scheme.as_str(), |(_, name)| name);
-    // `file:/a` and `file:///a` are the same folder.
-    let rest = match (scheme, rest.strip_prefix('/')) {
-        ("file", Some(path)) => {
-            let path = path.strip_prefix("localhost").unwrap_or(path);
-            path.strip_prefix('/').ok_or_else(|| refused("it names a host"))?
+    let colon = url.find(":/").ok_or_else(|| refused("it is no URL"))?;
+    let split = StoreUrl::with_scheme(&url[..colon], &url[colon + 1..]);
+    match (split.is_on_disk(), split.authority) {
+        (true, _) if split.bucket().is_some() || split.path.is_empty() => {
+            return Err(refused("it names a host"));
         }
-        ("file", None) => rest,
-        (_, Some(rest)) if rest.starts_with('/') => return Err(refused("it names no bucket")),
-        (_, Some(rest)) => rest,
-        (_, None) => return Err(refused("it has no // after the scheme")),
-    };
-    if rest.contains(|c: char| c.is_control() || ['?', '#', '\\'].contains(&c)) {
+        (false, Some("")) if !split.path.is_empty() => return Err(refused("it names no bucket")),
+        (false, None) => return Err(refused("it has no // after the scheme")),
+        _ => {}
+    }
+    if has_ambiguous_character(&url[colon..]) {
         return Err(refused("it has a character that clients read differently"));
     }
-    let parts: Vec<_> = rest.split('/').filter(|part| !part.is_empty()).collect();
-    if parts.is_empty() || parts.iter().any(|part| [".", ".."].contains(part)) {
-        return Err(refused("it has no folder, or a part '.' or '..'"));
+    let parts: Vec<_> = split.bucket().into_iter().chain(split.segments()).collect();
+    let is_folder = !parts.is_empty() && !parts.iter().any(|part| [".", ".."].contains(part));
+    match split.normal().filter(|_| is_folder) {
+        None => Err(refused("it has no folder, or a part '.' or '..'")),
+        Some(normal) if parts.len() <= DEPTH_MAX => Ok(normal),
+        Some(_) => Err(refused(&format!("it has more than {DEPTH_MAX} parts"))),
     }
-    if parts.len() > DEPTH_MAX {
-        return Err(refused(&format!("it has more than {DEPTH_MAX} parts")));
-    }
-    let rest = parts.join("/");
-    Ok(match scheme {
-        "file" => format!("file:///{rest}"),
-        _ => format!("{scheme}://{rest}"),
-    })
 }
 
 /// Returns a location as engines write it in [`normal`] form. An absolute path is a `file:` URL.
@@ -86,7 +76,7 @@ impl Spelling {
     pub(crate) fn of(location: &str) -> Self {
         Self(match location.split_once(":/") {
             Some(("file", path)) if !path.starts_with('/') => Some(("file:", "file://")),
-            Some((scheme, _)) => ALIASES.into_iter().find(|(alias, _)| *alias == scheme),
+            Some((scheme, _)) => SCHEME_ALIASES.iter().copied().find(|(alias, _)| *alias == scheme),
             None => None,
         })
     }
