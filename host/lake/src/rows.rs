@@ -7,7 +7,7 @@ use anyhow::{Context, bail, ensure};
 use quorate_sql::quote_string;
 use quorate_wire::errors;
 
-use crate::statements::{self, Reading, Statements, is_error, is_transient};
+use crate::statements::{self, Reading, Statements, failure_in, is_error, is_transient, wording};
 use crate::{Folder, HoldList, Inventory, Place, Role, State, Table};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
@@ -35,11 +35,8 @@ type Row = [String; 6];
 /// # Errors
 /// If the frontend refuses the query, or sends only a part of the rows.
 pub async fn read(client: &dyn Statements) -> anyhow::Result<(Inventory, Vec<String>)> {
-    let lacks_index = |error: &anyhow::Error| {
-        is_error(error, errors::UNKNOWN_TABLE) && error.to_string().contains("warehouse_folders")
-    };
     match with_folders(client, "'FOLDER'").await {
-        Err(error) if lacks_index(&error) => {
+        Err(error) if failure_in(&error).as_ref().is_some_and(wording::lacks_folders) => {
             let (mut inventory, names) = parse(all(client, TABLES).await?)?;
             inventory.chosen = inventory.tables.iter().map(|it| (it.folder.clone(), 0)).collect();
             Ok((inventory, names))
