@@ -22,9 +22,11 @@ mod membership_change;
 mod module_command;
 mod outcome;
 mod pages;
+mod problem;
 mod raft_type;
 mod time;
 mod view;
+pub mod wording;
 mod writes;
 
 pub use account::{
@@ -57,6 +59,7 @@ pub use module_command::{
 };
 pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;
+pub use problem::{FrontendProblem, FrontendProblemKind};
 pub use raft_type::{RaftType, decode_entry, encode_entry};
 pub use time::{format_time, wall_clock_us};
 pub use view::{Pairs, Range, Scan, View, ViewError};

@@ -25,7 +25,9 @@ fn an_outvoted_frontend_neither_applies_nor_serves_but_votes_until_its_state_is_
     client.ok("CREATE DATABASE something_new");
     eventually("another frontend shows the error", || {
         let shown = client.run("SHOW FRONTENDS").ok()?;
-        shown.of_frontend(&cluster.frontends[wrong], "ErrMsg")?.contains(REASON).then_some(())
+        let cell = |column| shown.of_frontend(&cluster.frontends[wrong], column);
+        let has_kind = cell("Problems")?.contains(r#""kind":"quarantined""#);
+        (has_kind && cell("ErrMsg")?.contains(REASON)).then_some(())
     });
     wait_quarantined(&cluster.frontends[wrong].mariadb(), "SHOW DATABASES");
     for statement in ["CREATE DATABASE through_it", "ALTER SYSTEM CREATE IMAGE", "SHOW MODULES"] {

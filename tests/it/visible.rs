@@ -33,7 +33,8 @@ fn every_frontend_shows_the_same_frontends_and_when_a_dead_one_was_last_heard() 
     });
     let names: Vec<_> = text.text.lines().next().unwrap_or_default().split('\t').collect();
     assert_eq!(names[..16].join(" "), STARROCKS);
-    assert_eq!(names.len(), 29);
+    assert_eq!(names.len(), 30);
+    assert_eq!(text.column("Problems"), ["[]"; 3]);
     for (name, value) in [("Join", "true"), ("Alive", "true"), ("IsHelper", "true"), ("ErrMsg", "")]
     {
         assert_eq!(text.column(name), [value; 3], "{name}");
@@ -56,6 +57,8 @@ fn every_frontend_shows_the_same_frontends_and_when_a_dead_one_was_last_heard() 
     }
     let problem = text.of_frontend(&never, "ErrMsg").unwrap_or_default();
     assert!(problem.contains("--helper"), "{}", text.text);
+    let listed = format!(r#"[{{"kind":"not_joined","text":"{problem}"}}]"#);
+    assert_eq!(text.of_frontend(&never, "Problems"), Some(listed.as_str()));
     assert!(!never.runs());
 
     let dead = cluster.follower();

@@ -16,6 +16,8 @@ use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Rows, execute_request, execute_response,
 };
+use quorate_lake::statements::refusal;
+use quorate_wire::{Failure, errors};
 use rustls::ClientConfig;
 use tokio::net::lookup_host;
 use tonic::service::interceptor::InterceptedService;
@@ -243,7 +245,7 @@ pub async fn execute_with(
         timeout_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
         ..ExecuteRequest::default()
     };
-    let response = client.execute(request).await.map_err(|status| anyhow!(message(&status)))?;
+    let response = client.execute(request).await.map_err(|status| call_error(&status))?;
     Ok(response.into_inner())
 }
 
@@ -283,16 +285,16 @@ pub async fn port(
     port.map(|port| port.parse().context("the frontend sent no port")).transpose()
 }
 
-/// Formats an error of a call. If the frontend sent a MySQL error code, the text has the form that
-/// MySQL's command-line client prints.
-pub fn message(status: &tonic::Status) -> String {
+/// Returns the error of a call. If the frontend has sent a failure, it stays inside.
+pub fn call_error(status: &tonic::Status) -> anyhow::Error {
     let field = |name| status.metadata().get(name).and_then(|value| value.to_str().ok());
-    match (field("mysql-errno"), field("sqlstate")) {
-        (Some("1045"), Some(state)) => format!(
-            "ERROR 1045 ({state}): {}; log in with --user, or with a token: --token-file",
-            status.message()
-        ),
-        (Some(code), Some(state)) => format!("ERROR {code} ({state}): {}", status.message()),
-        _ => address::failure(status),
+    let number = field("mysql-errno").and_then(|number| number.parse().ok());
+    let (Some(number), Some(state)) = (number, field("sqlstate")) else {
+        return anyhow!(address::failure(status));
+    };
+    let mut failure = Failure::new(number, state, status.message());
+    if number == errors::ACCESS_DENIED.number {
+        failure.message += "; log in with --user, or with a token: --token-file";
     }
+    refusal(&failure)
 }

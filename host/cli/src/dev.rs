@@ -13,6 +13,8 @@ use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use indicatif::ProgressBar;
 use quorate::proto::client::Rows;
+use quorate_lake::statements::is_error;
+use quorate_wire::errors;
 use tokio::process::{Child, Command};
 
 use super::client::{Client, Connector, execute, rows};
@@ -233,8 +235,7 @@ async fn form(
             }
             // Only the user can help if `root` has a password.
             Err(error)
-                if error.to_string().starts_with("ERROR 1045")
-                    && started.elapsed() > LOGIN_TIMEOUT =>
+                if is_error(&error, errors::ACCESS_DENIED) && started.elapsed() > LOGIN_TIMEOUT =>
             {
                 return Err(error);
             }

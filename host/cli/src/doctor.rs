@@ -15,7 +15,7 @@ use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
 use quorate_wire::errors;
 use serde_json::json;
 
-use super::client::{Client, message, result_set, rows};
+use super::client::{Client, call_error, result_set, rows};
 use super::lake::worker::inside;
 use super::login::LoginArguments;
 use super::{Exit, exit, start, table};
@@ -225,7 +225,7 @@ async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Vec<String>> {
         Err(status) if number(&status) == Some(errors::UNKNOWN_TABLE.number) => {
             return Ok(Vec::new());
         }
-        Err(status) => return Err(anyhow!(message(&status))),
+        Err(status) => return Err(call_error(&status)),
     };
     Ok(found.rows.iter().filter_map(|row| table::cell(&found, row, "Location")).collect())
 }

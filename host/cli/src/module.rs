@@ -21,9 +21,10 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use clap::{Args, Subcommand};
 use quorate::proto::client::InstallModuleRequest;
+use quorate_lake::statements::{failure_in, is_transient};
 use quorate_wire::errors;
 
-use super::client::{Client, Endpoints, execute, message, rows};
+use super::client::{Client, Endpoints, call_error, execute, rows};
 use super::{Exit, table};
 
 /// Number of bytes of a module's file in one message of an upload.
@@ -181,7 +182,7 @@ pub async fn upload(
     let response = client
         .install_module(tokio_stream::iter(parts))
         .await
-        .map_err(|status| anyhow!(message(&status)))?
+        .map_err(|status| call_error(&status))?
         .into_inner();
     let (name, version) = (&response.name, &response.version);
     table::print(&format!("installed {name}@{version} at LSN {}", response.lsn))?;
@@ -230,13 +231,13 @@ fn read_signed(file: &Path, signature: Option<&Path>) -> Result<(Vec<u8>, Option
 
 /// Returns whether a frontend has answered with an error that the same statement would get again.
 fn is_refusal(error: &anyhow::Error) -> bool {
-    error.root_cause().to_string().starts_with("ERROR ") && !is_transient(error)
+    failure_in(error).is_some() && !may_pass(error)
 }
 
-/// Returns whether a frontend has answered with an error that passes, such as a missing leader.
-fn is_transient(error: &anyhow::Error) -> bool {
-    let text = error.root_cause().to_string();
-    errors::TRANSIENT.iter().any(|code| text.starts_with(&format!("ERROR {} ", code.number)))
+/// Returns whether a frontend has answered with an error that may pass, such as a missing leader.
+/// The general number counts, because a module that is not acknowledged yet is refused with it.
+fn may_pass(error: &anyhow::Error) -> bool {
+    failure_in(error).is_some_and(|sent| sent.code == errors::OTHER.number || is_transient(error))
 }
 
 pub fn read_signature(file: &Path) -> Result<String, Exit> {

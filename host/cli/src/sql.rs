@@ -16,7 +16,7 @@ use quorate::proto::client::{ExecuteRequest, execute_request};
 use self::format::Format;
 use self::input::{Input, Line};
 use self::script::{Place, Statement};
-use super::client::{Client, Endpoints, message};
+use super::client::{Client, Endpoints, call_error};
 use super::{Exit, table};
 
 /// The time that a frontend gets to report that a statement has reached its time limit.
@@ -116,7 +116,7 @@ impl Session {
         let answer = tokio::time::timeout(self.timeout + REPORT_TIME, self.client.execute(request));
         let silent = "the frontend does not answer; the statement may have been executed";
         let answer = answer.await.map_err(|_| anyhow!(silent))?;
-        let response = answer.map_err(|status| anyhow!(message(&status)))?.into_inner();
+        let response = answer.map_err(|status| call_error(&status))?.into_inner();
         let format = match self.format {
             Format::Table if statement.is_vertical => Format::Vertical,
             format => format,

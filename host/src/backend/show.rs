@@ -10,11 +10,10 @@ use crate::cluster::Cluster;
 use crate::cluster::membership::votes::Leaver;
 use crate::raft::ReadError;
 use crate::session::{Answer, Consistency, StatementContext};
+use crate::types::wording::{NO_MAJORITY, OUTDATED, is_outdated};
 
 /// Maximum time that the statement waits for the leader.
 const CONFIRM_TIMEOUT: Duration = Duration::from_millis(1500);
-/// The end of a warning about rows that may be old.
-const OUTDATED: &str = "it may be out of date";
 
 impl Services {
     /// Returns a linearizable list if there is a quorum. Otherwise returns the list that this
@@ -59,7 +58,7 @@ impl Services {
     pub(super) fn with_contact_warning(&self, mut answer: Answer) -> Answer {
         if matches!(answer.reply.body, Body::Rows(_))
             && let Some(problem) = self.cluster.node().contact().problem()
-            && !answer.reply.warnings.iter().any(|warning| warning.message.ends_with(OUTDATED))
+            && !answer.reply.warnings.iter().any(|warning| is_outdated(&warning.message))
         {
             let failure = Failure::of(errors::NO_LEADER, problem);
             answer.reply.warnings.push(outdated(failure, answer.lsn));
@@ -72,7 +71,7 @@ impl Services {
 fn outdated(failure: Failure, lsn: u64) -> Warning {
     let reason = if failure == ReadError::NoLeader.failure() {
         // The message of this failure advises to run SHOW FRONTENDS, so it is replaced.
-        "no majority of the followers answers".to_owned()
+        NO_MAJORITY.to_owned()
     } else {
         failure.message
     };

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::sync::Arc;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate::proto::client::execute_response::Body;
@@ -15,7 +15,7 @@ use tonic::{Response, Status};
 use super::site::{PARALLEL, Site, TIMEOUT};
 use super::{Workload, Writes};
 use crate::client::conversation::Conversation;
-use crate::client::{Client, latest_rows, message};
+use crate::client::{Client, call_error, latest_rows};
 use crate::load;
 use crate::{Exit, table};
 
@@ -210,7 +210,7 @@ impl KvClient {
     /// Puts or gets the key with this number.
     async fn send(&mut self, number: u32, writes: bool) -> anyhow::Result<()> {
         let request = self.build(number, writes);
-        let response = self.execute(request).await.map_err(|status| anyhow!(message(&status)))?;
+        let response = self.execute(request).await.map_err(|status| call_error(&status))?;
         let Some(Body::Payload(answer)) = response.body else {
             bail!("the answer has another form than the request");
         };

@@ -17,7 +17,7 @@ use super::files::{Files, location};
 use super::remote::{Remote, recovery_us};
 use super::rest::Rest;
 use crate::Exit;
-use crate::client::{Client, Connector, Endpoints, message, port};
+use crate::client::{Client, Connector, Endpoints, call_error, port};
 
 /// Time limit for one statement.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -101,7 +101,7 @@ async fn owner(client: &mut Client) -> anyhow::Result<((ClusterId, Generation), 
         stream.into_inner().message().await.map(|first| (first, recovery))
     };
     let first = timeout(OWNER_TIMEOUT, first).await.context("the frontend does not answer")?;
-    let (first, recovery) = first.map_err(|status| anyhow!(message(&status)))?;
+    let (first, recovery) = first.map_err(|status| call_error(&status))?;
     let first = first.context("the frontend stops")?;
     Ok(((ClusterId(first.cluster_id), Generation(first.generation)), recovery))
 }

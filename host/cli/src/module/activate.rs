@@ -6,6 +6,8 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use quorate::proto::client::{Rows, value};
+use quorate::types::wording;
+use quorate_lake::statements::retold;
 
 use super::TIMEOUT;
 use crate::client::{Client, Endpoints, execute, rows};
@@ -134,7 +136,7 @@ async fn run(
     show: &ShowArguments,
     later: bool,
 ) -> Result<(), Exit> {
-    let advised = |error: anyhow::Error| anyhow!(reworded(&format!("{error:#}")));
+    let advised = |error: anyhow::Error| retold(&error, reworded);
     let explain = format!("EXPLAIN {what}{how}");
     let mut plan = rows(client, &explain, TIMEOUT).await.map_err(advised)?;
     for cell in plan.rows.iter_mut().flat_map(|row| &mut row.values) {
@@ -196,7 +198,7 @@ pub async fn watch_migration_at(client: &mut Client, beside: Option<&str>) -> Re
                 table::print("the migration is complete")?;
                 return Ok(());
             }
-            (Some(progress), _) if progress.contains("stopped") => {
+            (Some(progress), _) if wording::has_migration_stopped(&progress) => {
                 return Err(anyhow!("the migration {}", reworded(&progress)).into());
             }
             (progress, _) if progress == shown => {}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::Args;
+use quorate_lake::statements::retold;
 
 use crate::client::{Client, Endpoints, latest_rows};
 use crate::{Exit, table};
@@ -57,7 +58,7 @@ pub async fn check_at(
     let statement = format!("CHECK MODULE {}{beside}{limit}", quorate_sql::quote_string(module));
     let found = latest_rows(client, &statement, timeout).await.map_err(|error| {
         let advice = format!("allow the check more than {} s", timeout.as_secs());
-        anyhow!(format!("{error:#}").replace("raise query_timeout or lower LIMIT", &advice))
+        retold(&error, |text| text.replace("raise query_timeout or lower LIMIT", &advice))
     })?;
     let mut errors = 0;
     for row in &found.rows {

@@ -9,7 +9,7 @@ use quorate_sql::quote_string;
 
 use super::publish::{Approval, Listed, Order, put_in_force};
 use super::sources::{self, Sources};
-use super::{TIMEOUT, cargo, is_refusal, is_transient, stamp};
+use super::{TIMEOUT, cargo, is_refusal, may_pass, stamp};
 use crate::client::{Client, Connector, Endpoints, execute, rows};
 use crate::signals::StopSignals;
 use crate::{Exit, exit, table};
@@ -143,7 +143,7 @@ impl Publisher<'_> {
         }
         match self.publish(&mut client, is_development).await {
             Ok(module) => table::print(&format!("published {module}; waiting for a change"))?,
-            Err(failed) if !is_transient(&failed.error) => {
+            Err(failed) if !may_pass(&failed.error) => {
                 table::print_error(&format!("{:#}; waiting for a change", failed.error));
             }
             Err(failed) => {

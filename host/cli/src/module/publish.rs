@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use quorate::proto::client::Rows;
+use quorate_lake::statements::retold;
 use quorate_sql::quote_string;
 
 use super::activate::{self, GateArguments};
@@ -85,8 +86,8 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     let uploaded = super::upload(&mut client, &component, signature).await;
     let module = uploaded.map_err(|Exit { code, error }| {
         let own = "raise the version in Cargo.toml, or use `quorate module dev`";
-        let text = format!("{error:#}").replace("give the new file another version", own);
-        Exit::new(code, anyhow!(text))
+        let advised = |text: &str| text.replace("give the new file another version", own);
+        Exit::new(code, retold(&error, advised))
     })?;
     let order = Order {
         as_default: arguments.default,

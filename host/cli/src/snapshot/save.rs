@@ -15,7 +15,7 @@ use quorate::proto::client::SaveSnapshotRequest;
 use quorate::session::BackupHold;
 
 use super::{Server, blocking, failure};
-use crate::client::{Client, execute, message};
+use crate::client::{Client, call_error, execute};
 use crate::signals::StopSignals;
 use crate::{Exit, table};
 
@@ -182,7 +182,7 @@ fn parts(
         request.metadata_mut().insert(BackupHold::SECONDS, time.as_secs().into());
     }
     let answer = runtime.block_on(client.save_snapshot(request));
-    let answer = answer.map_err(|status| anyhow!(message(&status)))?;
+    let answer = answer.map_err(|status| call_error(&status))?;
     let hold = BackupHold::from_metadata(answer.metadata());
     let mut stream = answer.into_inner();
     let progress = table::progress_bar("{bar:40} {bytes}/{total_bytes} {eta}");
@@ -192,7 +192,8 @@ fn parts(
         let next = runtime.block_on(stop.run_until_cancelled(next));
         let next = next.ok_or_else(|| failed("the backup was interrupted"))?;
         let next = next.map_err(|_| failed("the frontend has stopped sending data"))?;
-        let Some(response) = next.map_err(|status| failed(&message(&status)))? else {
+        let Some(response) = next.map_err(|status| failed(&call_error(&status).to_string()))?
+        else {
             progress.finish_and_clear();
             return Ok(None);
         };

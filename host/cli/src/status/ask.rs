@@ -10,21 +10,20 @@ use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Row, Rows, execute_request,
 };
+use quorate::types::{FrontendProblem, wording};
 use quorate_wire::errors;
 use serde::Serialize;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Code;
 
 use super::judge::{Frontend, Role, View};
-use crate::client::{Client, Connector, Endpoints, address, message};
+use crate::client::{Client, Connector, Endpoints, address, call_error};
 use crate::{Exit, exit, table};
 
 /// The time for which other endpoints are awaited after an answer that a majority has confirmed.
 const STRAGGLER_TIME: Duration = Duration::from_secs(1);
 /// Time limit for the list of backups.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(2);
-/// A part of the warning of `SHOW FRONTENDS` that no majority has confirmed the list.
-const UNCONFIRMED: &str = "it may be out of date";
 
 /// The answers of the endpoints. There is at least one view.
 #[derive(Default)]
@@ -105,7 +104,7 @@ async fn look(client: &mut Client, endpoint: &str, limit: Duration) -> Result<Vi
     let response = client.execute(request("SHOW FRONTENDS", limit)).await.map_err(|status| {
         let is_refused = matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied);
         let code = if is_refused { exit::FAILED } else { exit::UNREACHABLE };
-        Exit::new(code, anyhow!("{endpoint}: {}", message(&status)))
+        Exit::new(code, call_error(&status).context(endpoint.to_owned()))
     })?;
     let view = view(endpoint, response.into_inner());
     Ok(view.ok_or_else(|| anyhow!("{endpoint} sent no list of frontends"))?)
@@ -135,7 +134,7 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
     let (votes, others): (Vec<_>, Vec<_>) =
         response.warnings.into_iter().partition(|warning| warning.code == of_vote);
     let warnings = others.into_iter().map(|warning| warning.message);
-    let (doubts, mut notes): (Vec<_>, Vec<_>) = warnings.partition(|it| it.contains(UNCONFIRMED));
+    let (doubts, mut notes): (Vec<_>, Vec<_>) = warnings.partition(|it| wording::is_outdated(it));
     let upgrades = rows.rows.iter().filter_map(|row| text(&rows, row, "Upgrade"));
     notes.extend(upgrades.collect::<BTreeSet<_>>());
     let first = rows.rows.first()?;
@@ -174,7 +173,11 @@ fn frontend(rows: &Rows, row: &Row) -> Option<Frontend> {
         lag_ms: number(rows, row, "LagMs"),
         version: cell("Version"),
         module: cell("Module"),
-        problem: cell("ErrMsg"),
+        reported: FrontendProblem::from_cells(
+            cell("Problems").as_deref(),
+            cell("ErrMsg").as_deref(),
+        ),
+        problem: None,
     })
 }
 

@@ -3,15 +3,13 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
+use quorate::types::{FrontendProblem, wording};
 use serde::Serialize;
 
 /// A frontend has caught up if it lacks no entry that is older than this, in milliseconds.
 const LAG_MS_MAX: u64 = 2000;
 /// The number of entries that it may lack. A new leader does not know the age of old entries.
 const LAG_ENTRIES_MAX: u64 = 5000;
-/// The beginnings of those parts of `ErrMsg` that say where a frontend runs. It serves and votes
-/// all the same, so they are notes.
-const PLACEMENTS: [&str; 2] = ["on the same machine as ", "http_port is "];
 
 /// The answer of one endpoint to `SHOW FRONTENDS`.
 #[derive(Clone, Default)]
@@ -54,6 +52,9 @@ pub struct Frontend {
     pub lag_ms: Option<u64>,
     pub version: Option<String>,
     pub module: Option<String>,
+    #[serde(skip)]
+    pub reported: Vec<FrontendProblem>,
+    /// The reason why the cluster cannot count on it. Only a [`Report`] has it.
     pub problem: Option<String>,
 }
 
@@ -113,12 +114,6 @@ impl Frontend {
         if self.role == Role::Observer { self.votes } else { self.alive && !self.votes }
     }
 
-    /// Returns the parts of `ErrMsg` that are notes, and those that are problems.
-    fn messages(&self) -> (Vec<&str>, Vec<&str>) {
-        let parts = self.problem.iter().flat_map(|text| text.split("; "));
-        parts.partition(|part| PLACEMENTS.iter().any(|start| part.starts_with(*start)))
-    }
-
     /// Returns the reason why the cluster cannot count on this frontend.
     fn trouble(&self) -> Option<String> {
         let lags = self.lag_ms > Some(LAG_MS_MAX) || self.lag_entries > Some(LAG_ENTRIES_MAX);
@@ -128,8 +123,8 @@ impl Frontend {
             (self.is_changing(), "its vote is being given or taken"),
         ];
         let found = found.into_iter().find(|(holds, _)| *holds);
-        let (_, problems) = self.messages();
-        let told = (!problems.is_empty()).then(|| problems.join("; "));
+        let problems: Vec<_> = self.reported.iter().filter(|it| !it.kind.is_note()).collect();
+        let told = (!problems.is_empty()).then(|| FrontendProblem::joined(problems));
         told.or_else(|| found.map(|(_, text)| text.to_owned()))
     }
 
@@ -181,7 +176,7 @@ impl View {
     /// confirmation, but still sees the others.
     fn has_majority(&self) -> bool {
         self.doubt.as_ref().is_none_or(|doubt| {
-            !doubt.contains("no majority")
+            !wording::lacks_majority(doubt)
                 && self.leader().is_some_and(|leader| leader.alive)
                 && self.may_elect()
         })
@@ -251,7 +246,8 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
     };
     let mut notes = view.notes.clone();
     for one in &view.frontends {
-        notes.extend(one.messages().0.iter().map(|note| format!("{}: {note}", one.address())));
+        let own = one.reported.iter().filter(|it| it.kind.is_note());
+        notes.extend(own.map(|note| format!("{}: {}", one.address(), note.text)));
     }
     Ok(Report {
         state,
@@ -274,6 +270,8 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use quorate::types::FrontendProblemKind::{DiskFull, HttpPortDiffers, SharedMachine, Stalled};
+
     use super::*;
 
     /// Returns a healthy cluster of `fe0`, which leads, and further voters.
@@ -321,7 +319,7 @@ mod tests {
             |one| one.alive = false,
             |one| one.lag_ms = Some(LAG_MS_MAX + 1),
             |one| one.lag_entries = Some(LAG_ENTRIES_MAX + 1),
-            |one| one.problem = Some("disk nearly full".to_owned()),
+            |one| one.reported = vec![DiskFull.of("disk nearly full")],
         ];
         for harm in harms {
             let mut view = cluster(3);
@@ -335,13 +333,13 @@ mod tests {
     fn a_shared_machine_is_a_note_and_hides_no_problem() {
         let shared = "on the same machine as fe0.test:9010";
         let mut view = cluster(3);
-        view.frontends[2].problem = Some(format!("http_port is 1, but fe0 uses 2; {shared}"));
+        view.frontends[2].reported = vec![HttpPortDiffers.of("a port"), SharedMachine.of(shared)];
         let found = report(std::slice::from_ref(&view), &[]).unwrap();
         assert_eq!((found.state, found.healthy_voters), (State::Healthy, 3));
         assert_eq!(found.notes[1], format!("fe2.test:9010: {shared}"));
         assert!(may_stop(&view, &["fe1"]));
 
-        view.frontends[2].problem = Some(format!("ill; see the log; {shared}"));
+        view.frontends[2].reported = vec![Stalled.of("ill; see the log"), SharedMachine.of(shared)];
         let found = report(std::slice::from_ref(&view), &[]).unwrap();
         assert_eq!(found.frontends[2].problem.as_deref(), Some("ill; see the log"));
         assert!(!may_stop(&view, &["fe1"]));
@@ -361,7 +359,7 @@ mod tests {
     #[test]
     fn a_confirmed_view_wins_over_a_lonely_leader() {
         let mut lonely = cluster(3);
-        (lonely.doubt, lonely.term) = (Some("no majority answers".to_owned()), 9);
+        (lonely.doubt, lonely.term) = (Some("no majority of the followers answers".to_owned()), 9);
         let alone = report(std::slice::from_ref(&lonely), &["fe1"]).unwrap();
         assert_eq!((alone.state, alone.leader), (State::NoMajority, None));
         assert!(!alone.can_stop.unwrap().allowed);

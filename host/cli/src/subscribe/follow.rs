@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 
 use super::{Arguments, json, kinds};
-use crate::client::{Connector, message};
+use crate::client::{Connector, call_error};
 use crate::{Exit, exit, table};
 
 /// If a frontend sends nothing for this time, the subscription continues at the next frontend.
@@ -167,7 +167,7 @@ impl Follower {
 
     /// Decides whether an error ends the command or only the subscription at this frontend.
     fn ended(&self, status: &Status) -> Result<End, Exit> {
-        let reason = message(status);
+        let reason = call_error(status).to_string();
         match status.code() {
             Code::InvalidArgument | Code::Unimplemented => Err(Exit::usage(anyhow!(reason))),
             code => {

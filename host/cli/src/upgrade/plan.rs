@@ -4,7 +4,7 @@ use anyhow::Context;
 use quorate::cluster::VERSION;
 use quorate::cluster::upgrade::compare_release;
 use quorate::proto::client::Rows;
-use quorate::types::{Level, ModuleDigest};
+use quorate::types::{Level, ModuleDigest, wording};
 use quorate::wasm::{Runtime, RuntimeOptions};
 use quorate_sql::quote_string;
 use quorate_wire::Description;
@@ -73,7 +73,7 @@ impl Plan {
             }
             (_, None) if is_own => Catalog::Present,
             (_, Some(migration)) if is_own => {
-                Catalog::Migrating { is_stopped: migration.contains("stopped") }
+                Catalog::Migrating { is_stopped: wording::has_migration_stopped(migration) }
             }
             (None, _) if !replaces_any => Catalog::Kept(
                 "it did not come with a release. --replace-catalog replaces it".to_owned(),

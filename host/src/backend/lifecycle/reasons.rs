@@ -10,7 +10,7 @@ use super::order::Order;
 use crate::backend::{Services, blocking};
 use crate::session::StatementContext;
 use crate::state_machine::{MachineView, Migration, TrapSite};
-use crate::types::{Caller, Lsn, Outcome, Rejection};
+use crate::types::{Caller, Lsn, Outcome, Rejection, wording};
 use crate::wasm::ReadError;
 
 /// Stands for a reason that this frontend does not have.
@@ -129,7 +129,7 @@ pub fn sees_panics(view: &MachineView, caller: &Caller) -> bool {
 /// Adds the way out to the refusal of a module that cannot migrate the stored rows.
 pub fn advised(view: &MachineView, order: &Order, mut failure: Failure) -> Failure {
     let (place, order) = (order.place(), &order.request);
-    if failure.message.ends_with("cannot migrate")
+    if wording::cannot_migrate(&failure)
         && let Some(stored) = view.plan_at(place, order).ok().and_then(|plan| plan.schema)
         && let Some(target) = view.description(order.to)
     {
@@ -138,7 +138,7 @@ pub fn advised(view: &MachineView, order: &Order, mut failure: Failure) -> Failu
              `migrate` that converts the rows to schema {}; then install and activate that version",
             failure.message, target.schema
         );
-    } else if failure.message.starts_with("clients will notice: it is another module") {
+    } else if wording::replaces_another_module(&failure) {
         failure.message += ". To keep both modules active, add BESIDE instead";
     }
     failure

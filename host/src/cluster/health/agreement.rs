@@ -17,6 +17,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::time::sleep;
 
 use crate::cluster::Health;
+use crate::types::wording::STATE_DIFFERS;
 use crate::types::{Frontend, FrontendKind, Lsn, NodeId, StateDigest};
 
 /// Pause between two comparisons. An idle cluster makes none.
@@ -177,7 +178,7 @@ impl Health {
     /// `majority` is the digest that a majority has at that LSN; none if no digest has a majority.
     async fn quarantine(&self, lsn: Lsn, what: &str, majority: Option<(Lsn, StateDigest)>) {
         let reason = format!(
-            "its state differs from that of other frontends: at LSN {lsn}, {what}. To repair it, \
+            "{STATE_DIFFERS}: at LSN {lsn}, {what}. To repair it, \
              stop the frontend, run `quorate cluster rebuild --meta-dir DIR` on its data \
              directory, and start it again. To find the LSN at which the state became wrong, run \
              `quorate verify --meta-dir DIR` before the rebuild"

@@ -13,14 +13,14 @@ use crate::cluster::health::status::Asked;
 use crate::cluster::upgrade::Waiting;
 use crate::proto::cluster::StatusResponse;
 use crate::state_machine::MachineView;
-use crate::types::{FrontendKind, NodeId, StateDigest, format_time};
+use crate::types::{FrontendKind, FrontendProblem, NodeId, StateDigest, format_time};
 
 /// The 16 columns of StarRocks in its order, two columns of its older layout, then Quorate's own.
 /// Clients get all of them as text, as in StarRocks. Tools find them by name.
 const COLUMNS: &str = "Name, IP, EditLogPort, HttpPort, QueryPort, RpcPort, Role, ClusterId, Join, \
                        Alive, ReplayedJournalId, LastHeartbeat, IsHelper, ErrMsg, StartTime, \
                        Version, HostName, IsMaster, Term, AppliedLsn, LagLsn, LagMs, StateDigest, \
-                       Module, Upstream, NodeId, Level, NewestLevel, Upgrade";
+                       Module, Upstream, NodeId, Level, NewestLevel, Upgrade, Problems";
 /// The columns with points in time, here in UTC. The session converts them to its time zone.
 const TIMES: [&str; 2] = ["LastHeartbeat", "StartTime"];
 
@@ -79,8 +79,7 @@ impl Health {
         let joined = report.joined(one);
         let lag = status.map_or(Duration::ZERO, |status| report.lag(status));
         let progress = Progress { joined, newest: report.newest, lag };
-        let problems =
-            problems(one, report.asked, report.leader, &progress, &report.rules).join("; ");
+        let problems = problems(one, report.asked, report.leader, &progress, &report.rules);
         vec![
             text(&frontend.name()),
             text(&frontend.host),
@@ -96,7 +95,7 @@ impl Health {
             report.last_heartbeat(one).into(),
             // IsHelper: `--helper` may name any voter.
             flag(report.voters.contains(&one.node)),
-            problems.into(),
+            FrontendProblem::joined(&problems).into(),
             alive(&|status| format_time(status.started_us.cast_signed())),
             alive(&|status| status.version.clone()),
             host_name(one).into(),
@@ -112,6 +111,7 @@ impl Health {
             text(&view.level()),
             text(&view.levels_of(one.node).newest),
             upgrade(one.node, &view).into(),
+            text(&serde_json::json!(problems)),
         ]
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the problems of a frontend for the column `ErrMsg` of `SHOW FRONTENDS`.
+//! Finds the problems of a frontend for the columns `ErrMsg` and `Problems` of `SHOW FRONTENDS`.
 //!
 //! The problems follow from what the frontends report, so every frontend shows the same ones.
 
@@ -6,7 +6,9 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::cluster::health::status::{Asked, Offset};
-use crate::types::{Frontend, FrontendKind, NodeId};
+use crate::types::{
+    Frontend, FrontendKind, FrontendProblem, FrontendProblemKind as Kind, NodeId, wording,
+};
 
 /// An observer is reported as catching up if its lag reaches this time. A smaller lag is normal.
 const FOLLOWS_WITHIN: Duration = Duration::from_secs(1);
@@ -76,29 +78,30 @@ pub(in crate::cluster) fn problems(
     leader: Option<NodeId>,
     progress: &Progress,
     rules: &Rules,
-) -> Vec<String> {
+) -> Vec<FrontendProblem> {
     let status = match &one.status {
         Ok(status) => status,
         Err(_) if !one.frontend.has_joined() => {
             let problem = "it has not joined the cluster yet: start it with --helper HOST:PORT, \
                            the address of a running frontend";
-            return vec![problem.to_owned()];
+            return vec![Kind::NotJoined.of(problem)];
         }
-        Err(problem) => return vec![problem.clone()],
+        Err(problem) => return vec![Kind::Unreachable.of(problem)],
     };
     let mut found = Vec::new();
     if status.is_leaving {
-        found.push("shutting down".to_owned());
+        found.push(Kind::ShuttingDown.of("shutting down"));
     }
     if !status.stalled.is_empty() {
-        found.push(status.stalled.clone());
+        found.push(wording::kind_of_stall(&status.stalled).of(&status.stalled));
     }
     if !status.contact_problem.is_empty() {
-        found.push(status.contact_problem.clone());
+        found.push(Kind::NoMajority.of(&status.contact_problem));
     }
     if !status.moved_to.is_empty() {
         let to = &status.moved_to;
-        found.push(format!("it was moved to {to} and does not run there: restart it at {to}"));
+        let text = format!("it was moved to {to} and does not run there: restart it at {to}");
+        found.push(Kind::Moved.of(text));
     }
     let receives = status.snapshot_bytes_total > 0;
     let catches_up = match one.frontend.kind {
@@ -114,19 +117,20 @@ pub(in crate::cluster) fn problems(
                 status.snapshot_bytes_held, status.snapshot_bytes_total
             ));
         }
-        found.push(progress);
+        found.push(Kind::CatchingUp.of(progress));
     }
     if status.low_on_disk {
-        found.push("disk nearly full: writes are refused".to_owned());
+        found.push(Kind::DiskFull.of("disk nearly full: writes are refused"));
     }
     if !status.document_problem.is_empty() {
-        found.push(status.document_problem.clone());
+        found.push(Kind::FolderUnseen.of(&status.document_problem));
     }
     let reference = reference(asked, leader).filter(|reference| reference.node != one.node);
     if let Some(reference) = reference {
         let (own, other) = (one.frontend.ports.http, reference.frontend.ports.http);
         if own != other && other != 0 && !rules.may_share(&one.frontend, &reference.frontend) {
-            found.push(format!("http_port is {own}, but {} uses {other}", reference.name()));
+            let text = format!("http_port is {own}, but {} uses {other}", reference.name());
+            found.push(Kind::HttpPortDiffers.of(text));
         }
         if let (Some(own), Some(base)) = (one.offset, reference.offset) {
             let whose = if Some(reference.node) == leader {
@@ -134,7 +138,8 @@ pub(in crate::cluster) fn problems(
             } else {
                 "the clock of the frontend that was asked"
             };
-            found.extend(rules.clock_problem(own.from(base), whose));
+            let text = rules.clock_problem(own.from(base), whose);
+            found.extend(text.map(|text| Kind::ClockDiffers.of(text)));
         }
     }
     let beside: Vec<_> = asked
@@ -144,7 +149,7 @@ pub(in crate::cluster) fn problems(
         .map(|other| other.frontend.address())
         .collect();
     if !beside.is_empty() {
-        found.push(format!("on the same machine as {}", beside.join(", ")));
+        found.push(Kind::SharedMachine.of(format!("on the same machine as {}", beside.join(", "))));
     }
     found
 }
@@ -161,7 +166,8 @@ fn same_machine(one: &Asked, other: &Asked) -> bool {
 mod tests {
     use super::*;
     use crate::proto::cluster::StatusResponse;
-    use crate::types::Ports;
+    use crate::state_machine::LoadError;
+    use crate::types::{ModuleDigest, Ports};
 
     const RULES: Rules = Rules { colocation: false, clock_delta: Duration::from_secs(5) };
     const LEADER: Option<NodeId> = Some(NodeId(1));
@@ -186,7 +192,7 @@ mod tests {
 
     fn told(asked: &[Asked], at: usize, rules: &Rules) -> String {
         let progress = Progress { joined: true, newest: 9, lag: Duration::ZERO };
-        problems(&asked[at], asked, LEADER, &progress, rules).join("; ")
+        FrontendProblem::joined(&problems(&asked[at], asked, LEADER, &progress, rules))
     }
 
     #[test]
@@ -226,11 +232,35 @@ mod tests {
     }
 
     #[test]
+    fn each_problem_has_its_kind_whatever_paths_it_names() {
+        let mut asked = cluster();
+        asked[2].frontend.ports.http = 8031;
+        asked[2].offset = Some(Offset { us: 9_000_000, doubt_us: 0 });
+        *status(&mut asked, 2) = StatusResponse {
+            is_leaving: true,
+            stalled: LoadError::NotReady(ModuleDigest::of(b"a")).to_string(),
+            contact_problem: "alone".to_owned(),
+            moved_to: "quarantine:9010".to_owned(),
+            low_on_disk: true,
+            document_problem: "file:///disk/modules".to_owned(),
+            machine: "machine-1".to_owned(),
+            ..StatusResponse::default()
+        };
+        let progress = Progress { joined: false, newest: 9, lag: Duration::ZERO };
+        let found = problems(&asked[2], &asked, LEADER, &progress, &RULES);
+        let kinds: Vec<_> = found.iter().map(|one| serde_json::json!(one.kind)).collect();
+        let names = "shutting_down module_not_loaded no_majority moved catching_up disk_full \
+                     folder_unseen http_port_differs clock_differs shared_machine";
+        assert_eq!(kinds, names.split(' ').collect::<Vec<_>>());
+    }
+
+    #[test]
     fn a_learner_tells_how_far_it_is() {
         let mut asked = cluster();
         let progress = Progress { joined: false, newest: 900, lag: Duration::ZERO };
-        let problems =
-            |asked: &[Asked]| problems(&asked[2], asked, LEADER, &progress, &RULES).join("; ");
+        let problems = |asked: &[Asked]| {
+            FrontendProblem::joined(&problems(&asked[2], asked, LEADER, &progress, &RULES))
+        };
         assert_eq!(problems(&asked), "catching up: LSN 7 of 900");
         status(&mut asked, 2).snapshot_bytes_total = 1000;
         status(&mut asked, 2).snapshot_bytes_held = 10;
@@ -244,7 +274,7 @@ mod tests {
         let problems = |asked: &[Asked], lag_ms: u64| {
             let lag = Duration::from_millis(lag_ms);
             let progress = Progress { joined: true, newest: 900, lag };
-            problems(&asked[2], asked, LEADER, &progress, &RULES).join("; ")
+            FrontendProblem::joined(&problems(&asked[2], asked, LEADER, &progress, &RULES))
         };
         assert_eq!(problems(&asked, 999), "");
         assert_eq!(problems(&asked, 1000), "catching up: LSN 7 of 900");

@@ -24,7 +24,7 @@ use tonic::Streaming;
 
 use super::{STATEMENT_TIMEOUT, engines, log, other_owner, work};
 use crate::Exit;
-use crate::client::{Client, Connector, Endpoints, message};
+use crate::client::{Client, Connector, Endpoints, call_error};
 use crate::lake::files::Files;
 use crate::lake::remote::{Remote, recovery_us};
 use crate::signals::StopSignals;
@@ -119,7 +119,7 @@ impl Link {
         let request = SubscribeRequest { start, kinds, ..SubscribeRequest::default() };
         let feed = timeout(SILENCE_MAX, client.subscribe(request)).await;
         let feed = feed.context("the frontend does not answer")?;
-        let feed = feed.map_err(|status| anyhow!(message(&status)))?;
+        let feed = feed.map_err(|status| call_error(&status))?;
         let recovery = recovery_us(&feed);
         let mut feed = feed.into_inner();
         let first = next(&mut feed).await?;
@@ -131,7 +131,7 @@ impl Link {
 async fn next(feed: &mut Feed) -> anyhow::Result<SubscribeResponse> {
     let next =
         timeout(SILENCE_MAX, feed.message()).await.context("the frontend does not answer")?;
-    next.map_err(|status| anyhow!(message(&status)))?.context("the frontend stops")
+    next.map_err(|status| call_error(&status))?.context("the frontend stops")
 }
 
 struct Frontends {

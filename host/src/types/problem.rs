@@ -1,0 +1,95 @@
+//! The problems of a frontend, as the column `Problems` of `SHOW FRONTENDS` has them in JSON.
+
+use serde::{Deserialize, Serialize};
+
+/// One problem of a frontend.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FrontendProblem {
+    /// The kind, by which programs decide.
+    pub kind: FrontendProblemKind,
+    /// The part of `ErrMsg`, for people.
+    pub text: String,
+}
+
+/// The kind of a problem. Scripts rely on the names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FrontendProblemKind {
+    /// The frontend is registered, and has never started.
+    NotJoined,
+    /// It does not answer.
+    Unreachable,
+    /// It has begun to stop.
+    ShuttingDown,
+    /// Its state differs from that of the others.
+    Quarantined,
+    /// It applies no entries until it has loaded a module.
+    ModuleNotLoaded,
+    /// It applies no entries for another reason.
+    Stalled,
+    /// It has no contact with a leader that has a majority.
+    NoMajority,
+    /// It is registered with another address than it has.
+    Moved,
+    /// It lacks entries, or receives a snapshot.
+    CatchingUp,
+    /// The disk of its data directory is nearly full.
+    DiskFull,
+    /// It does not see a folder of documents.
+    FolderUnseen,
+    /// Its `http_port` is not the leader's.
+    HttpPortDiffers,
+    /// Its clock is too far from the leader's.
+    ClockDiffers,
+    /// Another frontend runs on its machine.
+    SharedMachine,
+    /// A kind of a later release, or a text of an earlier one.
+    #[serde(other)]
+    Unknown,
+}
+
+impl FrontendProblemKind {
+    /// Returns a problem of this kind.
+    pub fn of(self, text: impl Into<String>) -> FrontendProblem {
+        FrontendProblem { kind: self, text: text.into() }
+    }
+
+    /// Returns whether this only says where a frontend runs. It serves and votes all the same.
+    pub fn is_note(self) -> bool {
+        matches!(self, Self::HttpPortDiffers | Self::SharedMachine)
+    }
+}
+
+impl FrontendProblem {
+    /// Returns the texts of problems as one, as in `ErrMsg`.
+    pub fn joined<'a>(problems: impl IntoIterator<Item = &'a Self>) -> String {
+        problems.into_iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join("; ")
+    }
+
+    /// Reads the cells `Problems` and `ErrMsg` of a row. Frontends before 0.3.0 lack the first.
+    pub fn from_cells(problems: Option<&str>, message: Option<&str>) -> Vec<Self> {
+        let listed = problems.and_then(|json| serde_json::from_str(json).ok());
+        listed.or_else(|| message.map(super::wording::problems)).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::FrontendProblem;
+    use super::FrontendProblemKind::{DiskFull, SharedMachine, Unknown};
+
+    #[test]
+    fn the_kind_counts_whatever_the_text_says_and_later_kinds_are_problems() {
+        let text = "on the same machine as a:1";
+        let json = format!(
+            r#"[{{"kind":"disk_full","text":"{text}"}},{{"kind":"hot","text":"b","degrees":90}}]"#
+        );
+        let found = FrontendProblem::from_cells(Some(&json), Some(text));
+        assert_eq!(found, [DiskFull.of(text), Unknown.of("b")]);
+        assert!(!Unknown.is_note());
+        assert_eq!(FrontendProblem::from_cells(None, Some(text)), [SharedMachine.of(text)]);
+        assert_eq!(FrontendProblem::from_cells(None, Some("")), []);
+    }
+}
