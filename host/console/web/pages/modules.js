@@ -221,7 +221,8 @@ function activations(history, modules) {
     const isActive = modules.some(
       (one) => idOf(one) === row.To && one.ActiveSinceLsn === row.Lsn && one.Kind,
     );
-    const isRefused = row.Outcome.startsWith("refused");
+    // Any other outcome is the message of a refusal.
+    const isRefused = !["activated", "deactivated", "migration resumed"].includes(row.Outcome);
     const parts = [
       row.Time,
       row.User && `by ${row.User}`,

@@ -3,6 +3,7 @@
 import { relative } from "../core/format.js";
 import { isDenied, reason } from "../core/server.js";
 import { html, useEffect } from "../core/view.js";
+import { neededIn } from "../core/wording.js";
 import { icon } from "./icons.js";
 
 /** @import { View } from "../core/view.js" */
@@ -93,7 +94,7 @@ export const empty = (text) => html`<p class="empty">${text}</p>`;
 /** @param {unknown} error */
 export function failure(error) {
   if (!isDenied(error)) return notice("bad", reason(error));
-  const [needed] = reason(error).split(" Please ask the admin");
+  const needed = neededIn(reason(error));
   return html`<div class="empty denied">
     ${icon("lock")}<strong>Your privileges do not include this</strong>${needed}
   </div>`;

@@ -6,6 +6,7 @@ import { link } from "../../core/route.js";
 import { positionOf, Refusal, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
+import { lacksMoment } from "../../core/wording.js";
 import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
 import { definition } from "../lake/definition.js";
 import { databases, INTERNAL, lakeLink } from "../lake/names.js";
@@ -59,7 +60,7 @@ function Difference({ change }) {
     ]);
   });
   const title = "Difference";
-  if (state.error instanceof Refusal && state.error.message.startsWith("Moment ")) {
+  if (state.error instanceof Refusal && lacksMoment(state.error)) {
     const advice = anchor("Keep the history", link(["changes", "tags"]));
     return card(
       { title },

@@ -1,5 +1,7 @@
 // The problems of a cluster, each with its cure.
 
+import { kindsIn } from "../../core/wording.js";
+
 /** @import { Row } from "../../core/server.js" */
 /** @typedef {{tone: "info" | "warn" | "bad", what: string, cure: string}} Problem */
 
@@ -8,34 +10,42 @@ const [LAG_MS_MAX, LAG_ENTRIES_MAX] = [2000, 5000];
 /** Time before its end from which a certificate is a problem, in seconds. */
 const CERTIFICATE_SECONDS_MIN = 14 * 86400;
 
+const SEE_LOG = "Its fe.log has the details, and “quorate doctor” checks its configuration.";
+
 /**
- * The cures for parts of `ErrMsg`. The first one that fits counts.
- * @type {[RegExp, Problem["tone"], string][]}
+ * The cures for the kinds of problems. The first one that a frontend has counts.
+ * @type {Record<string, [Problem["tone"], string]>}
  */
-const CURES = [
-  [
-    /quarantine/,
+const CURES = {
+  quarantined: [
     "bad",
     "Stop it, run “quorate cluster rebuild” on its data directory, and start it again.",
   ],
-  [/disk/, "bad", "Free some space on the disk of its meta_dir, or enlarge that."],
-  [
-    /^catching up/,
-    "warn",
-    "Wait. If the distance does not shrink, its disk or network is too slow.",
+  disk_full: ["bad", "Free some space on the disk of its meta_dir, or enlarge that."],
+  shutting_down: ["warn", "Start it again after it has ended."],
+  no_majority: ["bad", "Check its network to the other frontends."],
+  module_not_loaded: [
+    "bad",
+    "It compiles the module again by itself. If that fails, roll the module back.",
   ],
-  [/^shutting down/, "warn", "Start it again after it has ended."],
-  [/majority/, "bad", "Check its network to the other frontends."],
-  [/module/, "bad", "It compiles the module again by itself. If that fails, roll the module back."],
-  [
-    /^on the same machine/,
-    "info",
-    "One failure stops both. Give each frontend a machine of its own.",
-  ],
-  [/^http_port is/, "info", "Use the same http_port on all frontends."],
-  [/clock|not joined|moved to/, "warn", ""],
-  [/./, "warn", "Its fe.log has the details, and “quorate doctor” checks its configuration."],
-];
+  stalled: ["bad", SEE_LOG],
+  folder_unseen: ["bad", "All frontends need this folder at the same path."],
+  not_joined: ["warn", ""],
+  moved: ["warn", ""],
+  catching_up: ["warn", "Wait. If the distance does not shrink, its disk or network is too slow."],
+  clock_differs: ["warn", ""],
+  unknown: ["warn", SEE_LOG],
+  http_port_differs: ["info", "Use the same http_port on all frontends."],
+  shared_machine: ["info", "One failure stops both. Give each frontend a machine of its own."],
+};
+
+/** @param {Row} row of SHOW FRONTENDS, which an earlier or later release may have sent */
+function kindsOf(row) {
+  if (!row.Problems) return kindsIn(row.ErrMsg);
+  /** @type {{kind: string}[]} */
+  const listed = JSON.parse(row.Problems);
+  return listed.map(({ kind }) => (kind in CURES ? kind : "unknown"));
+}
 
 /** @param {Row} row of SHOW FRONTENDS */
 export const addressOf = ({ IP, EditLogPort }) =>
@@ -46,15 +56,15 @@ export const addressOf = ({ IP, EditLogPort }) =>
  * @returns {Problem[]}
  */
 function ofFrontend(row) {
-  const address = addressOf(row);
-  if (row.Alive !== "true" && !row.ErrMsg.includes("not joined")) {
+  const [address, kinds] = [addressOf(row), kindsOf(row)];
+  if (row.Alive !== "true" && !kinds.includes("not_joined")) {
     const cure =
       "Start it again. If its disk is lost, drop it with ALTER SYSTEM DROP, and add a new one.";
     const what = `${address} does not answer${row.ErrMsg && `: ${row.ErrMsg}`}`;
     return [{ tone: "bad", what, cure }];
   }
   if (row.ErrMsg) {
-    const [, tone, cure] = CURES.find(([pattern]) => pattern.test(row.ErrMsg)) ?? CURES[0];
+    const [tone, cure] = CURES[Object.keys(CURES).find((it) => kinds.includes(it)) ?? "unknown"];
     return [{ tone, what: `${address}: ${row.ErrMsg}`, cure }];
   }
   const lags = Number(row.LagMs) > LAG_MS_MAX || Number(row.LagLsn) > LAG_ENTRIES_MAX;
