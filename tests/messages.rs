@@ -1,0 +1,115 @@
+//! Checks that the product decides by the code or kind of an error, and not by its words.
+//!
+//! The check knows a message by the name of its variable, or by the phrase that is searched in it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The files that may read Quorate's own messages. They cannot import each other.
+const OWN: [&str; 3] = [
+    "host/console/web/core/wording.js",
+    "host/lake/src/statements/wording.rs",
+    "host/src/types/wording.rs",
+];
+/// Other files that may search in a text, with the number of searches and the reason.
+const EXCEPTIONS: &[(&str, usize, &str)] = &[
+    ("config/file.rs", 1, "turns a warning into the text of an error"),
+    ("documents/stores.rs", 3, "object_store passes on the answers of stores as text"),
+    ("host/src/http.rs", 1, "cuts off the details for strangers"),
+    ("metadata/json.rs", 1, "cuts off the position in an error of serde_json"),
+    ("query/definitions.rs", 1, "SQLite names an unknown column only in its message"),
+    ("query/failure.rs", 1, "SQLite has one code for most errors"),
+    ("storage/disk_error.rs", 1, "RocksDB has no kind for a full disk"),
+    ("wasm/call_error.rs", 2, "panics of modules and some errors of wasmtime are only text"),
+    ("worker/engines.rs", 1, "engines report a lost race as text"),
+];
+/// Names of variables, fields and functions that stand for a message.
+const NAMES: &str = "ErrMsg Error Outcome Warning cause doubt err error failure message migration \
+                     msg outcome problem progress reason refusal root_cause stalled warning why";
+/// Methods of Rust and JavaScript that search in a text.
+const SEARCHES: &str = "contains ends_with find rfind rsplit_once split split_once starts_with \
+                        strip_prefix strip_suffix endsWith includes indexOf match search startsWith";
+/// Calls that pass a text on.
+const CONVERSIONS: &str = "as_ref as_str to_lowercase to_string toLowerCase trim";
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split(' ').any(|one| one == word)
+}
+
+fn words(code: &str) -> impl DoubleEndedIterator<Item = &str> {
+    code.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+fn ends_with_message(code: &str) -> bool {
+    words(code).rfind(|word| !is_in(CONVERSIONS, word)).is_some_and(|word| is_in(NAMES, word))
+}
+
+fn begins_with_phrase(code: &str) -> bool {
+    let Some(rest) = code.trim_start().trim_start_matches("&format!(").strip_prefix('"') else {
+        return false;
+    };
+    let is_word = |it: &&str| it.len() > 1 && it.chars().all(char::is_lowercase);
+    let literal = rest.split('"').next().unwrap_or_default();
+    literal.starts_with("ERROR ") || literal.split(' ').filter(is_word).count() > 1
+}
+
+/// Returns the numbers of the lines that search in a message, or compare one with a phrase.
+fn searches(code: &str) -> Vec<usize> {
+    let calls = code.match_indices('.').filter(|(at, _)| match code[at + 1..].split_once('(') {
+        Some(("test" | "exec", rest)) => rest.split(')').next().is_some_and(ends_with_message),
+        Some((method, rest)) if is_in(SEARCHES, method) => {
+            ends_with_message(&code[..*at]) || begins_with_phrase(rest)
+        }
+        _ => false,
+    });
+    let comparisons = code.match_indices("== ").chain(code.match_indices("!= "));
+    let comparisons = comparisons
+        .filter(|(at, _)| ends_with_message(&code[..*at]) && begins_with_phrase(&code[at + 3..]));
+    calls.chain(comparisons).map(|(at, _)| code[..=at].lines().count()).collect()
+}
+
+/// Returns the product's files in Rust and JavaScript.
+fn product(path: &Path) -> Vec<PathBuf> {
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    if is_in("node_modules target testing tests vendor", &name) {
+        return Vec::new();
+    }
+    if path.is_dir() {
+        let entries = fs::read_dir(path).expect("the folder can be read");
+        return entries.flat_map(|it| product(&it.expect("it can be listed").path())).collect();
+    }
+    let is_source = path.extension().is_some_and(|it| it == "rs" || it == "js");
+    Vec::from_iter(is_source.then(|| path.to_owned()))
+}
+
+#[test]
+fn the_product_asks_an_error_and_not_its_text() {
+    let (root, mut findings) = (xtask::workspace(), Vec::new());
+    let folders = ["guest-sdk", "host", "modules", "sql"];
+    for path in folders.iter().flat_map(|folder| product(&root.join(folder))) {
+        let text = fs::read_to_string(&path).expect("sources can be read");
+        let lines = searches(text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default());
+        let exception = EXCEPTIONS.iter().find(|(name, ..)| path.ends_with(name));
+        let allowed = exception.map_or(0, |(_, count, _)| *count);
+        if lines.len() != allowed && !OWN.iter().any(|name| path.ends_with(name)) {
+            findings.push(format!("{}: lines {lines:?}, {allowed} expected", path.display()));
+        }
+    }
+    assert!(findings.is_empty(), "decide by a code or a kind:\n{}", findings.join("\n"));
+}
+
+#[test]
+fn searches_in_messages_are_found_and_those_in_names_are_not() {
+    for (code, lines) in [
+        ("error.root_cause()\n    .to_string()\n    .starts_with(PREFIX)", &[3][..]),
+        (r#"format!("{error:#}").contains(part)"#, &[1]),
+        (r#"it.contains("no majority")"#, &[1]),
+        (r#"text.starts_with(&format!("ERROR {} ", number))"#, &[1]),
+        (r#"failure.message == "it is gone""#, &[1]),
+        ("pattern.test(row.ErrMsg)", &[1]),
+        (r#"state.error.message.startsWith("Moment ")"#, &[1]),
+        (r#"name.starts_with("rule.") && warnings.contains(&warning)"#, &[]),
+    ] {
+        assert_eq!(searches(code), lines, "{code}");
+    }
+}
