@@ -38,10 +38,10 @@ mod source;
 mod staging;
 mod transaction;
 
+pub use crate::iceberg::state::Place;
 pub use crate::iceberg::state::given::{
     TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given,
 };
-pub use crate::iceberg::state::model::Place;
 pub use documents::obsolete_documents;
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;

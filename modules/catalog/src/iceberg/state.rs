@@ -1,5 +1,8 @@
 //! The rows and commands of the catalog, and the functions that keep the rows consistent.
 
+use self::model::{Namespace, Warehouse};
+use crate::iceberg::format::names::dotted;
+
 pub mod answer;
 pub mod appends;
 pub mod changes;
@@ -18,3 +21,18 @@ pub mod owners;
 pub mod removal;
 pub mod restore;
 pub mod rules;
+
+/// A namespace with its warehouse.
+pub struct Place {
+    /// The warehouse.
+    pub warehouse: Warehouse,
+    /// The namespace.
+    pub namespace: Namespace,
+}
+
+impl Place {
+    /// Returns the name of an object in the namespace, as messages show it.
+    pub fn full_name(&self, name: &str) -> String {
+        dotted(&self.namespace.levels, Some(name))
+    }
+}

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
+pub(crate) use super::Place;
 use crate::iceberg::format::folders::Spelling;
 use crate::iceberg::format::metadata::outline::Outline;
 use crate::iceberg::format::metadata::{Column, Extent, Size, SnapshotSummary, columns};
-use crate::iceberg::format::names::dotted;
 pub use crate::shared::changes::Change;
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
@@ -55,21 +55,6 @@ pub struct Namespace {
     pub created: Stamp,
 }
 versioned!(struct Namespace { 1 = { id, warehouse, parent, levels, properties, created } });
-
-/// A namespace with its warehouse.
-pub struct Place {
-    /// The warehouse.
-    pub warehouse: Warehouse,
-    /// The namespace.
-    pub namespace: Namespace,
-}
-
-impl Place {
-    /// Returns the name of an object in the namespace, as messages show it.
-    pub fn full_name(&self, name: &str) -> String {
-        dotted(&self.namespace.levels, Some(name))
-    }
-}
 
 /// A table or a view. Both share the names of one namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
