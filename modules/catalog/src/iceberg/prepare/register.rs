@@ -13,8 +13,8 @@ use crate::iceberg::format::names::{check_name, document_number};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::given::given;
-use crate::iceberg::state::keys::{self, DEFINITIONS};
-use crate::iceberg::state::model::{Definition, Kind, Object, Pointer, Properties};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};
 use crate::shared::digest::digest;
 
@@ -116,13 +116,9 @@ impl Scope<'_> {
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
     }
 
-    fn definition(&self, object: &Object) -> Definition {
-        DEFINITIONS.get(self.store, &object.id).expect("only a purged table lacks its definition")
-    }
-
     /// Returns the properties of the document at `location` that a table or view has already.
     fn kept(&self, object: &Object, location: &str, new: &Metadata<'_>) -> Properties {
-        let stored = self.definition(object).properties;
+        let stored = keys::definition(self.store, object).properties;
         let mut kept = new.properties().clone();
         if location != object.metadata.normal() {
             kept.retain(|name, value| stored.get(name) == Some(value));
@@ -132,7 +128,7 @@ impl Scope<'_> {
 
     /// Returns whether a commit rule keeps the columns of a table or view.
     fn keeps_columns(&self, Place { warehouse, namespace }: &Place, object: &Object) -> bool {
-        let own = self.definition(object).properties;
+        let own = keys::definition(self.store, object).properties;
         let around = Switches::of(self.store, warehouse, Some(namespace.clone())).inherited();
         let around = around.as_ref().unwrap_or(namespace);
         rules::keeps_columns(&[&own, &around.properties, &warehouse.properties])
@@ -145,7 +141,7 @@ impl Scope<'_> {
         let schema = json.and_then(|json| Metadata::parse(object.kind, &json).ok()?.schema().ok());
         let has_ids = schema.is_some();
         let old = schema.unwrap_or_else(|| {
-            let columns = self.definition(object).columns;
+            let columns = keys::definition(self.store, object).columns;
             let kind = Type::Primitive(Primitive::Unknown);
             let field = |column: &Column| Field::new(0, &column.name, false, kind.clone());
             Schema::numbered(columns.iter().map(field).collect())

@@ -113,8 +113,7 @@ fn write_summary(out: &mut Output, summary: &Summary) {
 fn write_names<'n>(out: &mut Output, field: &str, names: impl Iterator<Item = &'n String>) {
     let mut names = names.take(NAMES_MAX).peekable();
     if names.peek().is_some() {
-        out.field(field).open('[');
-        names.for_each(|name| out.string(&name.chars().take(NAME_CHARS_MAX).collect::<String>()));
-        out.close(']');
+        let cut = |name: &String| name.chars().take(NAME_CHARS_MAX).collect::<String>();
+        out.field(field).strings(names.map(cut));
     }
 }

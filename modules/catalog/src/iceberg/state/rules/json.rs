@@ -51,9 +51,7 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
     });
     out.field("rollback").flag(append_only::jumps(summary));
     let omitted = summary.added.len().saturating_sub(SNAPSHOTS_MAX);
-    out.field("snapshots").open('[');
-    summary.added[omitted..].iter().for_each(|one| snapshot(&mut out, one));
-    out.close(']');
+    out.field("snapshots").objects(&summary.added[omitted..], snapshot);
     count(out.field("omitted-snapshots"), omitted as u64);
     out.close('}');
     out.finish()
@@ -112,7 +110,6 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
 }
 
 fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
-    out.open('{');
     out.field("operation").string(&snapshot.operation);
     out.field("summary").open('{');
     for (name, number) in [
@@ -128,7 +125,6 @@ fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
             out.field(name).string(&number.to_string());
         }
     }
-    out.close('}');
     out.close('}');
 }
 

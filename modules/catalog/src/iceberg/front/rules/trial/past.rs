@@ -2,8 +2,7 @@
 
 use quorate_guest::ReadStore;
 
-use crate::iceberg::format::metadata::json;
-use crate::iceberg::format::metadata::{Effects, Need, SnapshotSummary, Summary};
+use crate::iceberg::format::metadata::{Effects, Need, SnapshotSummary, Summary, json};
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
 use crate::iceberg::state::rules::{FullCase, Operation, Side};
 use crate::shared::changes::Change;
