@@ -5,7 +5,7 @@ use quorate_avro::lists::{self, Entry, Writer};
 use quorate_guest::HttpRequest;
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, TABLES, TRANSACTION, new_table, request, set};
+use super::client::{Client, ORDERS, TABLES, TRANSACTION, new_table, reference, request, set};
 
 mod batches;
 mod check;
@@ -233,12 +233,7 @@ impl Draft {
             ],
             "updates": [
                 { "action": "add-snapshot", "snapshot": snapshot },
-                {
-                    "action": "set-snapshot-ref",
-                    "ref-name": branch,
-                    "type": "branch",
-                    "snapshot-id": id,
-                },
+                reference("branch", branch, id),
             ],
         })
     }

@@ -234,12 +234,8 @@ impl Client {
 
     /// Returns the rows of `quorate.warehouse_folders` without the catalog, each as one text.
     pub fn folders(&self) -> Vec<String> {
-        let text = |cell: &quorate_guest::Value| match cell {
-            quorate_guest::Value::Text(text) => text.clone(),
-            other => panic!("{other:?}"),
-        };
         let rows = self.harness.rows("quorate.warehouse_folders", &[]).unwrap();
-        rows.iter().map(|row| row[1..6].iter().map(text).collect::<Vec<_>>().join(" ")).collect()
+        rows.iter().map(|row| cell_texts(&row[1..6]).join(" ")).collect()
     }
 
     /// Checks that the state has no contradictions, and that its log gives the same state again.
@@ -247,6 +243,16 @@ impl Client {
         assert_eq!(self.harness.check().unwrap(), []);
         self.harness.assert_replays();
     }
+}
+
+pub fn cell_texts(row: &[quorate_guest::Value]) -> Vec<String> {
+    let text = |cell: &quorate_guest::Value| match cell {
+        quorate_guest::Value::Text(text) => text.clone(),
+        quorate_guest::Value::Int(number) => number.to_string(),
+        quorate_guest::Value::Null => "NULL".to_owned(),
+        other => panic!("{other:?}"),
+    };
+    row.iter().map(text).collect()
 }
 
 /// Returns the command for a change that a statement makes.

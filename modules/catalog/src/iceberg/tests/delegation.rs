@@ -73,8 +73,7 @@ fn the_keys_of_a_user_can_do_what_the_user_may_do() {
 fn a_new_table_comes_with_keys_only_for_users_who_may_use_all_tables() {
     let mut client = client();
     client.run_for_jack(&["GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack"]);
-    let mut staged = new_table("c");
-    staged["stage-create"] = json!(true);
+    let staged = super::staging::staged("c");
     assert_eq!(access(&ask(&mut client, "POST", TABLES, &new_table("a"))), "");
     assert_eq!(access(&ask(&mut client, "POST", TABLES, &staged)), "");
     client.run_for_jack(&["GRANT SELECT, INSERT ON ALL TABLES IN DATABASE lake.shop TO USER jack"]);
@@ -94,8 +93,7 @@ fn a_staged_table_gets_no_keys_for_the_folder_of_another_one() {
     let mut client = client();
     let orders = client.get(ORDERS).text("/metadata/location").to_owned();
     for location in [orders.clone(), format!("{orders}/data"), format!("{LAKE}/shop")] {
-        let mut staged = new_table("t");
-        staged["stage-create"] = json!(true);
+        let mut staged = super::staging::staged("t");
         staged["location"] = json!(location);
         let refused = ask(&mut client, "POST", TABLES, &staged);
         assert_eq!(refused.error().0, 400, "{location}");

@@ -4,14 +4,14 @@ use quorate_guest::BodyPart;
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request, set, update,
+    Client, JACK, LAKE, NAMESPACES, ORDERS, REGISTER, TABLES, new_table, placed, request, set,
+    update,
 };
 use super::staging::{creation, staged};
 use super::views::view;
 use crate::iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
 
 const KEYS: (&str, &str) = ("x-iceberg-access-delegation", "vended-credentials");
-pub(super) const REGISTER: &str = "/v1/lake/namespaces/shop/register";
 
 /// Returns a client whose catalog gives keys. `jack` may do everything with the tables of `shop`,
 /// and nothing in `shop.hr` and `fin`.

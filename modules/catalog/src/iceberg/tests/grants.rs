@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, ORDERS, TABLES, append, new_table, renaming, request, snapshot,
+    Client, JACK, LAKE, ORDERS, REGISTER, TABLES, append, new_table, renaming, request, snapshot,
 };
 use crate::iceberg::state::removal::RECOVERABLE_US;
 use crate::shared::keys::GRANTS;
@@ -38,8 +38,7 @@ fn names(client: &mut Client, path: &str, field: &str) -> Vec<String> {
 fn a_user_without_privileges_changes_and_loads_nothing() {
     let mut client = client();
     let none = Value::Null;
-    let mut staged = new_table("t");
-    staged["stage-create"] = json!(true);
+    let staged = super::staging::staged("t");
     let rename = renaming(["shop", "orders"], ["shop", "t"]);
     let registered = json!({ "name": "t", "metadata-location": "s3://bucket/lake/x.json" });
     let namespace = json!({ "namespace": ["a"] });
@@ -51,12 +50,7 @@ fn a_user_without_privileges_changes_and_loads_nothing() {
         ("DELETE", "/v1/lake/namespaces/shop", &none, "DROP privilege(s) on DATABASE shop"),
         ("POST", TABLES, &new_table("t"), "CREATE TABLE privilege(s) on DATABASE shop"),
         ("POST", TABLES, &staged, "CREATE TABLE privilege(s) on DATABASE shop"),
-        (
-            "POST",
-            "/v1/lake/namespaces/shop/register",
-            &registered,
-            "CREATE TABLE privilege(s) on DATABASE shop",
-        ),
+        ("POST", REGISTER, &registered, "CREATE TABLE privilege(s) on DATABASE shop"),
         ("GET", ORDERS, &none, "ANY privilege(s) on TABLE orders"),
         ("HEAD", ORDERS, &none, "ANY privilege(s) on TABLE orders"),
         ("POST", ORDERS, &append(None, snapshot(1)), "ANY privilege(s) on TABLE orders"),

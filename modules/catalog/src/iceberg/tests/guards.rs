@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, LAKE, ORDERS, TABLES, append, logged, new_table, placed, set, snapshot, update,
+    Client, LAKE, ORDERS, REGISTER, TABLES, append, logged, new_table, placed, set, snapshot,
+    update,
 };
-use super::folders::{REGISTER, client, moved, opened};
+use super::folders::{client, moved, opened};
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
 use crate::shared::model::Ref;

@@ -3,14 +3,16 @@
 use quorate_guest::HttpRequest;
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, ORDERS, append, new_table, request, snapshot, to_schema};
+use super::client::{
+    Client, LAKE, ORDERS, REGISTER, TABLES, append, new_table, request, snapshot, to_schema,
+};
 
 /// The paths that accept a body.
 const PATHS: [&str; 10] = [
     "/v1/lake/namespaces",
     "/v1/lake/namespaces/shop/properties",
-    "/v1/lake/namespaces/shop/tables",
-    "/v1/lake/namespaces/shop/register",
+    TABLES,
+    REGISTER,
     "/v1/lake/namespaces/shop/views",
     ORDERS,
     "/v1/lake/namespaces/shop/tables/orders/metrics",
@@ -53,13 +55,11 @@ fn a_body_of_ten_megabytes_is_answered() {
     assert_eq!(client.refused("POST", path, &properties).0, 413);
     let mut table = new_table("t");
     table["schema"]["fields"][1]["name"] = long.clone().into();
-    assert!(
-        [400, 413].contains(&client.refused("POST", "/v1/lake/namespaces/shop/tables", &table).0)
-    );
+    assert!([400, 413].contains(&client.refused("POST", TABLES, &table).0));
     let column =
         |id: i32| json!({ "id": id, "name": format!("c{id}"), "type": "int", "required": false });
     table["schema"]["fields"] = (1..100_000).map(column).collect();
-    let refused = client.refused("POST", "/v1/lake/namespaces/shop/tables", &table);
+    let refused = client.refused("POST", TABLES, &table);
     assert!([400, 413].contains(&refused.0), "{refused:?}");
     assert!(refused.2.len() < 10_000);
 }
@@ -73,7 +73,7 @@ fn a_document_that_is_nested_too_deep_is_not_registered() {
     let location = format!("{LAKE}/deep.json");
     client.harness.documents.put(&location, metadata.replacen('{', &format!("{{\"a\":{deep},"), 1));
     let register = json!({ "name": "t", "metadata-location": location });
-    let refused = client.refused("POST", "/v1/lake/namespaces/shop/register", &register);
+    let refused = client.refused("POST", REGISTER, &register);
     assert_eq!(refused.0, 400, "{refused:?}");
 }
 
@@ -87,7 +87,7 @@ fn a_document_with_a_long_uuid_is_not_registered() {
     let location = format!("{LAKE}/long.json");
     client.harness.documents.put(&location, metadata.to_string());
     let register = json!({ "name": "t", "metadata-location": location });
-    let refused = client.refused("POST", "/v1/lake/namespaces/shop/register", &register);
+    let refused = client.refused("POST", REGISTER, &register);
     assert_eq!(refused.0, 400, "{refused:?}");
 }
 
@@ -105,7 +105,7 @@ fn a_change_that_the_host_would_reject_is_not_logged() {
 
     let mut table = new_table("t");
     table["schema"]["fields"][1]["name"] = long.into();
-    client.done("POST", "/v1/lake/namespaces/shop/tables", &table);
+    client.done("POST", TABLES, &table);
     let schema = json!({ "type": "struct", "fields": [table["schema"]["fields"][0]] });
     let drop = json!({ "updates": to_schema(&schema) });
     client.done("POST", "/v1/lake/namespaces/shop/tables/t", &drop);

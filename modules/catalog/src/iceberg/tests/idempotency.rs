@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Answer, Client, ORDERS, append, new_table, request, snapshot};
+use super::client::{Answer, Client, ORDERS, TABLES, append, new_table, request, snapshot};
 use crate::iceberg::state::keys::OUTCOMES;
 use crate::iceberg::state::outcome::LIFETIME_US;
 
@@ -30,13 +30,12 @@ fn each_definite_no_stays_a_no() {
     let mut client = Client::with_table();
     let mut table = new_table("t");
     table["location"] = client.get(ORDERS).body["metadata"]["location"].clone();
-    let path = "/v1/lake/namespaces/shop/tables";
-    let first = send(&mut client, KEY, "POST", path, &table);
+    let first = send(&mut client, KEY, "POST", TABLES, &table);
     assert_eq!(first.status, 400);
     client.done("DELETE", ORDERS, &Value::Null);
-    assert_eq!(send(&mut client, KEY, "POST", path, &table), first);
+    assert_eq!(send(&mut client, KEY, "POST", TABLES, &table), first);
     table["name"] = "orders".into();
-    assert_eq!(client.done("POST", path, &table).status, 200);
+    assert_eq!(client.done("POST", TABLES, &table).status, 200);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use quorate_guest::{Body, Value};
 use serde_json::json;
 
-use super::client::{Client, LAKE, ORDERS, TABLES};
+use super::client::{Client, LAKE, ORDERS, TABLES, cell_texts};
 
 mod ages;
 mod execute;
@@ -23,16 +23,6 @@ fn maintained() -> Client {
     let mut client = Client::with_table();
     client.sql(ON);
     client
-}
-
-fn texts(row: &[Value]) -> Vec<String> {
-    let text = |cell: &Value| match cell {
-        Value::Text(text) => text.clone(),
-        Value::Int(number) => number.to_string(),
-        Value::Null => "NULL".to_owned(),
-        other => panic!("{other:?}"),
-    };
-    row.iter().map(text).collect()
 }
 
 /// The helpers of these tests.
@@ -58,7 +48,7 @@ impl Maintained for Client {
         let reply = self.harness.text(statement).unwrap_or_else(|why| panic!("{statement}: {why}"));
         self.harness.run_jobs().unwrap();
         match reply.body {
-            Body::Rows(rows) => rows.rows.first().map(|row| texts(row)).unwrap_or_default(),
+            Body::Rows(rows) => rows.rows.first().map(|row| cell_texts(row)).unwrap_or_default(),
             _ => Vec::new(),
         }
     }
@@ -67,7 +57,7 @@ impl Maintained for Client {
         let rows = self.harness.rows(&format!("quorate.{relation}"), &[]).unwrap();
         let cells =
             |row: &Vec<Value>| columns.iter().map(|at| row[*at].clone()).collect::<Vec<_>>();
-        rows.iter().map(|row| texts(&cells(row)).join(" ")).collect()
+        rows.iter().map(|row| cell_texts(&cells(row)).join(" ")).collect()
     }
 
     fn claim(&mut self, kind: &str) -> Option<String> {

@@ -12,15 +12,20 @@ use crate::Catalog;
 use crate::iceberg::state::keys::{
     DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS,
 };
+use crate::iceberg::state::maintenance::model::SWITCHES;
 use crate::shared::keys::{Tail, tag};
 
-/// The catalog 1.0.0. Its migration leaves the rows that it has for the same tables.
-struct First;
+/// A module whose command leaves the switches of maintenance as an earlier release has stored them.
+/// With `IS_FIRST`, its migration leaves the rows that the catalog 1.0.0 has for the same tables.
+pub struct EarlierCatalog<const IS_FIRST: bool>;
 
-impl Machine for First {
+impl<const IS_FIRST: bool> Machine for EarlierCatalog<IS_FIRST> {
     type Command = u8;
 
     fn describe() -> Description {
+        if !IS_FIRST {
+            return Catalog::describe();
+        }
         Description { schema: 1, migrates_from: vec![6], serves: Vec::new(), ..Catalog::describe() }
     }
 
@@ -34,7 +39,8 @@ impl Machine for First {
         Ok(Evaluation::Reply(Reply::done()))
     }
 
-    fn apply(_: &Context, _: &mut dyn WriteStore, _: u8) -> Result<Reply, Failure> {
+    fn apply(_: &Context, store: &mut dyn WriteStore, _: u8) -> Result<Reply, Failure> {
+        SWITCHES.clear(store);
         Ok(Reply::done())
     }
 
@@ -56,7 +62,7 @@ impl Machine for First {
 
 /// Continues with the same tables in schema 1, before the first step of the migration.
 fn to_schema_1(client: &mut Client) {
-    client.harness = client.harness.activate::<First>().unwrap().serve().unwrap();
+    client.harness = client.harness.activate::<EarlierCatalog<true>>().unwrap().serve().unwrap();
     assert_eq!(client.harness.check().unwrap(), []);
 }
 

@@ -254,11 +254,7 @@ fn paths_and_names_are_accepted_as_engines_spell_them() {
     (document["location"], document["properties"]) =
         ("/lake/t".into(), json!({ "write.data.path": "/data/x" }));
     client.harness.documents.put("file:///lake/t/v1.metadata.json", document.to_string());
-    client.done(
-        "POST",
-        REGISTER,
-        &json!({ "name": "t", "metadata-location": "/lake/t/v1.metadata.json" }),
-    );
+    client.register("t", "/lake/t/v1.metadata.json");
     let created = client.done("POST", TABLES, &placed("a+b", "file:///lake/shop//u"));
     assert_eq!(created.text("/metadata/location"), "file:///lake/shop/u");
     let path = format!("{TABLES}/a+b");

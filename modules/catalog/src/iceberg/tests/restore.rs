@@ -10,10 +10,10 @@ mod tags;
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Body, Reply, Value as Cell};
+use quorate_guest::{Body, Reply};
 use serde_json::{Value, json};
 
-use super::client::{Client, DAY_US, JACK, append, update};
+use super::client::{Client, DAY_US, JACK, append, cell_texts, update};
 use crate::iceberg::format::metadata::Table;
 
 const CATALOG: &str = "RESTORE CATALOG lake TO 'm'";
@@ -34,12 +34,7 @@ fn path(catalog: &str, kind: &str, name: &str) -> String {
 
 fn texts(reply: &Reply) -> Vec<Vec<String>> {
     let Body::Rows(rows) = &reply.body else { return Vec::new() };
-    let text = |cell: &Cell| match cell {
-        Cell::Text(text) => text.clone(),
-        Cell::Int(number) => number.to_string(),
-        _ => "NULL".to_owned(),
-    };
-    rows.rows.iter().map(|row| row.iter().map(text).collect()).collect()
+    rows.rows.iter().map(|row| cell_texts(row)).collect()
 }
 
 fn warnings(reply: &Reply) -> Vec<&str> {

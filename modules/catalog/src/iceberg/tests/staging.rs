@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, LAKE, new_table, request};
+use super::client::{Client, LAKE, TABLES, new_table, request};
 
 /// Returns the commit that ends a staged creation, from the metadata that the client got.
 pub fn creation(metadata: &Value) -> Value {
@@ -31,12 +31,11 @@ pub fn staged(name: &str) -> Value {
 #[test]
 fn of_two_staged_tables_with_one_name_the_second_is_refused() {
     let mut client = Client::with_table();
-    let path = "/v1/lake/namespaces/shop/tables";
-    assert_eq!(client.refused("POST", path, &staged("orders")).0, 409);
-    let [one, other] = [0; 2].map(|_| client.done("POST", path, &staged("t")));
+    assert_eq!(client.refused("POST", TABLES, &staged("orders")).0, 409);
+    let [one, other] = [0; 2].map(|_| client.done("POST", TABLES, &staged("t")));
     assert_eq!(one.body.get("metadata-location"), None);
-    assert_eq!(client.get(&format!("{path}/t")).status, 404);
-    let path = format!("{path}/t");
+    assert_eq!(client.get(&format!("{TABLES}/t")).status, 404);
+    let path = format!("{TABLES}/t");
     let created = client.done("POST", &path, &creation(&one.body["metadata"]));
     assert_eq!(created.text("/metadata/table-uuid"), one.text("/metadata/table-uuid"));
     assert_eq!(created.text("/metadata/location"), one.text("/metadata/location"));
@@ -57,9 +56,8 @@ fn a_table_in_a_file_system_has_its_folders_before_data_is_written() {
     let mut client = Client::empty();
     client.create_warehouse("lake", "file:///lake", &[]);
     client.done("POST", "/v1/lake/namespaces", &json!({ "namespace": ["shop"] }));
-    let path = "/v1/lake/namespaces/shop/tables";
     for (body, files) in [(staged("t"), 0), (new_table("u"), 1)] {
-        let writing = client.evaluate(&request("POST", path, &body, &[]));
+        let writing = client.evaluate(&request("POST", TABLES, &body, &[]));
         let location = client.write(&writing).text("/metadata/location").to_owned();
         let folders = ["data", "metadata"].map(|name| (format!("{location}/{name}/"), Vec::new()));
         assert_eq!(writing.documents[..2], folders);
@@ -70,13 +68,12 @@ fn a_table_in_a_file_system_has_its_folders_before_data_is_written() {
 #[test]
 fn a_staged_table_gets_defaults_and_overrides() {
     let mut client = Client::with_table();
-    let path = "/v1/lake/namespaces/shop/tables";
-    let mut commit = creation(&client.done("POST", path, &staged("t")).body["metadata"]);
+    let mut commit = creation(&client.done("POST", TABLES, &staged("t")).body["metadata"]);
     let own =
         json!({ "action": "set-properties", "updates": { "a": "own", "rule.columns": "off" } });
     commit["updates"].as_array_mut().unwrap().push(own);
     client.run_as_root(&["ALTER CATALOG lake SET ('table-default.a' = '1', 'table-default.b' = '2', 'table-override.rule.columns' = 'keep')"]);
-    let created = client.done("POST", &format!("{path}/t"), &commit);
+    let created = client.done("POST", &format!("{TABLES}/t"), &commit);
     assert_eq!(
         created.body["metadata"]["properties"],
         json!({ "a": "own", "b": "2", "rule.columns": "keep" })
@@ -86,11 +83,10 @@ fn a_staged_table_gets_defaults_and_overrides() {
 #[test]
 fn a_staged_table_outside_of_the_warehouse_is_refused() {
     let mut client = Client::with_table();
-    let path = "/v1/lake/namespaces/shop/tables";
-    let mut metadata = client.done("POST", path, &staged("t")).body["metadata"].clone();
+    let mut metadata = client.done("POST", TABLES, &staged("t")).body["metadata"].clone();
     for location in ["s3://other/t", LAKE] {
         metadata["location"] = location.into();
-        let refused = client.refused("POST", &format!("{path}/t"), &creation(&metadata));
+        let refused = client.refused("POST", &format!("{TABLES}/t"), &creation(&metadata));
         assert_eq!(refused.0, 400, "{refused:?}");
     }
 }

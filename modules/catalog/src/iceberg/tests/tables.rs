@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, LAKE, ORDERS, TABLES, append, new_table, placed, renaming, request, snapshot, update,
+    Client, LAKE, ORDERS, REGISTER, TABLES, append, new_table, placed, renaming, request, snapshot,
+    update,
 };
 use crate::iceberg::state::removal::RECOVERABLE_US;
 
@@ -154,27 +155,29 @@ fn a_document_that_exists_becomes_a_table() {
     let loaded = client.get(ORDERS);
     let location = loaded.text("/metadata-location").to_owned();
     let register = |name: &str, location: &str, overwrite: bool| json!({ "name": name, "metadata-location": location, "overwrite": overwrite });
-    let path = "/v1/lake/namespaces/shop/register";
     for (body, status, kind) in [
         (register("orders", &location, false), 409, "AlreadyExistsException"),
         (register("copy", &location, false), 400, "IllegalArgumentException"),
         (register("t", &format!("{LAKE}/x.json"), false), 404, "NotFoundException"),
         (register("t", "s3://other/x.json", false), 400, "IllegalArgumentException"),
     ] {
-        let refused = client.refused("POST", path, &body);
+        let refused = client.refused("POST", REGISTER, &body);
         assert_eq!((refused.0, refused.1.as_str()), (status, kind), "{body}");
     }
     client.harness.documents.put(&format!("{LAKE}/bad.json"), "{}");
     assert_eq!(
-        client.refused("POST", path, &register("t", &format!("{LAKE}/bad.json"), false)).0,
+        client.refused("POST", REGISTER, &register("t", &format!("{LAKE}/bad.json"), false)).0,
         400
     );
 
     client.append("orders", Some(snapshot(1)), snapshot(2));
-    let back = client.done("POST", path, &register("orders", &location, true));
+    let back = client.done("POST", REGISTER, &register("orders", &location, true));
     assert_eq!(back.body, loaded.body);
     client.done("DELETE", ORDERS, &Value::Null);
-    assert_eq!(client.done("POST", path, &register("back", &location, false)).body, loaded.body);
+    assert_eq!(
+        client.done("POST", REGISTER, &register("back", &location, false)).body,
+        loaded.body
+    );
     assert_eq!(client.append("back", Some(snapshot(1)), snapshot(3)).status, 200);
     client.harness.run_jobs().unwrap();
     client.check();

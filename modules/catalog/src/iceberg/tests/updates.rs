@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{
-    Client, JACK, LAKE, ORDERS, TABLES, TRANSACTION, append, new_table, reference, set, to_schema,
-    update,
+    Client, DAY_US, JACK, LAKE, ORDERS, TABLES, TRANSACTION, append, new_table, reference, set,
+    to_schema, update,
 };
 use super::staging::{creation, staged};
 use crate::iceberg::format::random::Random;
@@ -333,7 +333,6 @@ fn a_new_field_does_not_get_the_number_of_one_that_came_and_went() {
 
 #[test]
 fn a_partition_spec_stays_while_a_writer_or_snapshot_from_its_time_may_be_left() {
-    const DAY_US: u64 = 86_400_000_000;
     let mut client = Client::with_table();
     let specs_after = |client: &mut Client, mut updates: Vec<Value>| {
         updates.push(json!({ "action": "remove-partition-specs", "spec-ids": [0] }));

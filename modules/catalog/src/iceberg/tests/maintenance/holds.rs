@@ -200,11 +200,7 @@ fn a_folder_is_a_tables_own_only_if_it_was_empty_when_the_table_got_it() {
         "GRANT CREATE TABLE ON DATABASE lake.shop TO jack",
     ]);
     client.done("POST", ORDERS, &set(json!({ "write.data.path": folder("sales") })));
-    client.done(
-        "POST",
-        REGISTER,
-        &json!({ "name": "crm", "metadata-location": folder("crm.metadata.json") }),
-    );
+    client.register("crm", &folder("crm.metadata.json"));
     client.run_as_root(&["DROP TABLE lake.shop.hive"]);
     client.done("POST", TABLES, &placed("hive", &folder("hive")));
 

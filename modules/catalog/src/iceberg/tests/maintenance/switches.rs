@@ -1,42 +1,11 @@
 //! Tests of the places in which maintenance is on.
 
-use quorate_guest::{
-    Context, Description, Document, Evaluation, Failure, Machine, ReadStore, Reply, Request,
-    Session, WriteStore,
-};
 use serde_json::json;
 
 use super::super::client::{Client, ORDERS, set};
+use super::super::migration::EarlierCatalog;
 use super::{DAY, Maintained, ON, assert_idle, files, maintained};
-use crate::Catalog;
 use crate::iceberg::state::keys::RECENT;
-use crate::iceberg::state::maintenance::model::SWITCHES;
-
-/// A module whose command leaves the properties as an earlier release has stored them.
-struct Earlier;
-
-impl Machine for Earlier {
-    type Command = u8;
-
-    fn describe() -> Description {
-        Catalog::describe()
-    }
-
-    fn evaluate(
-        _: &Session,
-        _: &Context,
-        _: &dyn ReadStore,
-        _: Request<'_>,
-        _: &[Document],
-    ) -> Result<Evaluation<u8>, Failure> {
-        Ok(Evaluation::Reply(Reply::done()))
-    }
-
-    fn apply(_: &Context, store: &mut dyn WriteStore, _: u8) -> Result<Reply, Failure> {
-        SWITCHES.clear(store);
-        Ok(Reply::done())
-    }
-}
 
 /// Returns the names of the owners whose folders the running clean may enter.
 fn cleaned(client: &Client) -> Vec<String> {
@@ -82,7 +51,7 @@ fn a_switch_that_an_earlier_release_has_stored_counts_once_it_is_set_again() {
     ];
     statements.iter().for_each(|statement| drop(client.sql(statement)));
     for statement in statements {
-        let mut earlier = client.harness.activate::<Earlier>().unwrap();
+        let mut earlier = client.harness.activate::<EarlierCatalog<false>>().unwrap();
         earlier.apply(&0).unwrap();
         client.harness = earlier.activate().unwrap();
         client.commit(files(50));
