@@ -11,10 +11,61 @@ proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-.PHONY: help setup build test-build production package test-package image test-chart run demo test test-component test-defects test-engines fuzz test-upgrade sim sim-long bench bench-lake endurance prove-ha prove-modules prove-lake prove-security bindings lint deny
+# Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
+# tool that compiles for four minutes. The second tests the simulation instead of the program. The
+# third needs Trino, Spark and MinIO.
+component_tests = (test(cargo_component) or test(own_rules::a_rule_is_installed_bound))
+defect_tests = test(a_defect_put_in_on_purpose)
+engine_tests = test(/^(spark|trino)::/)
+# These need Flink, and run before a release.
+streaming_tests = test(/^flink::/)
+tests = not ($(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
+quick_tests = $(tests) and not binary_id(quorate-tests::it)
+# Many tests wait for disks, elections and clients, so there are more of them than processors. Two
+# more run in the background: see .config/nextest.toml.
+threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
+# Puts the catalog's machine code among the compiled modules that frontends of tests share.
+# Otherwise all of the first tests compile it at once, and miss their time limits.
+compile_catalog = copy=$(quorate).precompiled && rm -f $$copy && $(quorate) precompile $$copy && rm $$copy
 
-help:             ## what there is
-	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 24
+# No target is a file.
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
+
+### Every day
+
+help:             ## this list
+	@sed -n 's/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 26
+
+run: build        ## a cluster of three frontends on this machine; args=--reset starts over
+	@$(quorate) dev --frontends 3 $(args)
+
+demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule
+	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
+		$(target)/modules/needs-owner-1.0.0.wasm
+
+test-quick: test-build  ## the tests that start no cluster
+	@xtask/setup.sh c
+	@cargo nextest run --locked --workspace --no-fail-fast -E '$(quick_tests)'
+
+test: test-build  ## all tests but those of the other targets that begin with test-
+	@xtask/setup.sh c package
+	@xtask/setup.sh promtool >/dev/null
+	$(call say,compiling the tests (some six minutes the first time))
+	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	$(call say,running the tests)
+	@cargo test --locked --quiet --doc --workspace
+	@$(compile_catalog)
+	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
+
+lint: setup       ## formatting and lints of Rust, Python and the console
+	cargo fmt --check
+	ruff=$$(xtask/setup.sh ruff) && "$$ruff" check --no-cache && "$$ruff" format --no-cache --check
+	xtask/setup.sh console && cd host/console && npm run --silent lint
+	cargo clippy --locked --workspace --all-targets -- -D warnings
+
+sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
+	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
 setup:            ## install what the build needs and this machine lacks
 	@xtask/setup.sh host guest client
@@ -27,6 +78,75 @@ build:            ## the program, with the catalog in it
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
 	@xtask/setup.sh tests
+
+bindings: setup   ## the SDK's bindings, after a change of wit/
+	cargo run --locked -p xtask --features bindings -- bindings
+
+### More tests
+
+trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
+	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
+		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
+
+test-engines:     ## Spark, Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
+ifeq ($(shell command -v micromamba),)
+	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
+else
+	@$(MAKE) --no-print-directory test-build
+	@xtask/setup.sh lake engines spark provider >/dev/null
+	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
+endif
+
+test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
+	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+	@xtask/setup.sh console chromium
+	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
+		nginx=$$(xtask/setup.sh nginx) && QUORATE_NGINX=$$nginx \
+		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
+		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
+		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js
+
+test-chart:       ## the Helm chart on a real API server of Kubernetes, and the Compose file
+ifeq ($(shell command -v micromamba),)
+	@echo 'test-chart did not run: it needs micromamba, which installs Helm and Kubernetes'
+else
+	@python=$$(xtask/setup.sh python) && xtask/api-server.sh "$$python" -B tests/chart/test_chart.py $(args)
+endif
+
+test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
+	@xtask/setup.sh component
+	@cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
+
+test-defects: test-build  ## the simulation finds each defect that is injected on purpose
+	@cargo nextest run --locked --workspace -E '$(defect_tests)'
+
+# Where cargo-deny keeps the advisories of RustSec.
+advisory_folder = $(or $(CARGO_HOME),$(HOME)/.cargo)/advisory-dbs
+
+deny:             ## licences and sources of the dependencies; their known holes too, after `make advisories`
+	@xtask/setup.sh deny
+	cargo deny --locked check --allow duplicate bans licenses sources
+ifeq ($(wildcard $(advisory_folder)/*/crates),)
+	@echo 'The advisories were not checked: `make advisories` downloads them.'
+else
+	@$(MAKE) --no-print-directory advisories
+endif
+
+### Before a release
+
+# The commit of the last release.
+release = 81bc50a
+
+test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
+	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
+
+test-streaming: test-build  ## jobs of Flink pause across maintenance and a failover, and write each row once
+	@xtask/setup.sh lake flink >/dev/null
+	@cargo nextest run --locked --workspace -E '$(streaming_tests)'
+
+advisories:       ## known holes in the dependencies; needs the internet
+	@xtask/setup.sh deny
+	cargo deny --locked check advisories
 
 production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no takes half as long
 ifeq ($(PGO),no)
@@ -51,110 +171,13 @@ image: production ## the program as a container image: target/package/image, and
 	@xtask/setup.sh image
 	@xtask/image.sh $(target)/package/production/quorate $(target)/package/image
 
-test-chart:       ## the Helm chart on a real API server of Kubernetes, and the Compose file
-ifeq ($(shell command -v micromamba),)
-	@echo 'test-chart did not run: it needs micromamba, which installs Helm and Kubernetes'
-else
-	@python=$$(xtask/setup.sh python) && xtask/api-server.sh "$$python" -B tests/chart/test_chart.py $(args)
-endif
-
-run: build        ## a cluster of three frontends on this machine; args=--reset starts over
-	@$(quorate) dev --frontends 3 $(args)
-
-demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule
-	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
-	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
-		$(target)/modules/needs-owner-1.0.0.wasm
-
-# Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
-# tool that compiles for four minutes. The second tests the simulation instead of the program. The
-# third needs Trino, Spark and MinIO.
-component_tests = (test(cargo_component) or test(own_rules::a_rule_is_installed_bound))
-defect_tests = test(a_defect_put_in_on_purpose)
-engine_tests = test(/^(spark|trino)::/)
-# These need Flink, and run before a release.
-streaming_tests = test(/^flink::/)
-tests = not ($(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
-# Many tests wait for disks, elections and clients, so there are more of them than processors. Two
-# more run in the background: see .config/nextest.toml.
-threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
-# Puts the catalog's machine code among the compiled modules that frontends of tests share.
-# Otherwise all of the first tests compile it at once, and miss their time limits.
-compile_catalog = copy=$(quorate).precompiled && rm -f $$copy && $(quorate) precompile $$copy && rm $$copy
-
-test: test-build  ## all tests but those of the other targets that begin with test-
-	@xtask/setup.sh c package
-	@xtask/setup.sh promtool >/dev/null
-	$(call say,compiling the tests (some six minutes the first time))
-	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
-	$(call say,running the tests)
-	@cargo test --locked --quiet --doc --workspace
-	@$(compile_catalog)
-	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
-
-test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
-	@xtask/setup.sh component
-	@cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
-
-test-defects: test-build  ## the simulation finds each defect that is injected on purpose
-	@cargo nextest run --locked --workspace -E '$(defect_tests)'
-
-# The commit of the last release.
-release = 81bc50a
-
-test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
-	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
-
-test-engines:     ## Spark, Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
-ifeq ($(shell command -v micromamba),)
-	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
-else
-	@$(MAKE) --no-print-directory test-build
-	@xtask/setup.sh lake engines spark provider >/dev/null
-	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
-endif
-
-.PHONY: trial
-trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
-	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
-		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
-
-.PHONY: test-streaming
-test-streaming: test-build  ## jobs of Flink pause across maintenance and a failover, and write each row once
-	@xtask/setup.sh lake flink >/dev/null
-	@cargo nextest run --locked --workspace -E '$(streaming_tests)'
-
-.PHONY: test-console
-test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
-	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
-	@xtask/setup.sh console chromium
-	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
-		nginx=$$(xtask/setup.sh nginx) && QUORATE_NGINX=$$nginx \
-		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
-		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
-		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js
-
-fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
-	@xtask/fuzz.sh $(or $(TIME),600) $(args)
-
-sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
-	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
+### Proofs
 
 sim-long: setup   ## the same for hours: MINUTES=n
 	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
-# The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its
-# libraries with other flags. With PGO=no, naming it in the server's build lets both builds share
-# all libraries.
-bench bench-lake: also = -p catalog
-
-bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
-	@xtask/setup.sh etcd zookeeper
-	$(measure) $(args)
-
-bench-lake: production  ## Iceberg commits and loads beside rustberg and SeaweedFS, and the price of history; needs micromamba
-	@xtask/setup.sh rustberg seaweedfs engines lake >/dev/null
-	$(measure) --lake $(args)
+fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
+	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
 endurance: test-build  ## random faults under write load for half an hour; then what was lost or done twice
 	$(proof) endurance $(args)
@@ -168,17 +191,14 @@ prove-modules: test-build  ## activations and migrations under write load, accou
 prove-lake: test-build  ## kills and module changes while Iceberg tables grow; then two engines count the rows
 	$(proof) lake $(args)
 
-.PHONY: prove-maintenance
 prove-maintenance: test-build  ## 2,000 appends on MinIO during kills: the lake stays small by itself; needs micromamba
 	@xtask/setup.sh lake engines >/dev/null
 	$(proof) maintenance $(args)
 
-.PHONY: prove-writers
 prove-writers: test-build  ## three engines append to one table with merging, also during kills; needs micromamba
 	@xtask/setup.sh lake engines >/dev/null
 	$(proof) writers $(args)
 
-.PHONY: prove-kubernetes
 prove-kubernetes: $(if $(PROGRAM),,build)  ## the chart's pods restart, lose volumes and scale under Iceberg writes; needs root
 	@tests/kubernetes/prove.sh $(or $(PROGRAM),$(quorate)) $(args)
 
@@ -187,14 +207,17 @@ prove-security: test-build  ## the tests that attack every port; those from anot
 	@cargo nextest run --locked --workspace --no-fail-fast \
 		-E 'binary_id(quorate-tests::it) & test(/^($(security_tests))::/)' $(args)
 
-bindings: setup   ## the SDK's bindings, after a change of wit/
-	cargo run --locked -p xtask --features bindings -- bindings
+### Benchmarks
 
-lint: setup       ## formatting and lints of Rust, Python and the console
-	cargo fmt --check
-	ruff=$$(xtask/setup.sh ruff) && "$$ruff" check --no-cache && "$$ruff" format --no-cache --check
-	xtask/setup.sh console && cd host/console && npm run --silent lint
-	cargo clippy --locked --workspace --all-targets -- -D warnings
+# The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its
+# libraries with other flags. With PGO=no, naming it in the server's build lets both builds share
+# all libraries.
+bench bench-lake: also = -p catalog
 
-deny:             ## dependency policy; needs cargo-deny
-	cargo deny check bans licenses sources
+bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
+	@xtask/setup.sh etcd zookeeper
+	$(measure) $(args)
+
+bench-lake: production  ## Iceberg commits and loads beside rustberg and SeaweedFS, and the price of history; needs micromamba
+	@xtask/setup.sh rustberg seaweedfs engines lake >/dev/null
+	$(measure) --lake $(args)

@@ -14,6 +14,7 @@
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
 #   python     Python 3.10 or later. Prints its name
 #   ruff       the linter for Python. Prints its path
+#   deny       cargo-deny, which checks the dependencies
 #   console    the linter, type checker and browser driver of the console, with Node.js. Links them
 #              as host/console/node_modules
 #   node       Node.js 20 or later, for the browser driver. Needs micromamba on Debian 12. Prints its
@@ -209,27 +210,28 @@ setup_component() {
         die "could not install cargo-component $version"
 }
 
-# Installs cargo-nextest among Cargo's programs, unless this version or a later one is there.
-setup_nextest() {
-    local version=0.9.132 found folder programs=${CARGO_HOME:-$HOME/.cargo}/bin
-    found=$(cargo nextest --version 2>/dev/null | sed -nE '1s/^[^ ]+ ([0-9.]+).*/\1/p') || true
+# Installs a command of Cargo among Cargo's programs, unless this version or a later one is there.
+# Arguments: the name of the command, and its version.
+setup_cargo_command() {
+    local name=$1 version=$2 found folder programs=${CARGO_HOME:-$HOME/.cargo}/bin
+    found=$(cargo "$name" --version 2>/dev/null | sed -nE '1s/^[^ ]+ ([0-9.]+).*/\1/p') || true
     printf '%s\n' "$version" "${found:-0}" | sort --version-sort --check=quiet && return 0
     if command -v micromamba >/dev/null &&
-        folder=$(setup_conda "nextest-$version" "cargo-nextest $version" "cargo-nextest=$version"); then
+        folder=$(setup_conda "$name-$version" "cargo-$name $version" "cargo-$name=$version"); then
         mkdir -p "$programs"
-        ln -sf "$folder/bin/cargo-nextest" "$programs"
+        ln -sf "$folder/bin/cargo-$name" "$programs"
         return 0
     fi
     command -v cc >/dev/null || install_packages g++
-    say "installing cargo-nextest $version from source (some minutes)"
-    cargo install --quiet --locked --debug --force "cargo-nextest@$version" ||
-        die "could not install cargo-nextest $version"
+    say "installing cargo-$name $version from source (some minutes)"
+    cargo install --quiet --locked --debug --force "cargo-$name@$version" ||
+        die "could not install cargo-$name $version"
 }
 
 setup_tests() {
     command -v git >/dev/null || install_packages git
     command -v mount >/dev/null || install_packages mount
-    setup_nextest
+    setup_cargo_command nextest 0.9.132
 }
 
 # Installs lld, unless any release of it is installed under a name that xtask/src/clang.rs knows.
@@ -568,6 +570,7 @@ for part in "${parts[@]}"; do
     kubernetes) setup_kubernetes ;;
     python) setup_python ;;
     ruff) setup_ruff ;;
+    deny) setup_cargo_command deny 0.19.0 ;;
     console) setup_console ;;
     node) setup_node ;;
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
