@@ -51,7 +51,7 @@ test-quick: test-build  ## the tests that start no cluster
 test: test-build  ## all tests but those of the other targets that begin with test-
 	@xtask/setup.sh c package
 	@xtask/setup.sh promtool >/dev/null
-	$(call say,compiling the tests (some six minutes the first time))
+	$(call say,compiling the tests (ten minutes on two cores the first time))
 	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
@@ -72,7 +72,7 @@ setup:            ## install what the build needs and this machine lacks
 
 build:            ## the program, with the catalog in it
 	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib $(features)
-	$(call say,compiling Quorate (ten to fifteen minutes in a new clone))
+	$(call say,compiling Quorate (fifteen minutes on two cores the first time))
 	@cargo build --locked -p quorate $(features)
 
 test-build:       ## the same with the crash points and defects that tests inject

@@ -104,7 +104,7 @@ source_of() {
 }
 
 # Compiles the source of RocksDB in the crate librocksdb-sys, with RocksDB's own build files and
-# clang. Forty files are compiled together, which takes three minutes on two cores instead of 22. On
+# clang. Forty files are compiled together, which takes four minutes on two cores instead of 22. On
 # x86-64, the target processor is `westmere`, the first with instructions for CRC32C. RocksDB
 # checksums every block with CRC32C, and would compute it in software otherwise.
 setup_rocksdb() {
@@ -140,10 +140,10 @@ setup_rocksdb() {
     nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
     ninja=$!
     if [ "${#meanwhile[@]}" != 0 ]; then
-        say "compiling Quorate and its libraries (twelve minutes on two cores, RocksDB beside them)"
+        say "compiling Quorate and its libraries (fifteen minutes on two cores, RocksDB beside them)"
         "${meanwhile[@]}"
     fi
-    say "compiling RocksDB ${sys##*+} (up to three minutes on two cores, once for all clones)"
+    say "compiling RocksDB ${sys##*+} (up to four minutes on two cores, once for all clones)"
     tail --pid=$ninja -s 0.2 -n 1 -f "$log" | sed -nu '/^\[/p' >&2
     wait $ninja || die "cannot compile RocksDB: see $log"
     mkdir -p "$library"
