@@ -11,7 +11,7 @@ proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-# Three kinds of tests have targets of their own, and `.ci/run` runs them too. The first kind needs a
+# Three kinds of tests have targets of their own, which `.ci/run all` runs. The first kind needs a
 # tool that compiles for four minutes. The second tests the simulation instead of the program. The
 # third needs Trino, Spark and MinIO.
 component_tests = (test(cargo_component) or test(own_rules::a_rule_is_installed_bound))
