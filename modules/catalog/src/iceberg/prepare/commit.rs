@@ -208,13 +208,14 @@ impl<'r> Committing<'r> {
             return Err(CommitStop::Repeated);
         }
         let Some(appends) = self.appends else { return Ok(()) };
-        appends.check_old_lists(commit)?;
-        match appends.lost(commit).filter(|_| !is_recent) {
-            Some(why) if appends.counts_conflict(commit) => Err(CommitStop::Lost(why)),
-            Some(why) => Err(CommitStop::Refused(why)),
-            None if appends.gets_turn() => Ok(()),
-            None => Err(CommitStop::Wait),
+        // The turn comes before any read, so that each round of a transaction takes the same turn.
+        let lost = appends.lost(commit).filter(|_| !is_recent);
+        if lost.is_none() && !appends.gets_turn() {
+            return Err(CommitStop::Wait);
         }
+        appends.check_old_lists(commit)?;
+        let Some(why) = lost else { return Ok(()) };
+        Err(if appends.counts_conflict(commit) { CommitStop::Lost(why) } else { why.into() })
     }
 
     /// Goes on without the cold items of the table, and if need be with its recent snapshots.

@@ -93,17 +93,19 @@ fn a_merged_append_can_be_repeated_after_its_own_list_is_gone() {
 }
 
 #[test]
-fn a_slow_transaction_of_many_tables_stays_within_the_documents_of_a_request() {
-    for count in [85, 128] {
+fn a_slow_transaction_keeps_one_turn_and_stays_within_the_documents_of_a_request() {
+    for (count, old, is_merging) in [(2, 1, true), (85, 85, false), (128, 128, false)] {
         let mut lake = Lake::new(2, false);
+        let merge = format!("ALTER CATALOG lake SET ('commit.merge-appends' = '{is_merging}')");
+        lake.client.run_as_root(&[&merge]);
         let names: Vec<_> = (0..count).map(|number| format!("t{number}")).collect();
         let mut commits = Vec::new();
         for name in &names {
             lake.folder = lake.client.create(name).text("/metadata/location").to_owned();
             let draft = lake.draft(4);
             commits.push((name.as_str(), lake.write(&draft)));
+            lake.client.harness.time_us += if commits.len() == old { DAY_US } else { 0 };
         }
-        lake.client.harness.time_us += DAY_US;
         assert_eq!(lake.client.send(&transaction(&commits)).status, 204);
     }
 }
