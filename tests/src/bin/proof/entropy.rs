@@ -27,8 +27,13 @@ unsafe extern "C" {
     fn getentropy(buffer: *mut u8, length: usize) -> c_int;
 }
 
-/// Replaces the entropy from now on. Until then it comes from the kernel.
+/// Replaces the entropy from now on. Until then it comes from the kernel. Must run before a
+/// thread starts.
 pub fn replace() {
+    // Loading a compiled module draws other numbers than compiling it. So the history of a seed
+    // would depend on the files that other tests have shared.
+    // SAFETY: no other thread reads the environment yet.
+    unsafe { std::env::set_var(quorate::faults::COMPILED_MODULES, "") };
     IS_REPLACED.store(true, Ordering::Relaxed);
 }
 
