@@ -24,9 +24,6 @@ quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
-# Puts the catalog's machine code among the compiled modules that frontends of tests share.
-# Otherwise all of the first tests compile it at once, and miss their time limits.
-compile_catalog = copy=$(quorate).precompiled && rm -f $$copy && $(quorate) precompile $$copy && rm $$copy
 
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
@@ -55,7 +52,7 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
-	@$(compile_catalog)
+	@$(target)/debug/proof precompile
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 
 lint: setup       ## formatting and lints of Rust, Python and the console

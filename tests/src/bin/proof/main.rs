@@ -10,6 +10,8 @@ mod sim;
 
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
+use quorate::wasm::{Runtime, RuntimeOptions};
+use quorate_tests::modules::{CATALOG_1, CATALOG_2};
 use quorate_tests::prove::network::Internal;
 use quorate_tests::prove::{Selection, lake, maintenance, upgrade, writers};
 
@@ -57,6 +59,8 @@ enum Command {
         #[command(flatten)]
         options: upgrade::Options,
     },
+    /// Puts the machine code of both catalogs among the compiled modules that tests share
+    Precompile,
     #[command(flatten)]
     Internal(Internal),
 }
@@ -105,6 +109,18 @@ fn main() -> Result<()> {
         Command::Upgrade { selection, options } => {
             selection.prove(|UpgradePart::Rolling, dir| upgrade::run(dir, &options))
         }
+        Command::Precompile => precompile(),
         Command::Internal(command) => command.run(),
     }
+}
+
+/// Frontends compile with a low priority, so beside other tests they would miss their time limits.
+fn precompile() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let runtime = Runtime::new(RuntimeOptions { read_slots: 1 })?;
+    let runtime = runtime.with_artefact_directory(folder.path());
+    for catalog in [CATALOG_1, CATALOG_2] {
+        runtime.load(&std::fs::read(catalog)?)?;
+    }
+    Ok(())
 }
