@@ -33,6 +33,9 @@ threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
 help:             ## this list
 	@sed -n 's/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 26
 
+# A first cluster needs no optimised server, which compiles for more than twice as long.
+run demo: sooner = $(foreach crate,quorate quorate-host,--config profile.dev.package.$(crate).opt-level=0)
+
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over
 	@$(quorate) dev --frontends 3 $(args)
 
@@ -68,9 +71,9 @@ setup:            ## install what the build needs and this machine lacks
 	@xtask/setup.sh host guest client
 
 build:            ## the program, with the catalog in it
-	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib $(features)
+	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib $(features) $(sooner)
 	$(call say,compiling Quorate (fifteen minutes on two cores the first time))
-	@cargo build --locked -p quorate $(features)
+	@cargo build --locked -p quorate $(features) $(sooner)
 
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
