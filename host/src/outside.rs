@@ -33,11 +33,11 @@ const CONDITIONS: [&str; 3] = ["if-none-match", "if-match", "x-goog-if-generatio
 #[derive(Clone)]
 #[non_exhaustive]
 pub enum Trust {
-    /// Those of the machine, and these.
+    /// The client trusts the machine's CAs and the listed CAs.
     Machine(Vec<Certificate>),
-    /// Only these.
+    /// The client trusts only the listed CAs.
     Only(Vec<Certificate>),
-    /// Those of these settings, which may also have a certificate of the client.
+    /// The TLS settings name the CAs, and may also contain the client's certificate.
     Settings(Box<rustls::ClientConfig>),
 }
 

@@ -64,7 +64,7 @@ impl Identity {
     /// Checks that the login still holds, and looks up the user and its roles.
     ///
     /// # Errors
-    /// Those of [`Logins::confirm`] and [`refresh`](Self::refresh).
+    /// Fails if [`Logins::confirm`] or [`refresh`](Self::refresh) fails.
     pub fn confirm(&mut self, logins: &Logins) -> Result<(), Failure> {
         let accounts = logins.accounts();
         if let Some(login) = &self.login {

@@ -58,7 +58,7 @@ pub fn public_integration_properties() -> impl Iterator<Item = &'static str> {
     ])
 }
 
-/// Those of the [`public_integration_properties`] that release 0.2.3 had.
+/// The public properties of release 0.2.3. [`public_integration_properties`] adds the later keys.
 pub const PUBLIC_INTEGRATION_PROPERTIES: [&str; 18] = [
     "type",
     "comment",
