@@ -291,7 +291,7 @@ fn share_modules(first: &Member, new: &Member) -> bool {
         return false;
     }
     for file in std::fs::read_dir(from).into_iter().flatten().flatten() {
-        if file.path().extension().is_some_and(|found| found == "module") {
+        if file.path().extension().is_some_and(|it| it == "module" || it == "functions") {
             // A frontend compiles what it does not get.
             let _ = std::fs::hard_link(file.path(), to.join(file.file_name()));
         }

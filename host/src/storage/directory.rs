@@ -368,7 +368,9 @@ fn refuse_foreign(path: &Path) -> Result<(), DirectoryError> {
     // A crash before `format` was written leaves empty folders. An operator may have copied
     // compiled modules from another frontend, so that this frontend need not compile them.
     let is_compiled = |entry: io::Result<fs::DirEntry>| {
-        entry.is_ok_and(|entry| entry.path().extension().is_some_and(|found| found == "module"))
+        entry.is_ok_and(|entry| {
+            entry.path().extension().is_some_and(|it| it == "module" || it == "functions")
+        })
     };
     let is_bare = |entry: &fs::DirEntry| {
         FOLDERS.iter().any(|name| entry.file_name() == *name)

@@ -4,17 +4,23 @@
 //! and a hash of the engine's release and settings; its head holds a checksum of the rest. If it
 //! cannot be used (another release, a torn or damaged file, a full disk), the module is compiled
 //! again. The directory may be emptied at any time. Unused artefacts are removed.
+//!
+//! A large module has a second file with its single [`functions`], for its next version.
 
 mod attached;
+mod functions;
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{env, fs, io};
 
+use bytes::Bytes;
 use wasmtime::Engine;
 use wasmtime::component::Component;
 
+use self::functions::CompiledFunctions;
 use super::attempts::Attempt;
 use super::call_error::Fault;
 use super::module::LoadError;
@@ -25,6 +31,13 @@ const MAGIC: [u8; 8] = *b"QRMODULE";
 /// The extension of a file that is still being written.
 const PARTIAL: &str = "partial";
 const HEAD_BYTES: usize = MAGIC.len() + blake3::OUT_LEN;
+/// The extension of a file with single functions.
+const FUNCTIONS: &str = "functions";
+/// The size from which on the functions of a module are kept. A smaller module compiles in about a
+/// second.
+const LARGE_MODULE_BYTES: usize = 256 << 10;
+/// The maximum number of a directory's files whose functions one compilation holds in memory.
+const FUNCTION_FILES_MAX: usize = 3;
 
 /// Loads the compiled component from the program's own file, or from its file in `directory`. If
 /// neither is usable, compiles the component and writes the file. Without a directory, it writes
@@ -43,7 +56,7 @@ pub(super) fn component(
         let carried = of_program(&name).or_else(|_| faults::read_compiled(&name));
         return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => Ok(component),
-            Err(_) => load(engine, &compile(engine, bytes)?).map_err(invalid),
+            Err(_) => load(engine, &compile(engine, bytes, None)?).map_err(invalid),
         };
     };
     let path = path(engine, digest, directory);
@@ -59,8 +72,15 @@ pub(super) fn component(
         }
     }
     let _attempt = Attempt::begin(&path)?;
-    let compiled = compile(engine, bytes)?;
-    match write(&path, &compiled) {
+    let functions = earlier_functions(engine, bytes, directory);
+    let compiled = compile(engine, bytes, functions.as_ref())?;
+    let written = write(&path, &compiled).and_then(|()| {
+        let Some(functions) = functions else { return Ok(()) };
+        let (new, all) = (functions.count_new(), functions.count());
+        tracing::info!("compiled {new} of the {all} functions of module {}", digest.short());
+        write(&path.with_extension(FUNCTIONS), &functions.pack())
+    });
+    match written {
         Ok(()) => faults::share_compiled(&path),
         Err(error) => {
             tracing::warn!("cannot keep compiled module {} in {path:?}: {error:#}", digest.short());
@@ -69,7 +89,33 @@ pub(super) fn component(
     load(engine, &compiled).map_err(invalid)
 }
 
-/// Returns the artefact in the program's own file that has the file name of `path`.
+/// Returns the functions of the program's own module and of the latest modules in `directory`, or
+/// `None` if the component is too small to gain from them.
+fn earlier_functions(
+    engine: &Engine,
+    bytes: &[u8],
+    directory: &Path,
+) -> Option<Arc<CompiledFunctions>> {
+    if bytes.len() < LARGE_MODULE_BYTES {
+        return None;
+    }
+    let ending = format!("-{}.{FUNCTIONS}", settings(engine));
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let by_time: BTreeSet<_> = entries
+        .filter(|entry| entry.file_name().as_encoded_bytes().ends_with(ending.as_bytes()))
+        .filter_map(|entry| Some((entry.metadata().ok()?.modified().ok()?, entry.path())))
+        .collect();
+    let latest = by_time.iter().rev().take(FUNCTION_FILES_MAX).map(|(_, path)| fs::read(path));
+    let mut functions = CompiledFunctions::default();
+    for file in latest.chain([of_program(Path::new(&ending))]).flatten().map(Bytes::from) {
+        if let Ok(packed) = checked(&file) {
+            functions.offer(file.slice_ref(packed));
+        }
+    }
+    Some(Arc::new(functions))
+}
+
+/// Returns the artefact in the program's own file whose name ends with the file name of `path`.
 fn of_program(path: &Path) -> io::Result<Vec<u8>> {
     let program = env::current_exe().and_then(fs::File::open).or(Err(io::ErrorKind::NotFound))?;
     attached::find(&program, path.file_name().unwrap_or_default())
@@ -94,8 +140,17 @@ fn invalid(error: wasmtime::Error) -> LoadError {
 
 /// Compiles a component with an engine of its own. An engine's compiler keeps the memory that the
 /// largest function of a module needed, 50 MB for the catalog.
-fn compile(engine: &Engine, bytes: &[u8]) -> Result<Vec<u8>, LoadError> {
-    let compiler = Engine::new(engine.config());
+fn compile(
+    engine: &Engine,
+    bytes: &[u8],
+    functions: Option<&Arc<CompiledFunctions>>,
+) -> Result<Vec<u8>, LoadError> {
+    let mut config = engine.config().clone();
+    let config = match functions {
+        Some(functions) => config.enable_incremental_compilation(functions.clone()),
+        None => Ok(&mut config),
+    };
+    let compiler = config.and_then(|config| Engine::new(config));
     let compiler =
         compiler.map_err(|error| Fault(format!("cannot start a compiler: {error:#}")))?;
     compiler.precompile_component(bytes).map_err(invalid)
@@ -113,12 +168,22 @@ fn load(engine: &Engine, compiled: &[u8]) -> wasmtime::Result<Component> {
 }
 
 fn path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
+    directory.join(format!("{digest}-{}.module", settings(engine)))
+}
+
+/// Returns a hash of an engine's release and settings.
+fn settings(engine: &Engine) -> String {
     let mut hasher = Settings(blake3::Hasher::new());
     engine.precompile_compatibility_hash().hash(&mut hasher);
-    directory.join(format!("{digest}-{:016x}.module", hasher.finish()))
+    format!("{:016x}", hasher.finish())
 }
 
 fn unpack(engine: &Engine, file: &[u8]) -> wasmtime::Result<Component> {
+    load(engine, checked(file)?)
+}
+
+/// Returns what [`write`] has stored in a file.
+fn checked(file: &[u8]) -> wasmtime::Result<&[u8]> {
     let (head, compiled) = file
         .split_at_checked(HEAD_BYTES)
         .ok_or_else(|| wasmtime::Error::msg("the file is cut short"))?;
@@ -126,7 +191,7 @@ fn unpack(engine: &Engine, file: &[u8]) -> wasmtime::Result<Component> {
     if head[..MAGIC.len()] != MAGIC || head[MAGIC.len()..] != *sum.as_bytes() {
         wasmtime::bail!("the checksum of the file does not match");
     }
-    load(engine, compiled)
+    Ok(compiled)
 }
 
 /// Removes artefacts of modules that are not in `digests`, and of engines that are not in
@@ -140,7 +205,8 @@ pub(super) fn sweep<'a>(
         .iter()
         .flat_map(|digest| engines.clone().map(|engine| path(engine, *digest, directory)));
     let kept: BTreeSet<PathBuf> = names.collect();
-    remove(directory, "module", |path| !kept.contains(path))
+    let is_useless = |path: &Path| !kept.contains(&path.with_extension("module"));
+    Ok(remove(directory, FUNCTIONS, is_useless)? + remove(directory, "module", is_useless)?)
 }
 
 /// Removes files that an earlier process had not finished writing. Must not run during a
@@ -171,9 +237,10 @@ fn write(path: &Path, compiled: &[u8]) -> io::Result<()> {
     let mut file = MAGIC.to_vec();
     file.extend_from_slice(blake3::hash(compiled).as_bytes());
     file.extend_from_slice(compiled);
-    let partial = path.with_extension(format!("{}.{PARTIAL}", std::process::id()));
-    fs::write(&partial, file)?;
-    fs::rename(&partial, path)
+    let partial = path.with_added_extension(format!("{}.{PARTIAL}", std::process::id()));
+    let written = fs::write(&partial, file).and_then(|()| fs::rename(&partial, path));
+    // A full disk needs the space for the log.
+    written.inspect_err(|_| drop(fs::remove_file(&partial)))
 }
 
 fn is_missing(error: &wasmtime::Error) -> bool {
@@ -195,3 +262,6 @@ impl Hasher for Settings {
         u64::from_le_bytes(*first)
     }
 }
+
+#[cfg(test)]
+mod tests;

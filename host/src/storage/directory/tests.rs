@@ -97,8 +97,9 @@ fn compiled_modules_may_be_there_before_the_first_start() {
     let modules = dir.path().join("modules");
     fs::create_dir(&modules).unwrap();
     fs::write(modules.join("0a-0b.module"), "").unwrap();
+    fs::write(modules.join("0a-0b.functions"), "").unwrap();
     let opened = DataDirectory::open(dir.path()).unwrap();
-    assert_eq!(names(&opened.modules()), ["0a-0b.module"]);
+    assert_eq!(names(&opened.modules()), ["0a-0b.functions", "0a-0b.module"]);
 }
 
 #[test]

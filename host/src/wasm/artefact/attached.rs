@@ -22,7 +22,7 @@ pub(super) fn append(program: &mut File, name: &OsStr, artefact: &[u8]) -> io::R
         .try_for_each(|bytes| program.write_all(bytes))
 }
 
-/// Returns the artefact with this file name.
+/// Returns the last artefact whose file name ends with `name`.
 ///
 /// # Errors
 /// Fails with [`io::ErrorKind::NotFound`] if the program has none.
@@ -41,7 +41,7 @@ pub(super) fn find(program: &File, name: &OsStr) -> io::Result<Vec<u8>> {
         };
         let name_start = before(tail_start, u64::from_le_bytes(*name_bytes))?;
         end = before(name_start, u64::from_le_bytes(*artefact_bytes))?;
-        if read(name_start, tail_start)? == name.as_encoded_bytes() {
+        if read(name_start, tail_start)?.ends_with(name.as_encoded_bytes()) {
             return read(end, name_start);
         }
     }
@@ -70,6 +70,7 @@ mod tests {
         let program = program_with(&[("apply", b"counts fuel"), ("read", b"has a deadline")]);
         assert_eq!(found(&program, "apply").unwrap(), b"counts fuel");
         assert_eq!(found(&program, "read").unwrap(), b"has a deadline");
+        assert_eq!(found(&program, "ply").unwrap(), b"counts fuel");
         assert_eq!(found(&program, "other"), Err(io::ErrorKind::NotFound));
     }
 

@@ -1,0 +1,67 @@
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use crate::types::Level;
+use crate::wasm::engine::{self, Codegen, Purpose};
+
+fn engine(purpose: Purpose) -> Engine {
+    engine::engine(purpose, Codegen::Native, Level::NEWEST).unwrap()
+}
+
+/// Returns a large component with a function for each factor.
+fn multiplying_by(factors: &[u32]) -> Vec<u8> {
+    let function = |factor| {
+        format!("(func (param i32) (result i32) (i32.mul (local.get 0) (i32.const {factor})))")
+    };
+    let functions: String = factors.iter().map(function).collect();
+    let data = "x".repeat(LARGE_MODULE_BYTES);
+    wat::parse_str(format!("(component (core module {functions} (data \"{data}\")))")).unwrap()
+}
+
+/// Compiles a component into a directory. Returns the file of its functions.
+fn keep(engine: &Engine, bytes: &[u8], directory: &Path) -> PathBuf {
+    let digest = ModuleDigest::of(bytes);
+    component(engine, digest, bytes, Some(directory)).unwrap();
+    path(engine, digest, directory).with_extension(FUNCTIONS)
+}
+
+/// Returns the number of functions that are compiled, and checks that the cache changes no byte.
+fn newly_compiled(engine: &Engine, bytes: &[u8], directory: &Path) -> usize {
+    let functions = earlier_functions(engine, bytes, directory).unwrap();
+    let compiled = compile(engine, bytes, Some(&functions)).unwrap();
+    assert!(compiled == compile(engine, bytes, None).unwrap());
+    functions.count_new()
+}
+
+#[test]
+fn only_changed_functions_are_compiled() {
+    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    keep(&engine, &multiplying_by(&[3, 5, 7]), directory.path());
+    for (factors, new) in [(&[7, 3, 5][..], 0), (&[3, 11, 7], 1), (&[13, 17, 3, 5, 7], 2)] {
+        assert_eq!(newly_compiled(&engine, &multiplying_by(factors), directory.path()), new);
+    }
+}
+
+#[test]
+fn a_module_keeps_its_functions_after_its_predecessor_is_removed() {
+    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    let [first, second, third] = [[3, 5], [3, 7], [3, 11]].map(|it| multiplying_by(&it));
+    let removed = keep(&engine, &first, directory.path());
+    keep(&engine, &second, directory.path());
+    sweep(directory.path(), [&engine].into_iter(), &[ModuleDigest::of(&second)].into()).unwrap();
+    assert!(!removed.exists());
+    assert_eq!(newly_compiled(&engine, &third, directory.path()), 1);
+}
+
+#[test]
+fn damaged_functions_and_those_of_another_engine_are_not_used() {
+    let (apply, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    let bytes = multiplying_by(&[3, 5, 7]);
+    let all = newly_compiled(&apply, &bytes, directory.path());
+    keep(&engine(Purpose::Read(1)), &bytes, directory.path());
+    let path = keep(&apply, &bytes, directory.path());
+    let mut file = fs::read(&path).unwrap();
+    *file.last_mut().unwrap() ^= 1;
+    fs::write(&path, file).unwrap();
+    assert_eq!(newly_compiled(&apply, &bytes, directory.path()), all);
+}
