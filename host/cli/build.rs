@@ -37,6 +37,8 @@ fn main() -> Result<()> {
         false => xtask::build_dev_catalog(&out)?,
     };
     println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
+    let build = if is_shipped { "" } else { "+dev" };
+    println!("cargo:rustc-env=QUORATE_CATALOG_VERSION={}{build}", xtask::CATALOG.version());
     Ok(())
 }
 

@@ -3,6 +3,7 @@
 //! Each step is an ordinary statement, and the plan leaves out what is done. So the command can be
 //! repeated after it was interrupted.
 
+mod carried;
 mod plan;
 
 use std::io::{IsTerminal, stdin};
@@ -89,10 +90,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
             }
             activate::watch_migration(&mut client).await?;
         }
-        Catalog::Replaced(own) => {
-            let module = format!("{}@{}", own.name, own.version);
+        Catalog::Replaced => {
             let from = &plan.active.module;
-            let replaced = replace(&mut client, (from, &module), signature, &arguments).await;
+            let replaced =
+                replace(&mut client, (from, carried::MODULE), signature, &arguments).await;
             let advice = "the level is in force, but the upgrade is not finished; remove the cause \
                           and run `quorate upgrade` again";
             replaced.map_err(|exit| Exit::new(exit.code, exit.error.context(advice)))?;

@@ -5,10 +5,9 @@ use quorate::cluster::VERSION;
 use quorate::cluster::upgrade::compare_release;
 use quorate::proto::client::Rows;
 use quorate::types::{Level, ModuleDigest, wording};
-use quorate::wasm::{Runtime, RuntimeOptions};
 use quorate_sql::quote_string;
-use quorate_wire::Description;
 
+use super::carried;
 use crate::client::{Client, latest_rows, rows};
 use crate::module::TIMEOUT;
 use crate::start::CATALOG;
@@ -54,8 +53,8 @@ pub enum Catalog {
     Migrating { is_stopped: bool },
     /// It stays, for this reason.
     Kept(String),
-    /// The program's catalog, with this description, replaces it.
-    Replaced(Description),
+    /// The program's catalog replaces it.
+    Replaced,
 }
 
 impl Plan {
@@ -81,7 +80,7 @@ impl Plan {
             (Some(release), _) if is_newer(release) && !replaces_any => {
                 Catalog::Kept(format!("it came with the newer release {release}"))
             }
-            _ => Catalog::Replaced(own_description()?),
+            _ => Catalog::Replaced,
         };
         Ok(Self { frontends, level, active, catalog })
     }
@@ -102,8 +101,8 @@ impl Plan {
                 behind.join(", ")
             ));
         }
-        let (Catalog::Replaced(own), active) = (&self.catalog, &self.active) else { return None };
-        if active.module == format!("{}@{}", own.name, own.version) {
+        let (Catalog::Replaced, active) = (&self.catalog, &self.active) else { return None };
+        if active.module == carried::MODULE {
             return Some(format!(
                 "{} is another build of the same version, and a version names one content; build \
                  the program with a higher version",
@@ -113,8 +112,9 @@ impl Plan {
         if let Some(migration) = &active.migration {
             return Some(format!("{} must end its migration first: {migration}", active.module));
         }
-        let takes_rows = own.schema == active.schema || own.migrates_from.contains(&active.schema);
-        (active.has_name(own) && !takes_rows).then(|| {
+        let takes_rows =
+            carried::SCHEMA == active.schema || carried::MIGRATES_FROM.contains(&active.schema);
+        (active.is_catalog() && !takes_rows).then(|| {
             format!(
                 "the program's catalog cannot migrate schema {} of {}",
                 active.schema, active.module
@@ -143,10 +143,10 @@ impl Plan {
             Catalog::Present => add("Catalog", format!("{module} is active already")),
             Catalog::Migrating { .. } => add("Catalog", format!("{module} ends its migration")),
             Catalog::Kept(reason) => add("Catalog", format!("{module} stays: {reason}")),
-            Catalog::Replaced(own) => {
-                add("Catalog", format!("{}@{} replaces {module}", own.name, own.version));
-                add("Migration", active.migration_to(own));
-                add("CatalogRollback", active.rollback_from(own));
+            Catalog::Replaced => {
+                add("Catalog", format!("{} replaces {module}", carried::MODULE));
+                add("Migration", active.planned_migration());
+                add("CatalogRollback", active.rollback());
             }
         }
         rows
@@ -201,30 +201,31 @@ impl Active {
         })
     }
 
-    /// Returns whether both modules have one name, and thus share their rows.
-    fn has_name(&self, other: &Description) -> bool {
-        self.module.split_once('@').is_some_and(|(name, _)| name == other.name)
+    /// Returns whether the module has the name of the program's catalog, and thus its rows.
+    fn is_catalog(&self) -> bool {
+        self.module.split_once('@').is_some_and(|(name, _)| name == carried::NAME)
     }
 
-    fn migration_to(&self, own: &Description) -> String {
-        let (from, to) = (self.schema, own.schema);
-        if !self.has_name(own) {
+    fn planned_migration(&self) -> String {
+        let (from, to) = (self.schema, carried::SCHEMA);
+        if !self.is_catalog() {
             format!("the rows of {} stay stored, but clients cannot see them", self.module)
         } else if from == to {
             "none".to_owned()
-        } else if own.serves.contains(&from) {
-            format!("from schema {from} to {to}, step by step while clients work")
         } else {
-            format!("from schema {from} to {to}, while all other commands wait")
+            format!("from schema {from} to {to}, step by step while clients work")
         }
     }
 
-    fn rollback_from(&self, own: &Description) -> String {
+    fn rollback(&self) -> String {
         let Self { module, schema, migrates_from, .. } = self;
-        if !self.has_name(own) || *schema == own.schema || migrates_from.contains(&own.schema) {
+        if !self.is_catalog()
+            || *schema == carried::SCHEMA
+            || migrates_from.contains(&carried::SCHEMA)
+        {
             "possible, with `quorate module rollback`".to_owned()
         } else {
-            format!("not possible: {module} cannot read rows of schema {}", own.schema)
+            format!("not possible: {module} cannot read rows of schema {}", carried::SCHEMA)
         }
     }
 }
@@ -233,11 +234,4 @@ impl Active {
 pub fn property(rows: &Rows, name: &str) -> Option<String> {
     let is_it = |row: &&_| table::cell(rows, row, "Property").as_deref() == Some(name);
     table::cell(rows, rows.rows.iter().find(is_it)?, "Value")
-}
-
-/// Loads the program's catalog, which tells its version and its schemas.
-fn own_description() -> anyhow::Result<Description> {
-    table::print_error("reading the catalog of this program");
-    let module = Runtime::new(RuntimeOptions { read_slots: 1 })?.load(CATALOG)?;
-    Ok(module.description().clone())
 }
