@@ -9,6 +9,7 @@ use quorate_guest::{
 use super::command::{Command, converted};
 use crate::iceberg;
 use crate::iceberg::front::holds;
+use crate::iceberg::front::maintenance::parts;
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
 use crate::shared::sql::Scope;
@@ -71,7 +72,7 @@ fn of_care(care: Care) -> AnyCommand {
 /// Returns the kinds of statements, for the module's description.
 pub fn statements() -> Vec<StatementKind> {
     let of_holds = holds::statements::FORMS.map(StatementKind::writes);
-    super::statements().into_iter().chain(of_holds).collect()
+    super::statements().into_iter().chain(of_holds).chain(parts::forms()).collect()
 }
 
 /// Turns a request into an answer or a command.
@@ -82,10 +83,12 @@ pub fn evaluate(
     scope: &Scope<'_>,
     request: Request<'_>,
 ) -> Result<Evaluation<AnyCommand>, Failure> {
-    if let Request::Text(text) = request
-        && let Some(evaluation) = holds::statements::evaluate(scope, text)?
-    {
-        return Ok(converted(evaluation, of_care));
+    if let Request::Text(text) = request {
+        for family in [holds::statements::evaluate, parts::evaluate] {
+            if let Some(evaluation) = family(scope, text)? {
+                return Ok(converted(evaluation, of_care));
+            }
+        }
     }
     let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =

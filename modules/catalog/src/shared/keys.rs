@@ -105,6 +105,11 @@ pub mod tag {
     pub const ENDED_TASKS: u8 = 51;
     pub const TALLIES: u8 = 52;
 
+    // The tables in `iceberg/state/maintenance/reach.rs`.
+    pub const REACH: u8 = 53;
+    pub const LITTERED: u8 = 54;
+    pub const ROUNDS: u8 = 55;
+
     // The table in `iceberg/state/appends.rs`.
     pub const APPENDS: u8 = 56;
 

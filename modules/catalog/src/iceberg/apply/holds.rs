@@ -11,7 +11,9 @@ use crate::iceberg::state::holds::{
 };
 use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::leases::check_worker;
-use crate::iceberg::state::maintenance::{due, queue};
+use crate::iceberg::state::maintenance::model::{Lease, Work};
+use crate::iceberg::state::maintenance::reach::{self, Note};
+use crate::iceberg::state::maintenance::{due, leases, queue};
 use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::migration;
 use crate::shared::grants::{Access, Denied};
@@ -37,6 +39,7 @@ pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Resul
         Care::ReleaseBackups { lsns } => change.release_backups(&lsns)?,
         Care::HoldWarehouse { warehouse, is_held } => change.hold_warehouse(warehouse, is_held)?,
         Care::Share { object, sharing } => change.share_folders(object, sharing)?,
+        Care::Note { lease, note } => change.note_finding(lease, note)?,
         Care::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;
             let action = if trusts { "own folders" } else { "share folders" };
@@ -127,6 +130,17 @@ impl Change<'_> {
         self.amend_estate(id, "hold warehouse", |estate| estate.take_overs.push(at))
     }
 
+    fn note_finding(&mut self, lease: Lease, note: Note) -> Result<(), Refusal> {
+        check_worker(&self.access())?;
+        migration::finish(self.store)?;
+        let (task, warehouse) = leases::running(self.store, lease)?;
+        if task.work != Work::Clean {
+            return Err(Refusal::new(Reason::Argument, "NOTE TASK is only for clean"));
+        }
+        reach::note(self.store, &warehouse, &task, note);
+        Ok(())
+    }
+
     fn amend_estate(
         &mut self,
         id: u64,
@@ -139,6 +153,7 @@ impl Change<'_> {
         amend(&mut new);
         if new != old {
             ESTATES.put(self.store, &id, &new);
+            reach::search_again(self.store, id);
             due::littered(self.store, self.stamp.time_us, id);
             self.tell_of_catalog(&warehouse, action);
         }
@@ -153,7 +168,7 @@ impl Change<'_> {
         let warehouse = self.warehouse(namespace.warehouse)?;
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
         TENURES.put(self.store, &id, &folders.into_iter().map(|one| (one.url, sharing)).collect());
-        due::littered(self.store, self.stamp.time_us, warehouse.id);
+        due::table_littered(self.store, self.stamp.time_us, warehouse.id, id);
         let action = if sharing == Sharing::Own { "own folders" } else { "share folders" };
         let (on, event) = (object.securable(warehouse.id), Event { action, ..Event::default() });
         self.tell(on, &warehouse, &namespace.levels, Some(&object.name), &event);

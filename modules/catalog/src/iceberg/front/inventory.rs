@@ -17,10 +17,10 @@ use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
 };
-use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::model::{Dropped, Object, Warehouse};
 use crate::iceberg::state::moments::{HELD, Held};
 use crate::iceberg::state::owners::{Folder, Holder, Owner, Role, migration};
-use crate::iceberg::state::removal;
+use crate::iceberg::state::removal::{self, DroppedKey};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::draft::Draft;
@@ -115,33 +115,33 @@ pub fn scan(
 /// pages hides none.
 fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = OWNERS.page(store, cursor, PAGE_OWNERS);
+    let rows = page.entries.iter().flat_map(|(id, owner)| folders_of(store, *id, owner));
+    RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Returns the rows of `warehouse_folders` for one owner.
+pub(crate) fn folders_of(store: &dyn ReadStore, id: u64, owner: &Owner) -> Vec<Vec<Value>> {
     let mut rows = Vec::new();
-    for (id, owner) in page.entries {
-        let Some(warehouse) = WAREHOUSES.get(store, &owner.warehouse) else { continue };
-        let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, &owner)), warehouse.name);
-        let Some((name, kind, state)) = describe_owner(store, id, &owner) else { continue };
-        let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
-        for (folder @ Folder { url, role, chosen_us, .. }, sharing) in
-            sharing::of(store, id, &owner)
-        {
-            let role = match role {
-                Role::Location => "LOCATION",
-                Role::Data => "DATA",
-                Role::Metadata => "METADATA",
-                Role::Earlier | Role::EarlierPath => "EARLIER",
-            };
-            let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
-            let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
-            let cells = cells.into_iter().map(|text| text.to_owned().into());
-            let sharing = (owner.holder != Holder::Database).then(|| sharing.name().to_owned());
-            rows.push(
-                cells
-                    .chain([chosen, Value::Int(is_cleaned(folder).into()), sharing.into()])
-                    .collect(),
-            );
-        }
+    let Some(warehouse) = WAREHOUSES.get(store, &owner.warehouse) else { return rows };
+    let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, owner)), warehouse.name);
+    let Some((name, kind, state)) = describe_owner(store, id, owner) else { return rows };
+    let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
+    for (folder @ Folder { url, role, chosen_us, .. }, sharing) in sharing::of(store, id, owner) {
+        let role = match role {
+            Role::Location => "LOCATION",
+            Role::Data => "DATA",
+            Role::Metadata => "METADATA",
+            Role::Earlier | Role::EarlierPath => "EARLIER",
+        };
+        let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
+        let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
+        let cells = cells.into_iter().map(|text| text.to_owned().into());
+        let sharing = (owner.holder != Holder::Database).then(|| sharing.name().to_owned());
+        rows.push(
+            cells.chain([chosen, Value::Int(is_cleaned(folder).into()), sharing.into()]).collect(),
+        );
     }
-    RelationPage { rows, next: page.next }
+    rows
 }
 
 /// Returns name, type and state of an owner.
@@ -191,10 +191,7 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let mut from = cursor;
     if from.is_none_or(|key| key < &DROPPED_TAG[..]) {
         let objects = OBJECTS.page(store, from, PAGE_ROWS);
-        let rows = objects.entries.into_iter().filter_map(|(_, object)| {
-            let (warehouse, levels, state) = place(store, object.namespace)?;
-            row(store, warehouse, &dotted(&levels, Some(&object.name)), state, object)
-        });
+        let rows = objects.entries.into_iter().filter_map(|(_, object)| live_row(store, object));
         page.rows.extend(rows);
         if objects.next.is_some() {
             page.next = objects.next;
@@ -203,13 +200,7 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         from = None;
     }
     let dropped = DROPPED.page(store, from, PAGE_ROWS);
-    let rows =
-        dropped.entries.into_iter().filter_map(|((warehouse, levels, name, id), dropped)| {
-            // The definition is removed when the time for recovery is over.
-            let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
-            row(store, warehouse, &dotted(&levels.0, Some(&name)), state, dropped.object)
-        });
-    page.rows.extend(rows);
+    page.rows.extend(dropped.entries.into_iter().filter_map(|entry| dropped_row(store, entry)));
     page.next = dropped.next;
     if page.next.is_some() { page } else { held(store, None, page) }
 }
@@ -217,13 +208,35 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
 /// Adds the documents that moments need, as dropped tables and views: their files must stay.
 fn held(store: &dyn ReadStore, cursor: Option<&[u8]>, mut page: RelationPage) -> RelationPage {
     let held = HELD.page(store, cursor, PAGE_ROWS);
-    for (_, Held { warehouse, levels, object }) in held.entries {
-        let is_listed = DEFINITIONS.contains(store, &object.id)
-            && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
-        let name = dotted(&levels, Some(&object.name));
-        page.rows.extend(row(store, warehouse, &name, "DROPPED", object).filter(|_| !is_listed));
-    }
+    page.rows.extend(held.entries.into_iter().filter_map(|(_, held)| held_row(store, held)));
     RelationPage { next: held.next, ..page }
+}
+
+/// Returns the rows of `warehouse_tables` for one id.
+pub(crate) fn tables_of(store: &dyn ReadStore, id: u64) -> Vec<Vec<Value>> {
+    let live = OBJECTS.get(store, &id).and_then(|object| live_row(store, object));
+    let last = live.or_else(|| dropped_row(store, removal::dropped(store, id)?));
+    let held = HELD.scan_prefix(store, &id).filter_map(|(_, held)| held_row(store, held));
+    last.into_iter().chain(held).collect()
+}
+
+fn live_row(store: &dyn ReadStore, object: Object) -> Option<Vec<Value>> {
+    let (warehouse, levels, state) = place(store, object.namespace)?;
+    row(store, warehouse, &dotted(&levels, Some(&object.name)), state, object)
+}
+
+fn dropped_row(store: &dyn ReadStore, (key, dropped): (DroppedKey, Dropped)) -> Option<Vec<Value>> {
+    let (warehouse, levels, name, id) = key;
+    // The definition is removed when the time for recovery is over.
+    let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
+    row(store, warehouse, &dotted(&levels.0, Some(&name)), state, dropped.object)
+}
+
+fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> Option<Vec<Value>> {
+    let is_listed = DEFINITIONS.contains(store, &object.id)
+        && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
+    let name = dotted(&levels, Some(&object.name));
+    row(store, warehouse, &name, "DROPPED", object).filter(|_| !is_listed)
 }
 
 /// Returns the warehouse and the levels of a namespace, and the state of the tables in it. Those of

@@ -2,5 +2,6 @@
 
 mod execute;
 pub mod health;
+pub(crate) mod parts;
 pub mod relations;
 pub mod statements;

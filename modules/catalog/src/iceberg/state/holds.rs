@@ -19,6 +19,8 @@ use self::ledger::{LEDGERS, Ledger};
 use self::retired::{RETIRED, Retired};
 use self::sharing::{Sharing, TENURES};
 use super::command::Command;
+use super::maintenance::model::Lease;
+use super::maintenance::reach::Note;
 use super::model::Dropped;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
@@ -71,6 +73,8 @@ pub enum Care {
     Share { object: u64, sharing: Sharing },
     /// Sets [`Estate::trusts_names`].
     TrustNames { warehouse: u64, trusts: bool },
+    /// Stores a finding of a running clean.
+    Note { lease: Lease, note: Note },
 }
 // A release is also the payload of a job, so its tag differs from those of all other jobs.
 codec!(enum Care {
@@ -79,6 +83,7 @@ codec!(enum Care {
     2 = HoldWarehouse { warehouse, is_held },
     3 = Share { object, sharing },
     4 = TrustNames { warehouse, trusts },
+    20 = Note { lease, note },
     100 = ReleaseBackups { lsns },
 });
 

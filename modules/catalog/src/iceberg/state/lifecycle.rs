@@ -13,8 +13,8 @@ use super::changes::Event;
 use super::holds::ledger::{Ledger, Passage};
 use super::holds::{self, retired};
 use super::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, OWNERS, RECENT};
-use super::maintenance::due;
 use super::maintenance::settings::Settings;
+use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
 use super::owners::{self, Holder, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
@@ -100,6 +100,7 @@ pub fn committed(
     history::remove(store, object.history.0, first, object.history.1);
     removal::expire(store, object.history, later);
     OBJECTS.put(store, &id, &object);
+    reach::changed(store, id);
     due::committed(store, place, (&object, &after.properties), summary);
     Ok(object)
 }
@@ -214,6 +215,7 @@ pub fn recovered(
 pub fn registered_again(store: &mut dyn WriteStore, key: &DroppedKey, dropped: &Dropped, id: u64) {
     assert_ne!(dropped.object.id, id, "the holds pass to another table");
     holds::hand_on(store, key.0, dropped, id);
+    reach::changed(store, id);
     forgotten(store, key, dropped);
 }
 
@@ -244,7 +246,7 @@ pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: 
     let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
     removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
     end_recovery(store, warehouse, dropped);
-    due::littered(store, now.time_us, warehouse);
+    due::table_littered(store, now.time_us, warehouse, id);
 }
 
 /// Forgets a dropped table or view and frees its folders. Its files are not purged.
@@ -252,6 +254,7 @@ pub fn forgotten(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), d
     let (warehouse, .., id) = *key;
     end_recovery(store, warehouse, dropped);
     DROPPED.delete(store, key);
+    reach::forgotten(store, warehouse, &dropped.object);
     // The holds end with the owner.
     owners::save(store, id, None);
     due::forgotten(store, warehouse, id);

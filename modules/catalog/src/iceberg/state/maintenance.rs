@@ -7,6 +7,7 @@
 //!    applies. [`queue`] keeps the rows of tasks consistent.
 //! 4. The relations in `front` show the result.
 //! 5. [`registration`] keeps dead files dead while a worker deletes them.
+//! 6. `reach` and `namesakes` tell a worker which other tables concern the one that it works on.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
@@ -16,7 +17,9 @@ pub mod due;
 pub mod jobs;
 pub mod leases;
 pub mod model;
+pub(crate) mod namesakes;
 pub mod queue;
+pub(crate) mod reach;
 pub mod registration;
 pub mod settings;
 

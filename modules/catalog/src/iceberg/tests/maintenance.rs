@@ -10,6 +10,7 @@ mod execute;
 mod expiry;
 mod holds;
 mod leases;
+mod parts;
 mod safety;
 mod switches;
 

@@ -3,11 +3,13 @@
 use quorate_guest::Table;
 
 use super::Check;
-use crate::iceberg::state::keys::{OBJECTS, WAREHOUSES};
+use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::model::{
     CONTROL, Control, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
 };
+use crate::iceberg::state::maintenance::reach::{Attempt, FRONTIER, REACH, Rounds, UNCONFINED};
 use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::owners::Owner;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
 
@@ -32,8 +34,30 @@ impl Check<'_> {
                 let has_ended = self.find_task(number)?.is_some_and(|task| !task.is_open());
                 ensure(has_ended, || format!("task {number} is listed as ended, but is not"))
             }
+            tag::REACH => self.reach(decoded_key(key)?, decoded(value)?),
+            tag::LITTERED => {
+                let (warehouse, id): (u64, u64) =
+                    decoded::<Attempt>(value).and(decoded_key(key))?;
+                let owner: Option<Owner> = self.audit.read(&OWNERS.stored_key(&id))?;
+                let exists = owner.is_some_and(|owner| owner.warehouse == warehouse);
+                ensure(exists, || format!("a clean is to visit {id}, which does not exist"))
+            }
+            tag::ROUNDS => {
+                let id = decoded::<Rounds>(value).and(decoded_key(key))?;
+                let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&id))?;
+                ensure(catalog.is_some(), || format!("cleans are noted for the unknown id {id}"))
+            }
             _ => self.tally(decoded_key(key)?, &decoded(value)?),
         }
+    }
+
+    fn reach(&self, key @ (part, id): (u8, u64), value: u64) -> Verdict {
+        if key == FRONTIER {
+            return self.audit.id(value.saturating_sub(1));
+        }
+        let frontier: Option<u64> = self.audit.read(&REACH.stored_key(&FRONTIER))?;
+        let fits = part == UNCONFINED && Some(id) < frontier;
+        ensure(fits, || format!("{id} is listed as unconfined beyond the frontier"))
     }
 
     fn find_task(&self, number: u64) -> Result<Option<Task>, String> {

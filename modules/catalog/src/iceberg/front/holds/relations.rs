@@ -80,7 +80,7 @@ pub fn scan(
 }
 
 /// Moments need no row: their snapshots are in the documents of `quorate.warehouse_tables`.
-fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
+pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
     let (name, location, uuid) = match object {
         Some((levels, it)) => (
             format!("{}.{}", warehouse.name, dotted(&levels, Some(&it.name))),

@@ -7,6 +7,7 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::jobs::{self, Job};
 use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
 use super::queue::{self, subject};
+use super::reach::{self, ROUNDS};
 use super::settings::{self, SWITCH, Settings, doubts};
 use crate::iceberg::format::maintenance::resembled;
 use crate::iceberg::format::metadata::properties::may_delete_files;
@@ -71,6 +72,7 @@ pub fn review(
     if !settings.is_on(store) {
         return cancel(store, warehouse, object.id);
     }
+    reach::visit(store, warehouse, object.id);
     wake_clean(store, settings.warehouse, now_us);
     if object.kind != Kind::Table {
         return;
@@ -160,8 +162,20 @@ pub fn wake_clean(store: &mut dyn WriteStore, warehouse: &Warehouse, due_us: u64
     queue::wake(store, (warehouse.id, None, Work::Clean), (due_us, interval_us));
 }
 
-/// Takes in that files of a catalog have become garbage without a commit.
+/// Takes in that files anywhere in a catalog have become garbage without a commit.
 pub fn littered(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
+    reach::visit_all(store, warehouse);
+    clean_soon(store, now_us, warehouse);
+}
+
+/// Takes in that files of a table or view have become garbage without a commit.
+pub(crate) fn table_littered(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, id: u64) {
+    reach::visit(store, warehouse, id);
+    clean_soon(store, now_us, warehouse);
+}
+
+/// Makes a clean due for the tables that wait for a visit.
+pub(crate) fn clean_soon(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     if settings::is_used(store, warehouse)
         && let Some(warehouse) = WAREHOUSES.get(store, &warehouse)
     {
@@ -179,7 +193,7 @@ fn end_cleaning(store: &mut dyn WriteStore, warehouse: u64) {
 /// Takes in that the moments of a catalog need fewer snapshots than before.
 pub fn released(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     if settings::is_used(store, warehouse) {
-        littered(store, now_us, warehouse);
+        clean_soon(store, now_us, warehouse);
         jobs::begin(store, 0, Job::Release { warehouse, from: 0 });
     }
 }
@@ -227,6 +241,7 @@ pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purg
 pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     settings::set_switch(store, (warehouse, id), None);
     if id == warehouse {
+        ROUNDS.delete(store, &warehouse);
         queue::cancel(store, &(warehouse, 0, Work::Clean as u8));
         Work::ALL.iter().for_each(|work| TALLIES.delete(store, &(warehouse, *work as u8)));
     }

@@ -219,6 +219,14 @@ pub fn held(store: &dyn ReadStore, Lease { task, lease }: Lease) -> Result<Optio
     Err(Refusal::new(Reason::Argument, format!("{message}. Stop working on it")))
 }
 
+/// Returns the task of a lease with its catalog. Fails unless that attempt may go on.
+pub(crate) fn running(store: &dyn ReadStore, lease: Lease) -> Result<(Task, Warehouse), Refusal> {
+    let ended = || Refusal::new(Reason::Argument, "The attempt has ended. Stop working on it");
+    let task = held(store, lease)?.ok_or_else(ended)?;
+    let warehouse = going_on(store, &task)?.warehouse;
+    Ok((task, warehouse))
+}
+
 /// Returns the target of a task on which work may go on.
 ///
 /// # Errors

@@ -8,7 +8,7 @@ use quorate_guest::{ReadStore, WriteStore};
 use super::resolve::lsn_at;
 use super::undo::{self, decoded, has_tag, id_in};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, UNDO, UNDO_ORDER};
-use crate::iceberg::state::maintenance::due;
+use crate::iceberg::state::maintenance::{due, reach};
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::removal::{self, Removal};
 use crate::shared::keys::{Tail, tag};
@@ -65,7 +65,7 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
         let (read, is_released) = examine(store, warehouse, &key, lsn);
         bytes += read;
         if is_released && !std::mem::replace(&mut is_littered, true) {
-            due::littered(store, now.time_us, warehouse);
+            due::clean_soon(store, now.time_us, warehouse);
         }
         journal.swept = (lsn, [&key[..], &[0]].concat());
     }
@@ -115,8 +115,9 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
 
 /// Forgets a held document, and continues the removals that have waited for that.
 pub fn release(store: &mut dyn WriteStore, key: &(u64, u64)) {
-    if let Some(Held { object, .. }) = HELD.get(store, key) {
+    if let Some(Held { warehouse, object, .. }) = HELD.get(store, key) {
         HELD.delete(store, key);
+        reach::visit(store, warehouse, object.id);
         removal::resume(store, &object);
     }
 }

@@ -1,0 +1,238 @@
+//! `READ TASK` and `NOTE TASK`, by which a worker reads only the part of the lake that concerns its
+//! task, and tells what it has found there. `docs/lake-workers.md` lists their forms.
+//!
+//! The last row of each answer is `END`, or `CUT` if the catalog cannot give all rows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{Evaluation, Failure, ReadStore, Reply, StatementKind, Tokens, Value};
+
+use super::statements::check_worker;
+use crate::iceberg::apply::holds::apply;
+use crate::iceberg::front::holds::relations::for_clean;
+use crate::iceberg::front::inventory;
+use crate::iceberg::state::holds::{Care, list};
+use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
+use crate::iceberg::state::maintenance::model::{Lease, Task};
+use crate::iceberg::state::maintenance::reach::{self, IDS_MAX, LITTERED, Note, PARTS, ROUNDS};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::maintenance::{SECOND_US, leases, namesakes};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::owners::{self, OVERLAPS_MAX, migration};
+use crate::shared::draft::Draft;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+
+const COLUMNS: [&str; 9] =
+    ["Part", "Name", "Type", "State", "Location", "Detail", "Id", "Catalog", "Sharing"];
+/// The number of owners or folders that one statement examines.
+const ITEMS_MAX: usize = 64;
+/// The number of rows after which an answer begins no further owner.
+const ROWS_MAX: usize = 2000;
+/// The number of rows of the index of folders that one statement reads.
+const NEAR_MAX: usize = 10_000;
+/// The number of intervals after which a scheduled clean visits all tables. Failed writes leave
+/// garbage without a commit.
+const VISIT_INTERVALS: u64 = 7;
+/// The time for which a search for strays counts: a week.
+const SEARCH_US: u64 = 7 * 24 * 3600 * SECOND_US;
+
+type Row = Vec<Value>;
+
+/// Returns the forms, for the description of the module.
+pub fn forms() -> [StatementKind; 2] {
+    [StatementKind::reads("READ TASK .."), StatementKind::writes("NOTE TASK ..")]
+}
+
+/// Evaluates one of the two statements. Returns `None` for any other.
+///
+/// # Errors
+/// Fails if the statement is invalid, if the caller is no worker, or if its attempt has ended.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+    let tokens = &mut Tokens::new(text);
+    let reads = tokens.accept("READ TASK");
+    if !reads && !tokens.accept("NOTE TASK") {
+        return Ok(None);
+    }
+    check_worker(&scope.access())?;
+    let task = tokens.number()?;
+    tokens.expect("LEASE")?;
+    let lease = Lease { task, lease: tokens.number()? };
+    let mut store = Draft::new(scope.store);
+    if !reads {
+        let care = Care::Note { lease, note: note(tokens)? };
+        tokens.end()?;
+        let reply = apply(scope.context, &mut store, care.clone())?;
+        let is_known = store.is_unchanged();
+        return Ok(Some(if is_known {
+            Evaluation::Reply(reply)
+        } else {
+            Evaluation::Command(care)
+        }));
+    }
+    migration::finish(&mut store)?;
+    let (task, warehouse) = leases::running(&store, lease)?;
+    let rows =
+        Asked { store: &store, now_us: scope.context.time_us, task, warehouse }.read(tokens)?;
+    tokens.end()?;
+    let last = fact(if rows.is_some() { "END" } else { "CUT" }, 0, "");
+    let rows = rows.into_iter().flatten().chain([last]).collect();
+    Ok(Some(Evaluation::Reply(Reply::rows(Columns::new(COLUMNS).0, rows))))
+}
+
+fn note(tokens: &mut Tokens<'_>) -> Result<Note, Failure> {
+    Ok(if tokens.accept("CONFINED") {
+        let one = |tokens: &mut Tokens<'_>| {
+            Ok((tokens.number()?, tokens.accept("AT").then(|| tokens.number()).transpose()?))
+        };
+        Note::Confined(items(tokens, IDS_MAX, one)?)
+    } else if tokens.accept("CLEANED") {
+        Note::Cleaned(items(tokens, IDS_MAX, |it| Ok((it.number()?, it.accept("AGAIN"))))?)
+    } else if tokens.accept("STRAYS") {
+        Note::Strays(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, it.accept("AGAIN"))))?)
+    } else if tokens.accept("SEARCHED") {
+        Note::Searched
+    } else {
+        tokens.expect("VISITED").map(|()| Note::Visited)?
+    })
+}
+
+/// Takes a list with commas.
+fn items<K: Ord, V>(
+    tokens: &mut Tokens<'_>,
+    max: usize,
+    item: impl Fn(&mut Tokens<'_>) -> Result<(K, V), Failure>,
+) -> Result<BTreeMap<K, V>, Failure> {
+    let mut all = BTreeMap::new();
+    for _ in 0..max {
+        all.extend([item(tokens)?]);
+        if !tokens.accept(",") {
+            return Ok(all);
+        }
+    }
+    Err(invalid(format!("The list has more than {max} items. Send it in several statements")))
+}
+
+fn row(cells: [&str; 6], id: u64, more: [&str; 2]) -> Row {
+    let id = id.to_string();
+    cells.into_iter().chain([&*id]).chain(more).map(Value::from).collect()
+}
+
+fn fact(part: &str, id: u64, detail: &str) -> Row {
+    row([part, "", "", "", "", detail], id, [""; 2])
+}
+
+/// Returns the cells of a relation's row as texts.
+fn texts<const N: usize>(row: Row) -> [String; N] {
+    let mut cells = row.into_iter();
+    std::array::from_fn(|_| match cells.next() {
+        Some(Value::Text(text)) => text,
+        Some(Value::Int(number)) => number.to_string(),
+        _ => String::new(),
+    })
+}
+
+struct Asked<'a> {
+    store: &'a dyn ReadStore,
+    now_us: u64,
+    task: Task,
+    warehouse: Warehouse,
+}
+
+impl Asked<'_> {
+    /// Returns `None` if there are too many rows.
+    fn read(&self, tokens: &mut Tokens<'_>) -> Result<Option<Vec<Row>>, Failure> {
+        let (store, warehouse) = (self.store, self.warehouse.id);
+        let ids = if tokens.accept("PLAN") {
+            return Ok(Some(self.plan()));
+        } else if tokens.accept("OWNERS") {
+            let mut rows = Vec::new();
+            for id in items(tokens, ITEMS_MAX, |it| Ok((it.number()?, ())))?.into_keys() {
+                if rows.len() < ROWS_MAX {
+                    rows.extend(self.owner(id));
+                }
+            }
+            return Ok(Some(rows));
+        } else if tokens.accept("NEAR") {
+            self.near(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, ())))?.into_keys())
+        } else if tokens.accept("NAMESAKES") {
+            namesakes::find(store, &tokens.string()?)
+        } else if tokens.accept("UNCONFINED FROM") {
+            Some(reach::unconfined(store, tokens.number()?))
+        } else if tokens.accept("LITTERED FROM") {
+            let from = (warehouse, tokens.number()?);
+            let rows = LITTERED.scan_from(store, &from, &LITTERED.prefix(&warehouse));
+            Some(rows.map(|((_, id), _)| id).take(IDS_MAX).collect())
+        } else {
+            tokens.expect("ALL FROM")?;
+            Some(list::ids(store, tokens.number()?, IDS_MAX))
+        };
+        Ok(ids.map(|ids| ids.into_iter().map(|id| fact("ID", id, "")).collect()))
+    }
+
+    fn plan(&self) -> Vec<Row> {
+        let all = WAREHOUSES.iter(self.store);
+        let all =
+            all.map(|(id, it)| row(["WAREHOUSE", &it.name, "", "", &it.location, ""], id, [""; 2]));
+        let mut rows: Vec<_> = all.chain(self.holds(self.warehouse.id)).collect();
+        let rounds = ROUNDS.get(self.store, &self.warehouse.id).unwrap_or_default();
+        rows.extend(rounds.strays.keys().map(|url| fact("STRAY", 0, url)));
+        let left_us = |time_us: Option<u64>, period_us: u64| {
+            let end_us = time_us.map_or(0, |time_us| time_us.saturating_add(period_us));
+            end_us.saturating_sub(self.task.started_us.unwrap_or(self.now_us))
+        };
+        if left_us(rounds.search.time_us, SEARCH_US) > 0 {
+            rows.push(fact("SEARCHED", 0, ""));
+        }
+        let interval_us = Settings::of_catalog(&self.warehouse).clean_interval_us();
+        let visit_us = left_us(rounds.visit.time_us, interval_us.saturating_mul(VISIT_INTERVALS));
+        rows.push(match &self.task.table {
+            Some(table) => fact("ID", table.id, ""),
+            None => fact("VISIT", 0, &visit_us.div_ceil(1000).to_string()),
+        });
+        rows
+    }
+
+    /// Returns the owners of all folders that overlap with some.
+    fn near(&self, urls: impl Iterator<Item = String>) -> Option<Vec<u64>> {
+        let (mut ids, mut read) = (BTreeSet::new(), 0);
+        for url in urls {
+            (url.len() <= reach::URL_BYTES_MAX).then_some(())?;
+            for part in PARTS {
+                let found = owners::overlapping(self.store, part, &url, "");
+                read += found.len();
+                (found.len() < OVERLAPS_MAX && read < NEAR_MAX).then_some(())?;
+                ids.extend(found);
+            }
+        }
+        Some(ids.into_iter().collect())
+    }
+
+    /// Returns the rows that the relations of a clean have for one id.
+    fn owner(&self, id: u64) -> Vec<Row> {
+        let version = reach::version(self.store, id).map_or(String::new(), |it| it.to_string());
+        let mut rows = vec![fact("OWNER", id, &version)];
+        for table in inventory::tables_of(self.store, id) {
+            let [catalog, name, kind, state, url, document] = texts(table);
+            rows.push(row(["TABLE", &name, &kind, &state, &url, &document], id, [&catalog, ""]));
+        }
+        let owner = OWNERS.get(self.store, &id);
+        for folder in owner.iter().flat_map(|owner| inventory::folders_of(self.store, id, owner)) {
+            let [catalog, name, kind, state, role, url, _, cleaned, sharing] = texts(folder);
+            let is_cleaned = cleaned == "1" && catalog == self.warehouse.name;
+            let part = if is_cleaned { "CLEANED" } else { "FOLDER" };
+            rows.push(row([part, &name, &kind, &state, &url, &role], id, [&catalog, &sharing]));
+        }
+        rows.extend(self.holds(id));
+        rows
+    }
+
+    fn holds(&self, id: u64) -> impl Iterator<Item = Row> {
+        let holding = list::of(self.store, self.now_us, id).into_iter();
+        holding.flat_map(move |holding| for_clean(id, holding)).map(move |hold| {
+            let [_, kind, name, url, detail, time_ms] = texts(hold);
+            row(["HOLD", &name, &kind, &time_ms, &url, &detail], id, [""; 2])
+        })
+    }
+}

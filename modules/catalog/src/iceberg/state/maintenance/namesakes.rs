@@ -1,0 +1,61 @@
+//! Finds the tables whose names an engine may take for a given one, without reading the others.
+//!
+//! Names are compared by their *skeletons*, which lack all that some engine ignores. The indexes of
+//! names have another order, so a search skips from each beginning that cannot fit to the next.
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{Codec, Key, ReadStore};
+
+use crate::iceberg::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, WAREHOUSES};
+use crate::iceberg::state::model::Entry;
+
+/// The number of rows that one search reads.
+const ROWS_MAX: usize = 5000;
+/// The skeletons of what engines add to the name of a table to mean a part or a state of it.
+const SUFFIXES: [&str; 4] = ["$", "@", "#", "branch_"];
+
+fn skeleton(letters: impl IntoIterator<Item = char>) -> String {
+    let kept = letters.into_iter().filter(|it| !it.is_whitespace() && !['.', '+'].contains(it));
+    let upper = kept.flat_map(char::to_lowercase).flat_map(char::to_uppercase);
+    upper.flat_map(char::to_lowercase).collect()
+}
+
+/// Returns the ids of the live tables and views of all catalogs that `name` may mean, and of a few
+/// others. `name` has the namespace, but no catalog. Returns `None` if too many names are similar.
+pub fn find(store: &dyn ReadStore, name: &str) -> Option<Vec<u64>> {
+    let (wanted, mut left, mut ids) = (skeleton(name.chars()), ROWS_MAX, Vec::new());
+    let mut places: Vec<_> = WAREHOUSES.iter(store).map(|(id, _)| (id, id, &*wanted)).collect();
+    while let Some((warehouse, place, wanted)) = places.pop() {
+        let nested = NAMESPACE_NAMES.prefix(&(warehouse, place));
+        let nested = beginnings::<u64>(store, &nested, wanted, &mut left)?;
+        places.extend(nested.into_iter().map(|(id, rest)| (warehouse, id, rest)));
+        let objects = beginnings::<Entry>(store, &OBJECT_NAMES.prefix(&place), wanted, &mut left)?;
+        let fits = |rest: &str| rest.is_empty() || SUFFIXES.iter().any(|it| rest.starts_with(it));
+        ids.extend(objects.into_iter().filter(|(_, rest)| fits(rest)).map(|(entry, _)| entry.id));
+    }
+    Some(ids)
+}
+
+/// Returns the values of an index with whose names `wanted` begins, each with the rest of `wanted`.
+fn beginnings<'w, V: Codec>(
+    store: &dyn ReadStore,
+    index: &[u8],
+    wanted: &'w str,
+    left: &mut usize,
+) -> Option<Vec<(V, &'w str)>> {
+    let (mut low, high, mut found) = (index.to_vec(), prefix_end(index), Vec::new());
+    while let Some((key, value)) = store.scan(&low, &high, false, 1).pairs.pop() {
+        *left = left.checked_sub(1)?;
+        let name = String::decode_key(&mut &key[index.len()..]).expect("stored keys decode");
+        let rest = name.char_indices().try_fold(wanted, |rest, (at, letter)| {
+            rest.strip_prefix(&skeleton([letter])).ok_or(&name[..at + letter.len_utf8()])
+        });
+        low = match rest {
+            // A key has each character as it is, except for zero.
+            Err(unfit) if !unfit.contains('\0') => prefix_end(&[index, unfit.as_bytes()].concat()),
+            _ => [&key[..], &[0]].concat(),
+        };
+        found.extend(rest.map(|rest| (V::unpack(&value).expect("stored values decode"), rest)));
+    }
+    Some(found)
+}
