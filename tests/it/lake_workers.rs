@@ -257,6 +257,28 @@ fn huge_lists_cost_little_memory_and_stop_only_the_clean_of_their_tables() {
 }
 
 #[test]
+fn a_clean_reads_another_table_only_after_a_commit_to_it() {
+    let site = Site::start(1, "", true);
+    let sql = site.sql();
+    sql.ok("CREATE TABLE lake.shop.other (id INT)");
+    sql.ok(CLEAN);
+    // Damages the metadata file of the other table, and returns its path and content.
+    let damage = || {
+        let found = sql.ok("SELECT * FROM quorate.warehouse_tables WHERE Name = 'lake.shop.other'");
+        let path = PathBuf::from(found.column("MetadataLocation")[0].trim_start_matches("file://"));
+        let content = fs::read(&path).expect("the table has a metadata file");
+        fs::write(&path, "{").expect("a test may write files");
+        (path, content)
+    };
+    let (path, content) = damage();
+    assert_eq!(sql.ok(CLEAN).column("Files"), ["0"]);
+    fs::write(path, content).expect("a test may write files");
+    sql.ok("ALTER TABLE lake.shop.other ADD COLUMN more INT");
+    damage();
+    sql.error(CLEAN, "1 tables are in doubt");
+}
+
+#[test]
 fn a_pause_cancels_the_statement_in_trino() {
     let (engines, seen) = trino(|_, next| json!({"id": "q", "nextUri": next}));
     let site = Site::start(1, &engines, true);

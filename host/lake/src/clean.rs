@@ -29,7 +29,7 @@ const PARALLEL: usize = 16;
 /// Maximum number of looks at the catalog before one batch. Tables change while others are read.
 const LOOKS_MAX: usize = 3;
 /// Number of failed deletions after which no further one begins.
-const FAILURES_MAX: usize = 100;
+pub(crate) const FAILURES_MAX: usize = 100;
 
 /// The files to look for.
 #[derive(Debug, Clone)]
@@ -99,7 +99,12 @@ pub(crate) trait Scope: Sync {
     }
 
     /// Gets the time of each file or snapshot that would probably be deleted if it were older.
-    fn postpone(&self, _time_us: i64) {}
+    fn postpone(&self, _file: &Place, _time_us: i64) {}
+
+    /// Returns the folders for [`Survey::take_in`], as of the first look. `None` lists everything.
+    fn listed(&self) -> Option<Vec<(Place, bool)>> {
+        None
+    }
 }
 
 /// The whole warehouse.
@@ -132,7 +137,7 @@ pub(crate) async fn clean_within(
     alive.obey(&holds, wanted.before_us).await;
     for (document, used_us) in holds.owners.values().flat_map(|owner| &owner.retired) {
         if *used_us >= wanted.before_us && scope.allows(document) {
-            scope.postpone(*used_us);
+            scope.postpone(document, *used_us);
         }
     }
     let (mut old, mut listed, mut seen) = (Spool::new()?, 0, Sightings::new(&holds));
@@ -149,12 +154,13 @@ pub(crate) async fn clean_within(
         if file.created_us < wanted.before_us {
             old.push(file)?;
         } else if alive.reason_to_keep(file, false).is_none_or(may_go) {
-            scope.postpone(file.created_us);
+            scope.postpone(&file.place, file.created_us);
         }
         Ok(())
     };
     let within = (&wanted.warehouse, wanted.before_us);
-    let survey = Survey::take(&alive.reader, within, &alive.heads, see).await?;
+    let folders = scope.listed().unwrap_or_else(|| vec![(wanted.warehouse.clone(), true)]);
+    let survey = Survey::take_in(&alive.reader, within, &folders, &alive.heads, see).await?;
     catch_up(&mut alive, catalog).await?;
     let releases = wanted.unknown_tables && !holds.is_taken_over(&wanted.warehouse);
     let unknown_tables = alive.learn(survey, releases).await?;
@@ -251,7 +257,7 @@ async fn remove(
 ) -> anyhow::Result<Option<Kept>> {
     if let Some(reason) = alive.reason_to_keep(file, wanted.other_files) {
         if reason == Kept::Staged && alive.writers_of(file).map(|it| it.ends).min() == Some(true) {
-            scope.postpone(i64::MAX);
+            scope.postpone(&file.place, i64::MAX);
         }
         return Ok(Some(reason));
     }

@@ -14,6 +14,7 @@
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
 //! | [`statements`], [`rows`] | ask a frontend for its tables |
+//! | `parts` | finds the few tables that concern the task of a worker |
 //! | [`worker`] | claims tasks of maintenance, and runs them |
 
 mod alive;
@@ -28,6 +29,7 @@ pub mod manifests;
 mod memory;
 pub mod metadata;
 mod owners;
+mod parts;
 mod paths;
 mod place;
 mod reader;

@@ -23,7 +23,7 @@ const HOLDS: &str = "SELECT Id AS Part, Kind AS Type, Name, Location, Detail, Ti
     FROM quorate.warehouse_holds";
 /// The number of holds that one query reads. It is above that of any one table.
 const HOLDS_MAX: usize = 5000;
-const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
+pub(crate) const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
 
 /// The values of [`COLUMNS`].
 type Row = [String; 6];
@@ -106,7 +106,11 @@ pub(crate) async fn read_for_task(
     let catalog = quote_string(catalog);
     let part =
         format!("CASE WHEN Cleaned = 1 AND `Catalog` = {catalog} THEN 'CLEANED' ELSE 'FOLDER' END");
-    let rows = with_folders(client, &part).await?;
+    with_permits(with_folders(client, &part).await?)
+}
+
+/// Parses rows in which the folders that a task may clean are `CLEANED`.
+pub(crate) fn with_permits(rows: Vec<Row>) -> anyhow::Result<(Inventory, BTreeMap<Place, Permit>)> {
     let cleaned = rows.iter().filter(|[part, ..]| part == "CLEANED");
     let cleaned: BTreeSet<_> =
         cleaned.map(|[_, name, kind, state, ..]| (name, kind, state)).collect();

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use anyhow::Context;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 
 use crate::forks::LostCommits;
 use crate::holds::{Fork, HoldList};
@@ -22,6 +22,8 @@ use crate::{Entry, Listed, Place, State, Table};
 const METADATA: &str = "metadata";
 /// The beginning of the names of the markers by which a cluster claims a folder.
 const MARKER: &str = ".quorate";
+/// The name of the first marker of a folder.
+const FIRST_MARKER: &str = ".quorate.json";
 /// Files and folders that mark a table of Delta, Hudi or Spark's streams, or a checkpoint of Flink.
 const OTHER_FORMATS: [&str; 4] = ["_delta_log", ".hoodie", "_spark_metadata", "_metadata"];
 /// Number of documents that are collected before they are read.
@@ -132,36 +134,77 @@ impl Survey {
         heads: &Heads,
         see: &mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
     ) -> anyhow::Result<Self> {
+        Self::take_in(reader, (warehouse, young_us), &[(warehouse.clone(), true)], heads, see).await
+    }
+
+    /// Works as [`take`](Self::take) for some folders of the warehouse. The listing of those with
+    /// true must succeed. Any other is in doubt if it fails, because a user can name any folder.
+    pub async fn take_in(
+        reader: &Reader<'_>,
+        (warehouse, young_us): (&Place, i64),
+        listed: &[(Place, bool)],
+        heads: &Heads,
+        see: &mut (dyn FnMut(&Listed) -> anyhow::Result<()> + Send),
+    ) -> anyhow::Result<Self> {
         let (mut survey, mut documents) = (Self::default(), Vec::new());
         let folders = heads.heads.keys().filter_map(table_folder);
         survey.memory = Strays::new(folders.chain([warehouse.clone()]));
-        let mut entries = reader.store.list(warehouse);
-        let listing = || format!("cannot list {warehouse}");
-        while let Some(entry) = entries.try_next().await.with_context(listing)? {
-            let file = match entry {
-                Entry::File(file) => file,
-                Entry::Unlisted(folder, reason) => {
-                    survey.unlisted.insert(folder, reason);
+        survey.find_markers(reader, warehouse, listed).await;
+        for (folder, is_needed) in listed {
+            let mut entries = reader.store.list(folder);
+            while let Some(entry) = entries.next().await {
+                let file = match entry.with_context(|| format!("cannot list {folder}")) {
+                    Ok(Entry::File(file)) => file,
+                    Ok(Entry::Unlisted(folder, reason)) => {
+                        survey.unlisted.insert(folder, reason);
+                        continue;
+                    }
+                    Err(error) if *is_needed => return Err(error),
+                    Err(error) => {
+                        survey.unlisted.insert(folder.clone(), format!("{error:#}"));
+                        break;
+                    }
+                };
+                let place = &file.place;
+                if place.name().starts_with(MARKER) {
+                    survey.foreign.extend(place.parent().filter(|folder| folder != warehouse));
                     continue;
                 }
-            };
-            let place = &file.place;
-            if place.name().starts_with(MARKER) {
-                survey.foreign.extend(place.parent().filter(|folder| folder != warehouse));
-                continue;
-            }
-            survey.other_formats.extend(other_format(place, warehouse));
-            see(&file)?;
-            if is_document(place.name()) && !heads.names(place) {
-                let is_young = file.created_us >= young_us;
-                documents.push((file, is_young));
-            }
-            if documents.len() == DOCUMENTS {
-                survey.read(reader, std::mem::take(&mut documents), heads).await;
+                survey.other_formats.extend(other_format(place, warehouse));
+                see(&file)?;
+                if is_document(place.name()) && !heads.names(place) {
+                    let is_young = file.created_us >= young_us;
+                    documents.push((file, is_young));
+                }
+                if documents.len() == DOCUMENTS {
+                    survey.read(reader, std::mem::take(&mut documents), heads).await;
+                }
             }
         }
         survey.read(reader, documents, heads).await;
         Ok(survey)
+    }
+
+    /// Looks for markers between the warehouse and the listed folders.
+    async fn find_markers(
+        &mut self,
+        reader: &Reader<'_>,
+        warehouse: &Place,
+        listed: &[(Place, bool)],
+    ) {
+        let mut between = BTreeSet::new();
+        for (folder, _) in listed {
+            let around = std::iter::successors(folder.parent(), Place::parent);
+            between.extend(around.take_while(|outer| !warehouse.is_in(outer)));
+        }
+        for folder in between {
+            match reader.content(&format!("{folder}/{FIRST_MARKER}")).await {
+                Ok(_) => drop(self.foreign.insert(folder)),
+                // No file is deleted behind a link that leaves the warehouse.
+                Err(Fault::Missing | Fault::Outside) => {}
+                Err(fault) => drop(self.unlisted.insert(folder, fault.to_string())),
+            }
+        }
     }
 
     async fn read(&mut self, reader: &Reader<'_>, documents: Vec<(Listed, bool)>, heads: &Heads) {

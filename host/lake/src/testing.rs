@@ -47,6 +47,8 @@ pub struct Content {
     pub unlisted: Vec<Place>,
     /// The places that were asked for by reads.
     pub reads: BTreeSet<Place>,
+    /// The number of entries that listings have returned.
+    pub listed: usize,
     /// Returns true for a call that fails.
     pub fails: Option<Fails>,
 }
@@ -95,7 +97,7 @@ impl Store for Memory {
     }
 
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>> {
-        let own = self.lock();
+        let mut own = self.lock();
         let unlisted = own.unlisted.iter().map(|one| Entry::Unlisted(one.clone(), "odd".into()));
         let mut entries: Vec<_> = unlisted.collect();
         for (real, (content, created_us)) in &own.files {
@@ -107,6 +109,7 @@ impl Store for Memory {
                 }
             }
         }
+        own.listed += entries.len();
         stream::iter(entries).map(Ok).boxed()
     }
 

@@ -149,7 +149,8 @@ impl Station {
             (Body::Rows(rows), _) => rows,
             _ => Rows::default(),
         };
-        if query == Some(Query::Inventory) && self.client.context.has(Mutation::ForgottenDrop) {
+        let has_tables = query == Some(Query::Inventory) || sql.starts_with("READ TASK");
+        if has_tables && self.client.context.has(Mutation::ForgottenDrop) {
             found.rows.iter_mut().for_each(|row| purge_if_dropped(row));
         }
         Ok(found)

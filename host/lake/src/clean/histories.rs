@@ -4,9 +4,16 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use quorate_wire::Rows;
 use serde_json::json;
 
 use super::*;
+use crate::parts::fake::Indexes;
+use crate::parts::index::Index;
+use crate::parts::{Part, Parts, TABLES_MAX};
+use crate::statements::{Reading, Statements};
 use crate::testing::{Looks, Memory, at, manifest_list_of, manifest_of, run};
 use crate::{Folder, Inventory, Role, State, Table};
 
@@ -83,6 +90,8 @@ struct World<'a> {
     foreign: Vec<Place>,
     /// The last number in a name, and the time of documents.
     clock: u64,
+    /// The knowledge of the catalog, if the warehouses are cleaned in parts.
+    indexes: Option<Indexes>,
 }
 
 impl World<'_> {
@@ -94,6 +103,14 @@ impl World<'_> {
     }
 
     fn change(&mut self) {
+        self.change_table();
+        let inventory = self.inventory();
+        if let Some(indexes) = &mut self.indexes {
+            indexes.follow(inventory);
+        }
+    }
+
+    fn change_table(&mut self) {
         let known: Vec<_> =
             (0..self.tables.len()).filter(|at| self.tables[*at].state.is_some()).collect();
         let choice = self.dice.below(20);
@@ -106,7 +123,7 @@ impl World<'_> {
             (_, 2) => {
                 (table.state, table.purges) = (Some(State::Recoverable), self.dice.below(3) > 0)
             }
-            (_, 3) => table.name = format!("renamed {}", self.clock),
+            (_, 3) => table.name = format!("renamed {at} {}", self.clock),
             // A transaction that is never committed.
             (_, 4) => self.append(&mut table.clone(), None, false),
             (_, 5) => {
@@ -254,6 +271,11 @@ impl World<'_> {
             other_files: false,
             delete: true,
         };
+        if let Some(indexes) = &mut self.indexes {
+            indexes.visits_all = !is_wild;
+            let (world, part) = (Mutex::new(self), Mutex::default());
+            return run(InParts { world, wanted: &wanted, is_wild, part }.clean(store));
+        }
         let look = || {
             (0..self.dice.below(4)).filter(|_| is_wild).for_each(|_| self.change());
             Ok(self.inventory())
@@ -288,13 +310,92 @@ impl World<'_> {
     }
 }
 
+/// A clean as a worker runs it.
+struct InParts<'a, 'b> {
+    world: Mutex<&'a mut World<'b>>,
+    wanted: &'a Wanted,
+    is_wild: bool,
+    part: Mutex<Option<Part>>,
+}
+
+impl InParts<'_, '_> {
+    fn index(&self) -> Index<'_> {
+        Index { client: self, numbers: (1, 1) }
+    }
+
+    fn let_clients_work(&self) {
+        let mut world = self.world.lock();
+        (0..world.dice.below(2)).filter(|_| self.is_wild).for_each(|_| world.change());
+    }
+
+    async fn clean(&self, store: &Memory) -> Summary {
+        let mut parts = Parts::begin(self.index(), store, &self.wanted.warehouse).await.unwrap();
+        let mut all = Summary::default();
+        while let Some(part) = parts.next().await.unwrap() {
+            *self.part.lock() = Some(part.clone());
+            let observer = Observer { progress: &mut |_| {}, garbage: &mut |_| Ok(()) };
+            let one = clean_within(self, store, &mut &*self, self.wanted, observer).await.unwrap();
+            parts.end(&part, one.doubts.is_empty()).await.unwrap();
+            all.garbage.files += one.garbage.files;
+            all.doubts.extend(one.doubts);
+        }
+        all
+    }
+}
+
+impl Statements for InParts<'_, '_> {
+    fn run<'a>(&'a self, sql: &'a str, _: Reading) -> BoxFuture<'a, anyhow::Result<Rows>> {
+        if sql.contains(" CONFINED") {
+            self.let_clients_work();
+        }
+        let rows = self.world.lock().indexes.as_mut().unwrap().answer(&self.wanted.warehouse, sql);
+        Box::pin(std::future::ready(Ok(rows.unwrap())))
+    }
+}
+
+impl Catalog for &InParts<'_, '_> {
+    async fn look(&mut self) -> anyhow::Result<Inventory> {
+        self.let_clients_work();
+        let mut part = self.part.lock().take().unwrap();
+        let view = part.look(self.index(), TABLES_MAX).await?;
+        *self.part.lock() = Some(part);
+        Ok(view.inventory)
+    }
+}
+
+impl Scope for InParts<'_, '_> {
+    fn allows(&self, file: &Place) -> bool {
+        self.part.lock().as_ref().unwrap().covers(file)
+    }
+
+    fn listed(&self) -> Option<Vec<(Place, bool)>> {
+        self.part.lock().as_ref().map(Part::listed)
+    }
+}
+
 #[test]
 fn in_random_histories_all_needed_files_stay_and_garbage_goes() {
+    play(false);
+}
+
+#[test]
+fn in_random_histories_a_clean_in_parts_keeps_all_needed_files_and_garbage_goes() {
+    play(true);
+}
+
+fn play(in_parts: bool) {
     let (mut deleted, mut doubts) = (0, 0);
     for seed in 0..SEEDS {
         let store = &Memory::default();
-        let mut world =
-            World { store, dice: Dice(seed), tables: Vec::new(), foreign: Vec::new(), clock: 0 };
+        let indexes = in_parts.then(Indexes::default);
+        let mut world = World {
+            store,
+            dice: Dice(seed),
+            tables: Vec::new(),
+            foreign: Vec::new(),
+            clock: 0,
+            indexes,
+        };
         for round in 0..ROUNDS {
             (0..CHANGES).for_each(|_| world.change());
             let is_wild = round % 3 != 1;

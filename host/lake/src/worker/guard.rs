@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
 use super::lease::Lease;
+use crate::parts::TABLES_MAX;
 use crate::{Entry, Inventory, Place, Store};
 
 /// The lowest limit on memory with which a clean-up can run, in bytes.
@@ -40,6 +41,12 @@ impl Budget {
         let (tables, folders) = (inventory.tables.len() as u64, inventory.folders.len() as u64);
         self.used.store(NAMES_BYTES + tables * TABLE_BYTES + folders * FOLDER_BYTES, Relaxed);
         self.check()
+    }
+
+    /// Returns the number of tables beyond which no inventory fits.
+    pub fn tables_max(&self) -> usize {
+        let fitting = self.limit.map(|limit| limit.saturating_sub(NAMES_BYTES) / TABLE_BYTES);
+        fitting.and_then(|count| usize::try_from(count).ok()).unwrap_or(TABLES_MAX)
     }
 
     pub fn check(&self) -> anyhow::Result<()> {

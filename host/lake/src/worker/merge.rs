@@ -9,15 +9,16 @@
 //! worker checks again afterwards, and reports what it finds.
 
 mod folders;
+mod near;
 
 use anyhow::{Context, bail, ensure};
 use quorate_sql::quote_string;
-use quorate_wire::Rows;
 use serde::Deserialize;
 
 use super::lease::Lease;
 use super::{Ending, Outcome, Task, Worker};
 use crate::Place;
+use crate::parts::index::{Index, NeedsAll};
 use crate::reader::{Fault, Reader};
 use crate::references::{Found, References};
 use crate::statements::{Reading, cell, is_transient};
@@ -38,6 +39,16 @@ enum Verdict {
     Refused(String),
     /// The table was renamed or moved, or the cluster did not answer.
     Later(String),
+}
+
+/// The rows of the catalog that a check uses.
+#[derive(Default)]
+struct Known {
+    folders: Vec<Row>,
+    /// The locations and documents of the live tables with the name.
+    documents: Vec<(String, String)>,
+    /// True if the frontend has left out folders.
+    is_cut: bool,
 }
 
 /// The fields of a metadata document that tell an engine where to write.
@@ -92,25 +103,17 @@ impl Merge<'_> {
         let Task { catalog, namespace, table, .. } = self.task;
         let table = table.as_deref().context("the task has no table")?;
         let name = format!("{catalog}.{}.{table}", namespace.join("."));
-        let (rows, tables) = match self.look(&name).await {
+        let Known { folders: rows, documents, is_cut } = match self.look(&name).await {
             Err(error) if is_transient(&error) => return Ok(Verdict::Later(format!("{error:#}"))),
             found => found?,
         };
-        let total = rows.rows.first().and_then(|row| cell(&rows, row, "Total"));
-        ensure!(
-            total == Some(rows.rows.len().to_string()),
-            "the list of folders is cut; SET GLOBAL sql_select_limit = DEFAULT"
-        );
-        let rows = Row::all(rows);
+        ensure!(!is_cut, "the list of folders is cut; SET GLOBAL sql_select_limit = DEFAULT");
         let live = || rows.iter().filter(|row| row.is_live_table && row.is_location);
         // The name alone may be that of another table by now.
         let is_claimed = |row: &&Row| self.location.is_none_or(|claimed| claimed == row.url);
         let own = live().filter(is_claimed).find(|row| row.name == name);
-        let document = own.and_then(|own| {
-            let is_own = |row: &&Vec<_>| cell(&tables, row, "Location").as_ref() == Some(&own.url);
-            cell(&tables, tables.rows.iter().find(is_own)?, "MetadataLocation")
-        });
-        let (Some(own), Some(document)) = (own, document) else {
+        let document = own.and_then(|own| documents.into_iter().find(|(url, _)| *url == own.url));
+        let (Some(own), Some((_, document))) = (own, document) else {
             return Ok(Verdict::Later("the table was renamed, moved or dropped".to_owned()));
         };
         let engines = &self.worker.parts.engines;
@@ -134,16 +137,28 @@ impl Merge<'_> {
         self.check_files(&document, own).await
     }
 
-    /// Returns all folders, and the documents of the tables with a name.
-    async fn look(&self, name: &str) -> anyhow::Result<(Rows, Rows)> {
-        let cluster = &self.worker.parts.cluster;
+    /// Returns the rows that concern the table with a name, or else all.
+    async fn look(&self, name: &str) -> anyhow::Result<Known> {
+        let (cluster, Task { id, lease, catalog, .. }) = (&*self.worker.parts.cluster, self.task);
+        let index = Index { client: cluster, numbers: (*id, *lease) };
+        match near::look(index, catalog, &name[catalog.len() + 1..]).await {
+            Err(error) if error.is::<NeedsAll>() || !is_transient(&error) => {}
+            known => return known,
+        }
         let tables = format!(
             "SELECT Location, MetadataLocation FROM quorate.warehouse_tables \
              WHERE State = 'LIVE' AND Name = {}",
             quote_string(name)
         );
         let folders = cluster.run(FOLDERS, Reading::Latest).await?;
-        Ok((folders, cluster.run(&tables, Reading::Latest).await?))
+        let tables = cluster.run(&tables, Reading::Latest).await?;
+        let total = folders.rows.first().and_then(|row| cell(&folders, row, "Total"));
+        let is_cut = total != Some(folders.rows.len().to_string());
+        let both = |row: &Vec<_>| {
+            cell(&tables, row, "Location").zip(cell(&tables, row, "MetadataLocation"))
+        };
+        let documents = tables.rows.iter().filter_map(both).collect();
+        Ok(Known { folders: Row::all(folders), documents, is_cut })
     }
 
     async fn check_files(&self, document: &str, own: Vec<Place>) -> anyhow::Result<Verdict> {

@@ -1,24 +1,30 @@
 //! The task that deletes files: the clean-up of `quorate lake clean`, limited to the folders that
-//! the catalog names.
+//! the catalog names, and in [parts](crate::parts) if the catalog allows that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use quorate_wire::Rows;
 use tokio::time::sleep;
 
 use super::guard::{Budget, Guarded};
 use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
-use crate::clean::{Amount, Observer, Scope, Summary, Wanted, clean_within};
+use crate::clean::{Amount, FAILURES_MAX, Observer, Scope, Summary, Wanted, clean_within};
+use crate::parts::index::{Index, NeedsAll, View};
+use crate::parts::{Part, Parts};
 use crate::rows::Permit;
-use crate::statements::is_transient;
+use crate::statements::{Reading, Statements, is_transient};
 use crate::store::PRECISION_US;
 use crate::{Catalog, Doubt, HoldList, Inventory, Kept, Listed, Place, rows};
 
 /// Maximum number of attempts to read the inventory from a cluster that does not answer.
 const READS_MAX: usize = 5;
+/// Maximum number of tables in doubt that a task counts.
+const DOUBTS_MAX: usize = 10_000;
 
 struct Sweep<'a> {
     worker: &'a Worker,
@@ -31,6 +37,16 @@ struct Sweep<'a> {
 
 #[derive(Default)]
 struct Found {
+    /// The part that is being cleaned, or `None` if the task reads all tables.
+    part: Option<Part>,
+    /// The holds of the part at the last look.
+    holds: Option<HoldList>,
+    /// The files that were deleted.
+    amount: Amount,
+    /// The time after which the tables that the task leaves out need a clean.
+    rest_after: Option<Duration>,
+    /// The tables in doubt whose names not all who see the task may know.
+    hidden: BTreeSet<String>,
     /// The folders of tables and views.
     permits: BTreeMap<Place, Permit>,
     /// The names of the tables, with true for those that all who see the task may know.
@@ -72,13 +88,7 @@ pub async fn run(
     let (budget, warehouse) = (Budget::new(worker.settings.memory_bytes), &wanted.warehouse);
     let sweep = Sweep { worker, task, lease, warehouse, budget, found: Mutex::default() };
     let store = Guarded { store: &*worker.parts.store, lease, budget: &sweep.budget };
-    let mut amount = Amount::default();
-    let garbage = &mut |file: &Listed| {
-        amount.add(file);
-        Ok(())
-    };
-    let observer = Observer { progress: &mut |_| {}, garbage };
-    let summary = clean_within(&sweep, &store, &mut &sweep, &wanted, observer).await;
+    let summary = sweep.clean_all(&store, &wanted).await;
     let summary = sweep.budget.check().and(summary);
     let found = sweep.found.lock();
     let note = summary.as_ref().map_or(String::new(), |summary| note(summary, &found));
@@ -94,7 +104,8 @@ pub async fn run(
         let left_us = youngest_us.saturating_sub(before_us).min(age_us);
         Duration::from_micros(left_us.saturating_add(PRECISION_US).unsigned_abs())
     });
-    Ok(Outcome { ending, message, amount, again_after })
+    let again_after = again_after.into_iter().chain(found.rest_after).min();
+    Ok(Outcome { ending, message, amount: found.amount, again_after })
 }
 
 /// Describes the files that stay by the rule, although no table names them.
@@ -127,8 +138,7 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
              maintenance on for the catalog and all these tables, or run `quorate lake clean`"
         )
     });
-    let named =
-        doubts.iter().filter(|doubt: &&Doubt| found.names.get(&doubt.table) != Some(&false));
+    let named = doubts.iter().filter(|doubt: &&Doubt| !found.hidden.contains(&doubt.table));
     let example = named.min_by_key(|doubt| !doubt.is_everywhere).map_or_else(
         || "This task cleans none of them".to_owned(),
         |doubt| format!("{}: cannot use {}: {}", doubt.table, doubt.file, doubt.reason),
@@ -144,6 +154,72 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
 }
 
 impl Sweep<'_> {
+    fn index(&self) -> Index<'_> {
+        Index { client: self, numbers: (self.task.id, self.task.lease) }
+    }
+
+    async fn clean_all(&self, store: &Guarded<'_>, wanted: &Wanted) -> anyhow::Result<Summary> {
+        let error = match self.clean_parts(store, wanted).await {
+            Ok(summary) => return Ok(summary),
+            Err(error) => error,
+        };
+        // The catalog also refuses statements in a pause. The renewal tells that from a failure.
+        self.lease.renew().await?;
+        error.downcast::<NeedsAll>()?;
+        let amount = self.found.lock().amount;
+        *self.found.lock() = Found { amount, ..Found::default() };
+        self.clean(store, wanted).await
+    }
+
+    async fn clean_parts(&self, store: &Guarded<'_>, wanted: &Wanted) -> anyhow::Result<Summary> {
+        let mut parts = Parts::begin(self.index(), store, self.warehouse).await?;
+        let (mut all, mut doubts) = (Summary::default(), BTreeMap::new());
+        while all.failures.len() < FAILURES_MAX
+            && let Some(part) = parts.next().await?
+        {
+            self.found.lock().part = Some(part);
+            let summary = self.clean(store, wanted).await?;
+            let part = self.found.lock().part.take().expect("a look puts the part back");
+            parts.end(&part, summary.doubts.is_empty() && summary.failures.is_empty()).await?;
+            for (reason, Amount { files, .. }) in summary.kept {
+                all.kept.entry(reason).or_default().files += files;
+            }
+            let counted = summary.doubts.into_iter().take(DOUBTS_MAX - doubts.len());
+            doubts.extend(counted.map(|doubt| (doubt.table.clone(), doubt)));
+            self.found.lock().hidden.retain(|table| doubts.contains_key(table));
+            all.failures.extend(summary.failures);
+        }
+        self.found.lock().rest_after = parts.rest_after();
+        Ok(Summary { doubts: doubts.into_values().collect(), ..all })
+    }
+
+    /// Cleans the present part, or else all tables of the task.
+    async fn clean(&self, store: &Guarded<'_>, wanted: &Wanted) -> anyhow::Result<Summary> {
+        let garbage = &mut |file: &Listed| {
+            self.found.lock().amount.add(file);
+            Ok(())
+        };
+        let observer = Observer { progress: &mut |_| {}, garbage };
+        let summary = clean_within(self, store, &mut &*self, wanted, observer).await?;
+        let Found { names, hidden, .. } = &mut *self.found.lock();
+        let tables = summary.doubts.iter().map(|doubt| &doubt.table);
+        hidden.extend(tables.filter(|table| names.get(*table) == Some(&false)).cloned());
+        names.clear();
+        Ok(summary)
+    }
+
+    async fn read(&self) -> anyhow::Result<(Inventory, BTreeMap<Place, Permit>)> {
+        let (cluster, part) = (&*self.worker.parts.cluster, self.found.lock().part.clone());
+        let Some(mut part) = part else {
+            return self.patiently(|| rows::read_for_task(cluster, &self.task.catalog)).await;
+        };
+        let View { inventory, permits, holds } =
+            part.look(self.index(), self.budget.tables_max()).await?;
+        let mut found = self.found.lock();
+        (found.part, found.holds) = (Some(part), Some(holds));
+        Ok((inventory, permits))
+    }
+
     /// Repeats a query while the cluster does not answer.
     async fn patiently<T, F>(&self, query: impl Fn() -> F) -> anyhow::Result<T>
     where
@@ -161,8 +237,17 @@ impl Sweep<'_> {
     }
 }
 
+impl Statements for Sweep<'_> {
+    fn run<'a>(&'a self, sql: &'a str, reading: Reading) -> BoxFuture<'a, anyhow::Result<Rows>> {
+        Box::pin(self.patiently(move || self.worker.parts.cluster.run(sql, reading)))
+    }
+}
+
 impl Catalog for &Sweep<'_> {
     async fn holds(&mut self) -> anyhow::Result<HoldList> {
+        if let Some(holds) = self.found.lock().holds.take() {
+            return Ok(holds);
+        }
         let holds = self.patiently(|| rows::holds(&*self.worker.parts.cluster)).await?;
         self.found.lock().is_undecided = holds.is_taken_over(self.warehouse);
         Ok(holds)
@@ -170,8 +255,7 @@ impl Catalog for &Sweep<'_> {
 
     async fn look(&mut self) -> anyhow::Result<Inventory> {
         let cluster = &*self.worker.parts.cluster;
-        let (inventory, permits) =
-            self.patiently(|| rows::read_for_task(cluster, &self.task.catalog)).await?;
+        let (inventory, permits) = self.read().await?;
         self.budget.count(&inventory)?;
         if let Some(reason) = cluster.other_owner(self.warehouse).await? {
             self.found.lock().is_taken = true;
@@ -187,14 +271,19 @@ impl Catalog for &Sweep<'_> {
             *names.entry(table.name.clone()).or_insert(false) |= is_known;
         }
         let mut found = self.found.lock();
-        (found.permits, found.names) = (permits, names);
+        // A table may leave the inventory, while a doubt about it stays.
+        found.names.retain(|_, is_known| !*is_known);
+        found.names.extend(names);
+        found.permits = permits;
         Ok(inventory)
     }
 }
 
 impl Scope for Sweep<'_> {
     fn allows(&self, file: &Place) -> bool {
-        self.found.lock().permit(file).is_some_and(|(_, permit)| permit != Permit::Outside)
+        let found = self.found.lock();
+        found.part.as_ref().is_none_or(|part| part.covers(file))
+            && found.permit(file).is_some_and(|(_, permit)| permit != Permit::Outside)
     }
 
     fn spares(&self, file: &Place) -> bool {
@@ -203,12 +292,18 @@ impl Scope for Sweep<'_> {
         if permit != Permit::Granted {
             let folder = folder.clone();
             found.spared.get_or_insert((folder, 0)).1 += 1;
+            found.part.iter_mut().for_each(|part| part.postpone(file));
         }
         permit != Permit::Granted
     }
 
-    fn postpone(&self, time_us: i64) {
-        let youngest_us = &mut self.found.lock().youngest_us;
+    fn listed(&self) -> Option<Vec<(Place, bool)>> {
+        self.found.lock().part.as_ref().map(Part::listed)
+    }
+
+    fn postpone(&self, file: &Place, time_us: i64) {
+        let Found { part, youngest_us, .. } = &mut *self.found.lock();
+        part.iter_mut().for_each(|part| part.postpone(file));
         *youngest_us = Some(time_us).max(*youngest_us);
     }
 }

@@ -7,9 +7,11 @@ use quorate_wire::{Column, Rows, Value};
 
 use super::*;
 use crate::State::Live;
+use crate::parts::fake::Indexes;
 use crate::testing::{Lake, Memory, at};
 
 mod merges;
+mod parts;
 
 const HOUR_US: i64 = 3_600_000_000;
 
@@ -40,6 +42,8 @@ struct Script {
     is_ordered: bool,
     wall_clock_us: i64,
     merging: merges::Merging,
+    /// `None` for the catalog of an earlier release.
+    indexes: Option<Indexes>,
 }
 
 fn rows(columns: &str, rows: &[String]) -> Rows {
@@ -63,6 +67,11 @@ impl Script {
             let due: Vec<_> =
                 self.due.iter().map(|kind| format!("lake {} 1", kind.name())).collect();
             return Ok(rows("Catalog Kind Due", &due));
+        }
+        if let Some(rows) = self.indexes.as_mut().and_then(|it| it.answer(&at(""), sql)) {
+            return Ok(rows);
+        } else if sql.starts_with("READ") {
+            return Err(refusal(&Failure::of(errors::OTHER, "unknown statement")));
         }
         if let Some(rows) = self.merging.answer(sql) {
             return Ok(rows);
@@ -171,8 +180,11 @@ fn lake() -> Lake {
 
 /// Lets a worker run for ten minutes. Returns the script, and the files that it has deleted.
 async fn run(lake: Lake, script: Script) -> (Script, Vec<Place>) {
-    let (fake, store): (_, Arc<Memory>) =
-        (Arc::new(Fake(Mutex::new(script))), Arc::new(lake.store));
+    run_on(Arc::new(lake.store), script).await
+}
+
+async fn run_on(store: Arc<Memory>, script: Script) -> (Script, Vec<Place>) {
+    let fake = Arc::new(Fake(Mutex::new(script)));
     let mut files: Vec<_> = store.lock().files.keys().cloned().collect();
     let told = Arc::clone(&fake);
     let tell = Box::new(move |event: Event<'_>| {

@@ -25,18 +25,22 @@ pub struct Row {
 impl Row {
     pub fn all(mut found: Rows) -> Vec<Self> {
         let rows = std::mem::take(&mut found.rows).into_iter().map(|row| {
-            let text = |column| cell(&found, &row, column).unwrap_or_default();
-            Self {
-                catalog: text("Catalog"),
-                name: text("Name"),
-                url: text("Location"),
-                is_live_table: text("Type") == "TABLE" && text("State") == "LIVE",
-                is_location: text("Role") == "LOCATION",
-                is_database: text("Type") == "DATABASE",
-                is_foreign: !["", "OWN", "SHARED"].contains(&&*text("Sharing")),
-            }
+            let columns = ["Catalog", "Name", "Type", "State", "Role", "Location", "Sharing"];
+            Self::new(columns.map(|column| cell(&found, &row, column).unwrap_or_default()))
         });
         rows.collect()
+    }
+
+    pub fn new([catalog, name, kind, state, role, url, sharing]: [String; 7]) -> Self {
+        Self {
+            catalog,
+            name,
+            url,
+            is_live_table: kind == "TABLE" && state == "LIVE",
+            is_location: role == "LOCATION",
+            is_database: kind == "DATABASE",
+            is_foreign: !["", "OWN", "SHARED"].contains(&&*sharing),
+        }
     }
 }
 

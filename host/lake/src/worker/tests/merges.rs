@@ -13,7 +13,7 @@ pub struct Merging {
     /// The name of the table, if it is not `t`.
     name: Option<&'static str>,
     /// The location at the claim, if the table at `/lake/t` has only got the name since.
-    claimed: Option<&'static str>,
+    pub claimed: Option<&'static str>,
     /// Further folders: catalog, name, type, state, role, location and sharing.
     folders: Vec<String>,
     /// The document after the merge, if it is another one.

@@ -1,0 +1,215 @@
+//! Divides the clean of a worker into parts whose cost does not depend on the size of the lake.
+//!
+//! A part lists the folders of a few tables, and applies the usual [rule](crate::alive) to all that
+//! can need a file there:
+//!
+//! | these | are found by |
+//! |---|---|
+//! | owners of overlapping folders, with their holds | the catalog's index of folders |
+//! | *unconfined* tables, which may name files anywhere | a list that each commit adds to |
+//! | unknown tables in these folders | the listing |
+//! | *strays*: other unknown tables that name files elsewhere | a list of folders, also listed |
+//!
+//! [`reach`] keeps the two lists short. [`NeedsAll`] ends a run for which they are not enough.
+
+#[cfg(test)]
+pub mod fake;
+pub mod index;
+mod reach;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::time::Duration;
+
+use anyhow::{bail, ensure};
+
+use self::index::{Index, NeedsAll, Owners, Plan, View};
+use self::reach::Examiner;
+use crate::{Place, Store};
+
+/// The number of tables that one part reads if no limit on memory is lower.
+pub const TABLES_MAX: usize = 1_000_000;
+/// The number of times that a look begins again because the catalog has forgotten a table.
+const ATTEMPTS_MAX: usize = 8;
+
+const TOO_MANY: &str = "too many tables may name files of the cleaned ones; raise lake_worker_mem_limit, or set \
+     lake_worker = false and run `quorate lake worker` on another machine";
+
+/// Returns an item of a note that tells whether a later clean must look at it, too.
+fn again(item: impl Display, stays: bool) -> String {
+    format!("{item}{}", if stays { " AGAIN" } else { "" })
+}
+
+/// The parts of one task.
+pub struct Parts<'a> {
+    index: Index<'a>,
+    warehouse: &'a Place,
+    examiner: Examiner<'a>,
+    plan: Plan,
+    /// The lowest id of the tables that are left.
+    from: u64,
+}
+
+/// Some tables that are cleaned together.
+#[derive(Clone)]
+pub struct Part {
+    warehouse: Place,
+    /// The folders of each table, and true if a hold keeps one of its earlier documents.
+    tables: BTreeMap<u64, (Vec<Place>, bool)>,
+    /// All these folders, each with true if garbage has stayed in it for now.
+    folders: BTreeMap<Place, bool>,
+    strays: BTreeSet<Place>,
+    /// True after the first look, which decides on the folders to list.
+    is_settled: bool,
+}
+
+impl<'a> Parts<'a> {
+    pub async fn begin(
+        index: Index<'a>,
+        store: &'a dyn Store,
+        warehouse: &'a Place,
+    ) -> anyhow::Result<Self> {
+        let plan = index.plan().await?;
+        let view = View::of(plan.rows.clone())?;
+        // The commits that the catalog lacks can be anywhere, and can name any file.
+        ensure!(!view.holds.is_taken_over(warehouse), NeedsAll);
+        let examiner = Examiner::new(index, store, &view.inventory.warehouses).await;
+        examiner.strays(warehouse, &plan.strays).await?;
+        if !plan.is_searched || plan.visits_all() {
+            examiner.search(warehouse).await?;
+        }
+        Ok(Self { index, warehouse, examiner, plan, from: 0 })
+    }
+
+    /// Returns the time after which the tables that this task leaves out need a clean.
+    pub fn rest_after(&self) -> Option<Duration> {
+        self.plan.visit_after.filter(|after| !after.is_zero())
+    }
+
+    /// Returns the next part that has a folder to clean. The caller must [`end`](Self::end) it.
+    pub async fn next(&mut self) -> anyhow::Result<Option<Part>> {
+        while let Some(owners) = self.next_owners().await? {
+            let mut part = Part::new(self.warehouse.clone());
+            part.add(&owners);
+            if part.folders.is_empty() {
+                self.end(&part, true).await?;
+                continue;
+            }
+            // Each part reads all unconfined tables, so it cleans at least as many.
+            let unconfined = self.examiner.tables().await?;
+            while part.tables.len() < unconfined
+                && let Some(owners) = self.next_owners().await?
+            {
+                part.add(&owners);
+            }
+            return Ok(Some(part));
+        }
+        if self.plan.visits_all() {
+            self.index.note("VISITED").await?;
+        }
+        Ok(None)
+    }
+
+    async fn next_owners(&mut self) -> anyhow::Result<Option<Owners>> {
+        let ids = match self.plan.table {
+            Some(id) => (std::mem::replace(&mut self.from, u64::MAX) == 0).then(|| [id].into()),
+            None if self.plan.visits_all() => self.index.page("ALL", &mut self.from).await?,
+            None => self.index.page("LITTERED", &mut self.from).await?,
+        };
+        let Some(ids) = ids else { return Ok(None) };
+        self.index.owners(ids).await.map(Some)
+    }
+
+    /// Tells the catalog which tables of a part the next scheduled clean must visit again.
+    pub async fn end(&self, part: &Part, has_succeeded: bool) -> anyhow::Result<()> {
+        let mut items = Vec::new();
+        for (id, (folders, is_held)) in part.tables.iter().filter(|_| self.plan.table.is_none()) {
+            let stays = folders.iter().any(|it| !has_succeeded || *is_held || part.folders[it]);
+            items.push(again(id, stays));
+        }
+        self.index.note_list("CLEANED", &items).await
+    }
+}
+
+impl Part {
+    fn new(warehouse: Place) -> Self {
+        let (tables, folders, strays) = Default::default();
+        Self { warehouse, tables, folders, strays, is_settled: false }
+    }
+
+    fn add(&mut self, owners: &Owners) {
+        let Self { warehouse, tables, folders, .. } = self;
+        let inside = |folder: Place| match warehouse.is_in(&folder) {
+            true => Some(warehouse.clone()),
+            false => Some(folder).filter(|folder| folder.is_in(warehouse)),
+        };
+        for (id, rows) in owners {
+            let is_cleaned = rows.iter().any(|row| row.part == "CLEANED" && row.kind != "DATABASE");
+            let own = rows.iter().filter(|row| is_cleaned && row.is_folder());
+            let own: Vec<_> =
+                own.filter_map(|it| inside(Place::parse(&it.location).ok()?)).collect();
+            folders.extend(own.iter().map(|folder| (folder.clone(), false)));
+            let is_held = rows.iter().any(|row| row.part == "HOLD" && row.kind == "DOCUMENT");
+            tables.insert(*id, (own, is_held));
+        }
+    }
+
+    /// Returns whether a file is in a folder that the part cleans.
+    pub fn covers(&self, file: &Place) -> bool {
+        file.ancestors().any(|folder| self.folders.contains_key(folder))
+    }
+
+    /// Notes that a file may go later.
+    pub fn postpone(&mut self, file: &Place) {
+        for folder in file.ancestors() {
+            if let Some(is_postponed) = self.folders.get_mut(folder) {
+                *is_postponed = true;
+            }
+        }
+    }
+
+    /// Returns the folders to list, of which none contains another. Those with true have a stray.
+    pub fn listed(&self) -> Vec<(Place, bool)> {
+        let all: BTreeSet<_> = self.folders.keys().chain(&self.strays).cloned().collect();
+        let outer = all.iter().filter(|it| !it.ancestors().skip(1).any(|at| all.contains(at)));
+        outer.map(|it| (it.clone(), self.strays.iter().any(|stray| stray.is_in(it)))).collect()
+    }
+
+    /// Returns all that can need a file of the part. It sees each commit from before the call.
+    ///
+    /// The statements see different positions of the log. A table that the catalog forgets between
+    /// two of them becomes a stray, or passes its files to a new id. So the strays are read last,
+    /// and an id without rows makes the look begin again.
+    pub async fn look(&mut self, index: Index<'_>, tables_max: usize) -> anyhow::Result<View> {
+        let mut owners = Owners::new();
+        for _ in 0..ATTEMPTS_MAX {
+            let listed: Vec<_> = self.listed().into_iter().map(|(folder, _)| folder).collect();
+            let (mut ids, mut from) = (BTreeSet::new(), 0);
+            while let Some(page) = index.page("UNCONFINED", &mut from).await? {
+                ids.extend(page);
+                ensure!(ids.len() <= tables_max, TOO_MANY);
+            }
+            ids.extend(index.near(&listed).await?);
+            ids.retain(|id| !owners.contains_key(id));
+            ensure!(owners.len() + ids.len() <= tables_max, TOO_MANY);
+            let found = index.owners(ids).await?;
+            let mut is_whole = found.values().all(|rows| rows.iter().any(|row| row.is_folder()));
+            owners.extend(found);
+            let plan = index.plan().await?;
+            if !self.is_settled {
+                ensure!(plan.is_searched, NeedsAll);
+                let strays = plan.strays.iter().filter_map(|url| Place::parse(url).ok());
+                for stray in strays.filter(|stray| stray.is_in(&self.warehouse)) {
+                    is_whole &= !self.strays.insert(stray);
+                }
+            }
+            if is_whole {
+                let view = View::of(plan.rows.into_iter().chain(owners.into_values().flatten()))?;
+                ensure!(!view.holds.is_taken_over(&self.warehouse), NeedsAll);
+                self.is_settled = true;
+                return Ok(view);
+            }
+        }
+        bail!("the catalog keeps forgetting dropped tables; repeat the task")
+    }
+}

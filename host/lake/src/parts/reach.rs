@@ -1,0 +1,224 @@
+//! Finds out which tables name only files in their own folders, and tells the catalog.
+//!
+//! A table that cannot be read, or has a path that could mean a file elsewhere, is not confined.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, ensure};
+use futures_util::TryStreamExt;
+use futures_util::future::join_all;
+use percent_encoding::percent_decode_str;
+use quorate_sql::quote_string;
+
+use super::index::{ITEMS_MAX, Index, Row, View};
+use super::{TABLES_MAX, TOO_MANY, again};
+use crate::metadata::{Metadata, is_document};
+use crate::owners::Owners;
+use crate::paths::Digests;
+use crate::reader::{Fault, PARALLEL, Reader};
+use crate::references::{Found, References};
+use crate::survey::{Heads, Survey};
+use crate::{Entry, Place, State, Store};
+
+/// The reason for which a clean reads a document.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Use {
+    /// All its files must exist.
+    Table,
+    /// Its files stay as far as they exist.
+    Held,
+    /// Its files stay only if it forbids their deletion.
+    Purged,
+}
+
+/// Reads tables for one task.
+pub struct Examiner<'a> {
+    index: Index<'a>,
+    reader: Reader<'a>,
+    /// The warehouses, each as it is written and without symbolic links.
+    warehouses: Vec<[Place; 2]>,
+    /// The versions that were read and are not confined, by id.
+    refused: BTreeMap<u64, String>,
+}
+
+impl<'a> Examiner<'a> {
+    pub async fn new(index: Index<'a>, store: &'a dyn Store, all: &[Place]) -> Self {
+        let (reader, mut warehouses) = (Reader::new(store, all).await, Vec::new());
+        for warehouse in all {
+            let real = reader.real_folder(warehouse).await;
+            warehouses.extend(real.map(|real| [warehouse.clone(), real]));
+        }
+        Self { index, reader, warehouses, refused: BTreeMap::new() }
+    }
+
+    /// Reads the unconfined tables of all catalogs. Returns the number of those that stay so.
+    pub async fn tables(&mut self) -> anyhow::Result<usize> {
+        let mut from = 0;
+        while let Some(ids) = self.index.page("UNCONFINED", &mut from).await? {
+            // A note for every few tables keeps the progress of an attempt that ends early.
+            for some in Vec::from_iter(ids).chunks(ITEMS_MAX) {
+                let mut owners = self.index.owners(some.iter().copied().collect()).await?;
+                owners.retain(|id, rows| self.refused.get(id) != Some(&rows[0].detail));
+                let (confined, mut items) = (self.confined(&owners).await?, Vec::new());
+                for (id, rows) in &owners {
+                    let version = &rows[0].detail;
+                    if confined.contains_key(id) && !version.is_empty() {
+                        items.push(format!("{id} AT {version}"));
+                    } else {
+                        items.push(id.to_string());
+                        self.refused.insert(*id, version.clone());
+                    }
+                }
+                ensure!(self.refused.len() <= TABLES_MAX, TOO_MANY);
+                self.index.note_list("CONFINED", &items).await?;
+            }
+        }
+        Ok(self.refused.len())
+    }
+
+    /// Returns the confined ones among some owners, with their bounds.
+    async fn confined(
+        &self,
+        owners: &BTreeMap<u64, Vec<Row>>,
+    ) -> anyhow::Result<BTreeMap<u64, Vec<Place>>> {
+        let (mut confined, mut documents) = (BTreeMap::new(), Vec::new());
+        for (id, rows) in owners {
+            let View { inventory, holds, .. } = View::of(rows.clone())?;
+            let folders: Vec<_> = inventory.folders.into_iter().map(|it| it.place).collect();
+            // The index of the catalog finds a folder only in this spelling.
+            let is_indexed =
+                |it: &Place| rows.iter().any(|row| row.is_folder() && row.location == it.as_str());
+            if !folders.iter().chain(inventory.tables.iter().map(|it| &it.folder)).all(is_indexed) {
+                continue;
+            }
+            confined.insert(*id, self.bounds(&folders));
+            for table in inventory.tables {
+                let purpose = if table.state == State::Purged { Use::Purged } else { Use::Table };
+                documents.push((*id, table.document, purpose));
+            }
+            for held in holds.owners.into_values() {
+                let retired = held.retired.into_iter().filter(|(_, used_us)| *used_us > 0);
+                let all = held.documents.into_iter().chain(retired.map(|(place, _)| place));
+                documents.extend(all.map(|document| (*id, document, Use::Held)));
+            }
+        }
+        let (mut last, mut references) = (None, References::new(true));
+        for some in documents.chunks(PARALLEL) {
+            let read = join_all(some.iter().map(|(_, place, _)| self.reader.metadata(place))).await;
+            for ((id, document, purpose), metadata) in some.iter().zip(read) {
+                // A manifest is within the bounds of one table, and outside of those of another.
+                if last.replace(*id) != Some(*id) {
+                    references = References::new(true);
+                }
+                let Some(bounds) = confined.get(id) else { continue };
+                if !self.is_within(&mut references, bounds, (document, metadata), *purpose).await {
+                    confined.remove(id);
+                }
+            }
+        }
+        Ok(confined)
+    }
+
+    /// Returns the folders that lie in a warehouse, also without the links that lead to that. Any
+    /// other folder could be a second name of a table's.
+    fn bounds(&self, folders: &[Place]) -> Vec<Place> {
+        let both = |folder: &Place| {
+            let real = self.warehouses.iter().find_map(|[from, to]| folder.moved(from, to))?;
+            Some([folder.clone(), real])
+        };
+        folders.iter().filter_map(both).flatten().collect()
+    }
+
+    async fn is_within(
+        &self,
+        references: &mut References,
+        bounds: &[Place],
+        (document, metadata): (&Place, Result<Metadata, Fault>),
+        purpose: Use,
+    ) -> bool {
+        let has_exactly =
+            |path: &str| Place::parse(path).is_ok_and(|it| bounds.iter().any(|own| it.is_in(own)));
+        let has = |path: &str| {
+            has_exactly(path)
+                && (!path.contains('%')
+                    || has_exactly(&percent_decode_str(path).decode_utf8_lossy()))
+        };
+        let is_harmless = |fault: Fault| fault == Fault::Missing && purpose != Use::Table;
+        let metadata = match metadata {
+            Ok(metadata) if purpose == Use::Purged && metadata.allows_deletion() => return true,
+            Ok(metadata) => metadata,
+            Err(fault) => return is_harmless(fault),
+        };
+        let mut is_within = metadata.folders().iter().all(|folder| has(folder.as_str()));
+        if is_within {
+            let report = &mut |found: Found<'_>| match found {
+                Found::File(path) | Found::Extra(path) => is_within = is_within && has(path),
+                Found::Unread(_, fault) => is_within &= is_harmless(fault),
+            };
+            references.follow(&self.reader, (document, &metadata), report).await;
+        }
+        is_within
+    }
+
+    /// Reads the documents in some folders as those of unknown tables.
+    pub async fn strays(&self, warehouse: &Place, urls: &[String]) -> anyhow::Result<()> {
+        for some in urls.chunks(ITEMS_MAX) {
+            let mut items = Vec::new();
+            for url in some {
+                let reaches = match Place::parse(url) {
+                    Ok(folder) if folder.is_in(warehouse) => self.reaches_out(&folder).await?,
+                    _ => false,
+                };
+                items.push(again(quote_string(url), reaches));
+            }
+            self.index.note_list("STRAYS", &items).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the documents in a folder may name files outside of their table's folder.
+    async fn reaches_out(&self, folder: &Place) -> anyhow::Result<bool> {
+        let heads = Heads::default();
+        let survey = Survey::take(&self.reader, (folder, 0), &heads, &mut |_| Ok(())).await?;
+        for stray in survey.strays(&[], &heads, &Owners::default()) {
+            let bounds = self.bounds(std::slice::from_ref(stray.folder));
+            let mut references = References::new(true);
+            for (document, _) in stray.documents {
+                let read = (document, self.reader.metadata(document).await);
+                if !self.is_within(&mut references, &bounds, read, Use::Held).await {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(!survey.unread.is_empty() || !survey.unlisted.is_empty())
+    }
+
+    /// Lists a warehouse, and reads the documents that lie beside those of no known table.
+    pub async fn search(&self, warehouse: &Place) -> anyhow::Result<()> {
+        let (mut known, mut from) = (Digests::default(), 0);
+        while let Some(ids) = self.index.page("ALL", &mut from).await? {
+            let owners = self.index.owners(ids).await?;
+            for table in owners.values().flatten().filter(|row| row.part == "TABLE") {
+                let folder = Place::parse(&table.detail)?.parent();
+                folder.inspect(|folder| known.insert(folder.as_str()));
+            }
+        }
+        let (mut entries, mut found) = (self.reader.store.list(warehouse), Vec::new());
+        let listing = || format!("cannot list {warehouse}");
+        while let Some(entry) = entries.try_next().await.with_context(listing)? {
+            if let Entry::File(file) = entry
+                && is_document(file.place.name())
+                && let Some(folder) = file.place.parent()
+                && !known.contains(folder.as_str())
+            {
+                known.insert(folder.as_str());
+                found.push(folder.to_string());
+            }
+            if found.len() == ITEMS_MAX {
+                self.strays(warehouse, &std::mem::take(&mut found)).await?;
+            }
+        }
+        self.strays(warehouse, &found).await?;
+        self.index.note("SEARCHED").await
+    }
+}

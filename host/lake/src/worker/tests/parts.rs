@@ -1,0 +1,152 @@
+//! Tests of tasks that read only a part of the lake.
+
+use super::*;
+
+/// A lake with a catalog that remembers what workers have found.
+struct Site {
+    lake: Lake,
+    indexes: Option<Indexes>,
+}
+
+/// The result of a task.
+#[derive(Debug, PartialEq)]
+struct Done {
+    deleted: Vec<Place>,
+    end: String,
+    /// The numbers of statements, of their rows, of files that were read and that were listed.
+    work: [usize; 4],
+}
+
+impl Site {
+    /// Returns the usual lake with further tables, after a clean of all.
+    async fn with_tables(count: usize) -> Self {
+        let mut lake = lake();
+        lake.inventory.tables[0].name = "lake.a.b.t".to_owned();
+        for number in 0..count {
+            lake.add(&format!("x{number}"), Live, &[(&format!("x{number}/data/{number}"), 1)]);
+        }
+        let mut site = Self { lake, indexes: Some(Indexes::default()) };
+        assert_eq!(site.clean(None).await.deleted, [at("t/data/lost"), at("u/data/lost")]);
+        site
+    }
+
+    fn indexes(&mut self) -> &mut Indexes {
+        self.indexes.as_mut().unwrap()
+    }
+
+    async fn clean(&mut self, table: Option<usize>) -> Done {
+        self.work(Kind::Clean, table).await
+    }
+
+    async fn work(&mut self, kind: Kind, table: Option<usize>) -> Done {
+        let (mut indexes, store) = (self.indexes.take().unwrap(), Arc::new(Memory::default()));
+        indexes.follow(self.lake.inventory.clone());
+        (indexes.ordered, indexes.rows) = (table, 0);
+        let mut script = Script { due: vec![kind], indexes: Some(indexes), ..Script::default() };
+        (script.is_ordered, script.merging.claimed) = (table.is_some(), Some("file:///lake/t"));
+        std::mem::swap(&mut *store.lock(), &mut *self.lake.store.lock());
+        let (mut script, deleted) = run_on(store.clone(), script).await;
+        let mut content = std::mem::take(&mut *store.lock());
+        let (read, listed) =
+            (std::mem::take(&mut content.reads), std::mem::take(&mut content.listed));
+        (*self.lake.store.lock(), self.indexes) = (content, script.indexes.take());
+        assert!(script.sent("SELECT").iter().all(|sql| sql == COUNTS), "no task reads all tables");
+        let work = [script.sent("READ").len(), self.indexes().rows, read.len(), listed];
+        Done { deleted, end: script.sent("FINISH").concat(), work }
+    }
+
+    /// Gives `t` (0) or `u` (1) a version that names one file.
+    fn commit(&mut self, table: usize, number: u32, file: &str) -> Place {
+        let name = ["t", "u"][table];
+        let document = self.lake.write((name, name), number, &[(file, 1)]);
+        self.lake.inventory.tables[table].document = document.clone();
+        document
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn work_on_one_table_is_the_same_in_a_small_and_a_large_lake() {
+    let mut all = Vec::new();
+    for count in [2, 100] {
+        let mut site = Site::with_tables(count).await;
+        site.lake.put("t/data/lost", "");
+        let ordered = site.clean(Some(0)).await;
+        assert_eq!(ordered.deleted, [at("t/data/lost")]);
+        site.commit(0, 4, "t/data/t2");
+        let scheduled = site.clean(None).await;
+        assert!(scheduled.deleted.contains(&at("t/data/t1")), "{scheduled:?}");
+        assert!(scheduled.end.contains("'again_after' = '7000ms'"), "{scheduled:?}");
+        let merge = site.work(Kind::Merge, Some(0)).await;
+        assert!(merge.end.contains("'done', 'message' = ''"), "{merge:?}");
+        all.push([ordered, scheduled, merge]);
+    }
+    assert_eq!(all[0], all[1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_stays_while_another_table_names_it_in_any_way() {
+    for path in ["t/data/x", "s3://alias/t/data/x", "u/%2E%2E/t/data/x", "u/link/x"] {
+        let mut site = Site::with_tables(0).await;
+        site.lake.store.lock().links.push((at("u/link"), at("t/data")));
+        site.lake.put("t/data/x", "");
+        let document = site.commit(1, 4, path);
+        assert_eq!(site.clean(Some(0)).await.deleted, [], "{path}");
+        site.commit(1, 5, "u/data/u2");
+        site.indexes().holds.push((1, "DOCUMENT", document));
+        assert_eq!(site.clean(Some(0)).await.deleted, [], "{path} in a backup");
+        site.indexes().holds.clear();
+        assert_eq!(site.clean(Some(0)).await.deleted, [at("t/data/x")], "{path}");
+        assert_eq!(site.indexes().unconfined, [].into());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_stays_while_a_forgotten_or_unknown_table_names_it() {
+    let mut site = Site::with_tables(0).await;
+    site.commit(1, 4, "t/data/x");
+    site.lake.inventory.tables.pop();
+    assert_eq!(site.clean(Some(0)).await.deleted, []);
+    site.lake.write(("stranger", "s"), 1, &[("t/data/y", 1)]);
+    site.indexes().visits_all = true;
+    assert_eq!(site.clean(None).await.deleted, []);
+    assert_eq!(site.clean(Some(0)).await.deleted, []);
+    site.lake.delete("stranger/metadata/00001-s.metadata.json");
+    assert_eq!(site.clean(Some(0)).await.deleted, [at("t/data/y")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_changed_table_that_the_store_does_not_deliver_keeps_the_files_of_others() {
+    let mut site = Site::with_tables(0).await;
+    let document = site.commit(1, 4, "t/data/x");
+    site.lake.fail(document.as_str(), u32::MAX);
+    let done = site.clean(Some(0)).await;
+    assert!(done.deleted.is_empty() && done.end.contains("cleans none of them"), "{done:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_marker_around_the_folder_of_a_table_keeps_its_files() {
+    let mut site = Site::with_tables(0).await;
+    site.lake.add("inner/v", Live, &[("inner/v/data/v1", 1)]);
+    site.lake.put("inner/v/data/lost", "");
+    site.lake.put("inner/.quorate.json", "{}");
+    assert_eq!(site.clean(Some(2)).await.deleted, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_table_with_young_garbage_is_visited_again() {
+    let mut site = Site::with_tables(0).await;
+    site.lake.store.lock().now_us = 3 * HOUR_US / 2;
+    site.lake.put("u/data/young", "");
+    site.indexes().visits_all = true;
+    assert_eq!(site.clean(None).await.deleted, []);
+    assert_eq!(site.indexes().littered, [1].into());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_merge_is_refused_for_a_namesake_and_for_a_neighbour_in_its_folder() {
+    let mut site = Site::with_tables(0).await;
+    site.lake.own("u", Live, crate::Role::Further, "t/data");
+    assert!(site.work(Kind::Merge, Some(0)).await.end.contains("open_folder"));
+    site.lake.inventory.tables[1].name = "lake.A.b.T".to_owned();
+    assert!(site.work(Kind::Merge, Some(0)).await.end.contains("another table"));
+}
