@@ -32,8 +32,9 @@ pub const TABLES_MAX: usize = 1_000_000;
 /// The number of times that a look begins again because the catalog has forgotten a table.
 const ATTEMPTS_MAX: usize = 8;
 
-const TOO_MANY: &str = "too many tables may name files of the cleaned ones; raise lake_worker_mem_limit, or set \
-     lake_worker = false and run `quorate lake worker` on another machine";
+const TOO_MANY: &str = "too many tables may name files of the cleaned ones; raise \
+    lake_worker_mem_limit, or set lake_worker = false and run `quorate lake worker` on another \
+    machine";
 
 /// Returns an item of a note that tells whether a later clean must look at it, too.
 fn again(item: impl Display, stays: bool) -> String {
