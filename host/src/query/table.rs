@@ -25,7 +25,7 @@ use rusqlite::{Connection, Result};
 
 use self::repeats::Repeats;
 use super::guard::Guard;
-use super::{Page, Relations, failure, rewrite};
+use super::{HOST_DATABASE, Page, Relations, failure, rewrite};
 
 /// The maximum size of a kept scan, in bytes. Larger scans are fetched again.
 const KEPT_BYTES: usize = 8 << 20;
@@ -38,6 +38,10 @@ const NARROWED_BY_EQUALITY: f64 = 200.0;
 const NARROWED_BY_BOUND: f64 = 4.0;
 /// The cost of starting a scan, in rows.
 const START_COST: f64 = 20.0;
+/// The columns for which a relation has no index, and only leaves out the other rows. One value is
+/// worth handing down, but a scan for each value of a list or a join costs more than it saves.
+const UNINDEXED: [(&str, &str, &str); 2] =
+    [("information_schema", "columns", "COLUMN_NAME"), (HOST_DATABASE, "changes", "Object")];
 
 /// A relation, and the view from which it is read.
 pub(super) struct Source {
@@ -156,11 +160,13 @@ unsafe impl VTab<'_> for Table {
     }
 
     fn best_index(&self, info: &mut IndexInfo) -> Result<bool> {
-        let columns = &self.source.relation.columns;
+        let Relation { name, columns } = &self.source.relation;
+        let lists = (0..info.constraints().count()).map(|at| info.is_in_constraint(at));
+        let lists = lists.collect::<Result<Vec<_>>>()?;
         let mut rows = ROWS_UNCONSTRAINED;
         let mut chosen = String::new();
         let mut arguments = 0;
-        for (constraint, mut usage) in info.constraints_and_usages() {
+        for ((constraint, mut usage), is_list) in info.constraints_and_usages().zip(lists) {
             let Some((index, column)) = usize::try_from(constraint.column())
                 .ok()
                 .and_then(|index| Some((index, columns.get(index)?)))
@@ -171,10 +177,16 @@ unsafe impl VTab<'_> for Table {
             if !column.constrainable || !constraint.is_usable() || arguments == CONSTRAINTS_MAX {
                 continue;
             }
+            let is_indexed = !UNINDEXED.contains(&(&name.schema, &name.name, &column.name));
+            if is_list && !is_indexed {
+                continue;
+            }
             arguments += 1;
             usage.set_argv_index(arguments);
             chosen.push_str(&format!("{index}{sign} "));
-            rows /= if sign == "=" { NARROWED_BY_EQUALITY } else { NARROWED_BY_BOUND };
+            if is_indexed {
+                rows /= if sign == "=" { NARROWED_BY_EQUALITY } else { NARROWED_BY_BOUND };
+            }
         }
         info.set_idx_str(&chosen);
         info.set_estimated_cost(START_COST + rows);

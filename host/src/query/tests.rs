@@ -108,7 +108,7 @@ fn fake() -> Arc<Fake> {
             vec![
                 key("TABLE_SCHEMA"),
                 key("TABLE_NAME"),
-                column("COLUMN_NAME"),
+                key("COLUMN_NAME"),
                 RelationColumn::new("ORDINAL_POSITION", ColumnType::UInt),
             ],
             ["id", "name", "price"]

@@ -69,6 +69,16 @@ fn each_value_of_a_list_is_a_scan_of_its_own() {
 }
 
 #[test]
+fn a_column_without_an_index_gets_one_value_but_no_list() {
+    for (condition, expected) in
+        [("= 'id'", vec![constraint(2, Operator::Eq, "id")]), ("IN ('a', 'b', 'id')", vec![])]
+    {
+        let sql = format!("SELECT * FROM information_schema.columns WHERE column_name {condition}");
+        assert_eq!(asked(&sql), [("information_schema.columns".to_owned(), expected)]);
+    }
+}
+
+#[test]
 fn null_matches_nothing_and_is_not_asked_for() {
     assert!(asked("SELECT * FROM test.numbers WHERE n = NULL").is_empty());
 }
