@@ -158,7 +158,7 @@ impl Machine for WholeCatalog {
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {
-            return Ok(None);
+            return Ok(iceberg::state::maintenance::queue::index_orders(store, cursor));
         }
         if from_schema != FIRST_SCHEMA {
             let message = format!("cannot migrate from schema {from_schema}");

@@ -39,7 +39,7 @@ pub use apply::run_schedule;
 pub use bin::run_job as empty_bin;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
-pub use keys::{has_database_with_prefix, names_of};
+pub use keys::{has_database_with_prefix, names_of, places};
 pub(crate) use model::Source;
 pub use removal::run_job;
 pub use sql::Internal;

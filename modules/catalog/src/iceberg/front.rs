@@ -8,4 +8,5 @@ pub mod maintenance;
 pub mod moments;
 pub mod restore;
 pub mod rules;
+pub mod search;
 pub mod sql;

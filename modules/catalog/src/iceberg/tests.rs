@@ -5,6 +5,7 @@ mod client;
 mod commits;
 mod config;
 mod delegation;
+mod filters;
 mod folders;
 mod grants;
 mod guards;

@@ -12,6 +12,7 @@ use crate::iceberg;
 use crate::iceberg::front::holds::relations as holds;
 use crate::iceberg::front::inventory;
 use crate::iceberg::front::moments as history;
+use crate::iceberg::front::sql::table_names;
 use crate::iceberg::front::{maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
@@ -24,7 +25,7 @@ use crate::starrocks::{self, colocation};
 pub fn fixed() -> Vec<Relation> {
     let system = RELATIONS.iter().map(|relation| relation.describe());
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
-    let own = own.into_iter().chain([colocation::relation::describe()]);
+    let own = own.into_iter().chain([colocation::relation::describe(), table_names::describe()]);
     let lake = maintenance::relations::describe().chain(inventory::describe());
     let lake = lake.chain([rules::relation::describe()]).chain(holds::describe());
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
@@ -69,17 +70,15 @@ pub fn scan(
     }
     match (name.schema.as_str(), name.name.as_str()) {
         (DATABASE, changes::NAME) => Ok(changes::scan(access, constraints, cursor)),
-        (DATABASE, grants::relation::NAME) => {
-            Ok(grants::relation::scan(access, constraints, cursor))
-        }
+        (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
-        (DATABASE, rules::relation::NAME) => Ok(rules::relation::scan(access, None, cursor)),
-        (DATABASE, history::NAME) => Ok(history::scan(access, cursor)),
-        (DATABASE, name @ (holds::FOR_PEOPLE | holds::FOR_CLEAN)) => {
-            holds::scan(access, name, constraints, cursor)
-        }
-        (DATABASE, name) => maintenance::relations::scan(access, name, cursor)
-            .map_or_else(|| inventory::scan(access, name, cursor), Ok),
+        (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),
+        (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
+        (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),
+        (DATABASE, holds::FOR_PEOPLE) => holds::filtered(access, constraints, cursor),
+        (DATABASE, name @ holds::FOR_CLEAN) => holds::scan(access, name, constraints, cursor),
+        (DATABASE, name) => maintenance::filtered::scan(access, name, constraints, cursor)
+            .unwrap_or_else(|| inventory::filtered::scan(access, name, constraints, cursor)),
         _ => starrocks::scan(access, name, constraints, cursor),
     }
 }

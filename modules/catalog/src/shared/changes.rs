@@ -14,6 +14,7 @@ use super::calendar::timestamp_text;
 use super::grants::{Access, Securable};
 use super::keys::{CHANGE_COUNTER, CHANGES, NEXT_ID, tag};
 use super::model::Stamp;
+use super::sql::filter;
 use super::sql::page::Row;
 
 /// The database of the relation. The host's own relations are there too.
@@ -22,6 +23,8 @@ pub const DATABASE: &str = "quorate";
 pub const NAME: &str = "changes";
 /// The position of the column with the LSN.
 const LSN_AT: u32 = 0;
+/// The position of the column with the name of the object.
+const OBJECT_AT: usize = 4;
 /// The maximum number of rows in a page.
 const PAGE_ROWS: u32 = 500;
 /// The number of last changes that are all kept. Each takes some hundred bytes.
@@ -62,7 +65,7 @@ pub fn describe() -> Relation {
         RelationColumn::new("Time", ColumnType::Timestamp),
         RelationColumn::new("User", ColumnType::Text),
         RelationColumn::new("Action", ColumnType::Text),
-        RelationColumn::new("Object", ColumnType::Text),
+        RelationColumn::constrainable("Object", ColumnType::Text),
         RelationColumn::new("Details", ColumnType::Json),
     ];
     Relation { name: RelationName::new(DATABASE, NAME), columns }
@@ -79,6 +82,7 @@ pub fn scan(
     let high = cursor.map_or_else(|| prefix_end(&low), <[u8]>::to_vec);
     let page = access.store.scan(&low, &high, true, PAGE_ROWS);
     let (mut rows, mut next, mut seen) = (Vec::new(), page.next, BTreeMap::new());
+    let object = filter::text(constraints, Some(OBJECT_AT));
     for (_, value) in page.pairs {
         let change = Change::unpack(&value).expect("stored values decode");
         // All further changes are older.
@@ -86,7 +90,9 @@ pub fn scan(
             next = None;
             break;
         }
-        if *seen.entry(change.on).or_insert_with(|| access.sees(change.on)) {
+        if object.admits(&change.object)
+            && *seen.entry(change.on).or_insert_with(|| access.sees(change.on))
+        {
             rows.push(row(change));
         }
     }

@@ -104,6 +104,7 @@ pub mod tag {
     pub const TASK_QUEUE: u8 = 50;
     pub const ENDED_TASKS: u8 = 51;
     pub const TALLIES: u8 = 52;
+    pub const TASK_ORDERS: u8 = 58;
 
     // The tables in `iceberg/state/maintenance/reach.rs`.
     pub const REACH: u8 = 53;

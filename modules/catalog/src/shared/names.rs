@@ -60,7 +60,7 @@ impl Name {
         match self {
             Name::Any => true,
             Name::Exact(exact) => name == exact,
-            Name::Folded(folded) => fold(name) == *folded,
+            Name::Folded(folded) => name.eq_ignore_ascii_case(folded),
             Name::Prefix(start) => fold(name).starts_with(start),
         }
     }

@@ -17,6 +17,7 @@ use super::refusal;
 
 pub mod answer;
 pub mod columns;
+pub mod filter;
 pub mod list;
 pub mod page;
 pub mod recycled;

@@ -31,9 +31,10 @@ use super::model::{Database, Entry, Object, Partition, Span, View};
 use super::removal::Removal;
 use super::scalar::{Scalar, packed};
 use super::schedule::Schedule;
-use crate::shared::grants::{Names, Securable};
+use crate::shared::grants::{INTERNAL, Names, Securable};
 use crate::shared::keys::{Tail, tag};
-use crate::shared::names::{CATALOG, fold};
+use crate::shared::names::{CATALOG, Name, fold};
+use crate::shared::sql::filter::{Budget, Wanted};
 
 /// Databases by id.
 pub const DATABASES: Table<u64, Database> = Table::new(tag::DATABASES);
@@ -130,6 +131,27 @@ pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
         || Some(DATABASES.get(store, &on.database)?.name),
         || Some(OBJECTS.get(store, &(on.database, on.object))?.name().to_owned()),
     )
+}
+
+/// Returns the catalog, the databases or the objects that the innermost of the wanted names means.
+/// Returns `None` if the budget does not suffice.
+pub fn places(store: &dyn ReadStore, wanted: &Wanted, budget: &Budget) -> Option<Vec<Securable>> {
+    if !wanted.catalog.admits(CATALOG) {
+        return Some(Vec::new());
+    } else if wanted.is_whole_catalog() {
+        return Some(vec![Securable::catalog(INTERNAL)]);
+    }
+    let (mut found, prefix) = (Vec::new(), wanted.database.narrow(vec![tag::DATABASE_NAMES]));
+    for (_, id) in budget.all(DATABASE_NAMES.scan_from(store, &Default::default(), &prefix))? {
+        if wanted.table == Name::Any {
+            found.push(Securable::database(INTERNAL, id));
+            continue;
+        }
+        let prefix = wanted.table.narrow(OBJECT_NAMES.prefix(&id));
+        let named = budget.all(OBJECT_NAMES.scan_from(store, &Default::default(), &prefix))?;
+        found.extend(named.iter().map(|(_, it)| Securable::object(INTERNAL, id, it.kind, it.id)));
+    }
+    Some(found)
 }
 
 /// Returns the partitions of a table, ordered by lower-case name.

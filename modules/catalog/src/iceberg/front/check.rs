@@ -80,7 +80,9 @@ impl<'a> Check<'a> {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
-            tag::MAINTENANCE..=tag::ROUNDS => self.row_of_tasks(tag, stored, value),
+            tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS => {
+                self.row_of_tasks(tag, stored, value)
+            }
             tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
             tag::BACKUPS..=tag::RETIRED => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),

@@ -26,12 +26,16 @@ use crate::shared::changes::DATABASE;
 use crate::shared::draft::Draft;
 use crate::shared::grants::Access;
 
+pub(crate) mod filtered;
+
 /// The number of rows of a page.
 const PAGE_ROWS: u32 = 500;
 /// The number of owners of a page. Each can have hundreds of folders.
 const PAGE_OWNERS: u32 = 50;
 /// The relation with the index of folders.
 const FOLDERS: &str = "warehouse_folders";
+/// The relation with one row for each catalog.
+const WAREHOUSES_NAME: &str = "warehouses";
 
 /// Reads one page after a cursor.
 type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
@@ -69,7 +73,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
         tables,
     ),
     (
-        "warehouses",
+        WAREHOUSES_NAME,
         &[
             ("Name", ColumnType::Text),
             ("Location", ColumnType::Text),
@@ -82,7 +86,10 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
 /// Returns the descriptions for the host.
 pub fn describe() -> impl Iterator<Item = Relation> {
     RELATIONS.iter().map(|(name, columns, _)| {
-        let columns = columns.iter().map(|(name, kind)| RelationColumn::new(name, *kind));
+        let columns = columns.iter().enumerate().map(|(at, (column, kind))| RelationColumn {
+            constrainable: filtered::narrows(name, at),
+            ..RelationColumn::new(column, *kind)
+        });
         Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
     })
 }

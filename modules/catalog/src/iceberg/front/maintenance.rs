@@ -1,6 +1,7 @@
 //! The statements and relations of maintenance.
 
 mod execute;
+pub(crate) mod filtered;
 pub mod health;
 pub(crate) mod parts;
 pub mod relations;

@@ -1,14 +1,19 @@
 //! The relation `quorate.history`: how far back each catalog can be read.
 
-use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
+use quorate_guest::{
+    ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, Value,
+};
 
+use crate::iceberg::front::search::Search;
 use crate::iceberg::state::holds::BACKUP_MOMENT;
 use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::moments::{JOURNALS, TAG_ORDER};
+use crate::iceberg::state::moments::{JOURNALS, Journal, TAG_ORDER};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::duration;
 use crate::shared::grants::{Access, Securable};
+use crate::shared::sql::filter::{self, Wanted, narrowed};
+use crate::shared::sql::page::Row;
 
 /// The name of the relation.
 pub const NAME: &str = "history";
@@ -18,7 +23,7 @@ const PAGE_ROWS: u32 = 100;
 /// Returns the description for the host.
 pub fn describe() -> Relation {
     let columns = vec![
-        RelationColumn::new("Catalog", ColumnType::Text),
+        filter::column("Catalog", ColumnType::Text),
         RelationColumn::new("Retention", ColumnType::Text),
         RelationColumn::new("RetainedSince", ColumnType::Timestamp),
         RelationColumn::new("Tags", ColumnType::UInt),
@@ -29,20 +34,38 @@ pub fn describe() -> Relation {
 
 /// Returns one page, with the catalogs that keep moments and that the caller sees.
 pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
-    let (store, page) = (access.store, JOURNALS.page(access.store, cursor, PAGE_ROWS));
-    let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
-    let rows = page.entries.into_iter().filter_map(|(id, journal)| {
-        let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| key.2 != BACKUP_MOMENT);
-        let is_shown =
-            (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
-        let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));
-        Some(vec![
-            WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
-            duration::text(journal.retention_us).into(),
-            time(since),
-            Value::UInt(journal.tags),
-            time(tags.next().map(|(_, time_us)| time_us)),
-        ])
-    });
+    let page = JOURNALS.page(access.store, cursor, PAGE_ROWS);
+    let rows = page.entries.iter().filter_map(|(id, journal)| row(access, *id, journal));
     RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Works as [`scan`], for the catalogs that the constraints name.
+pub(crate) fn filtered(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let store = access.store;
+    narrowed(
+        (Wanted::of(&describe(), constraints), cursor),
+        |wanted, budget| Search { store, wanted, budget }.catalogs(),
+        |id| row(access, *id, &JOURNALS.get(store, id)?),
+        |cursor| Ok(scan(access, cursor)),
+    )
+}
+
+fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
+    let store = access.store;
+    let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
+    let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| key.2 != BACKUP_MOMENT);
+    let is_shown =
+        (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
+    let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));
+    Some(vec![
+        WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
+        duration::text(journal.retention_us).into(),
+        time(since),
+        Value::UInt(journal.tags),
+        time(tags.next().map(|(_, time_us)| time_us)),
+    ])
 }

@@ -37,6 +37,7 @@ use crate::shared::sql::{Catalog, Scope};
 
 pub mod alter;
 pub mod catalogs;
+mod column_search;
 mod columns;
 pub mod create;
 mod defaults;
@@ -50,6 +51,7 @@ mod properties;
 pub mod recycled;
 pub mod select;
 pub mod show;
+pub(crate) mod table_names;
 pub mod types;
 mod walk;
 pub mod write;

@@ -116,6 +116,14 @@ impl Key for Levels {
     }
 }
 
+/// Returns the prefix of the keys in [`DROPPED`] that go on with a level after these.
+pub(crate) fn dropped_below(warehouse: u64, levels: &[String]) -> Vec<u8> {
+    let mut prefix = DROPPED.prefix(&(warehouse, Levels(levels.to_vec())));
+    prefix.pop();
+    prefix.push(LEVEL);
+    prefix
+}
+
 /// Returns the id of the warehouse with exactly this name.
 pub fn warehouse_id(store: &dyn ReadStore, name: &str) -> Option<u64> {
     if !is_possible(&[], name) {

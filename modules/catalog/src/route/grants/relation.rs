@@ -7,16 +7,19 @@
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{
-    ColumnType, Constraint, Indexing, Operator, Relation, RelationColumn, RelationName,
+    ColumnType, Constraint, Failure, Indexing, Operator, Relation, RelationColumn, RelationName,
     RelationPage, Value,
 };
 use quorate_sql::SystemPrivilege;
 
 use super::names;
+use crate::iceberg::front::search::Search;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::{GRANTS, GRANTS_OF, tag};
+use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
+use crate::starrocks;
 
 /// The name of the relation.
 pub const NAME: &str = "object_grants";
@@ -29,9 +32,9 @@ const PAGE_GRANTS: u32 = 250;
 pub fn describe() -> Relation {
     let columns = vec![
         RelationColumn::constrainable("grantee", ColumnType::Int),
-        RelationColumn::new("catalog", ColumnType::Text),
-        RelationColumn::new("database_name", ColumnType::Text),
-        RelationColumn::new("object_name", ColumnType::Text),
+        filter::column("catalog", ColumnType::Text),
+        filter::column("database_name", ColumnType::Text),
+        filter::column("object_name", ColumnType::Text),
         RelationColumn::new("object_type", ColumnType::Text),
         RelationColumn::new("privilege", ColumnType::Text),
         RelationColumn::new("is_grantable", ColumnType::Text),
@@ -39,15 +42,41 @@ pub fn describe() -> Relation {
     Relation { name: RelationName::new(DATABASE, NAME), columns }
 }
 
-/// Returns one page, ordered by grantee. The cursor is the key of the index at which it begins.
+/// Returns one page, ordered by grantee.
+///
+/// # Errors
+/// Fails if the cursor is invalid.
 pub fn scan(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
-) -> RelationPage {
+) -> Result<RelationPage, Failure> {
+    let store = access.store;
+    let ranges = ranges(access, constraints);
+    narrowed(
+        (Wanted::of(&describe(), constraints), cursor),
+        |wanted, budget| {
+            let mut places = Search { store, wanted, budget }.places()?;
+            places.extend(starrocks::places(store, wanted, budget)?);
+            let grants = places.iter().flat_map(|on| GRANTS.scan_prefix(store, &on.content()));
+            budget.all(grants.map(|((on, grantee), _)| (grantee, on)))
+        },
+        |&(grantee, on)| {
+            let mut rows = Vec::new();
+            if ranges.iter().any(|seen| range(grantee).starts_with(seen)) {
+                add(access, on, grantee, &mut rows);
+            }
+            rows
+        },
+        |cursor| Ok(of_ranges(access, &ranges, cursor)),
+    )
+}
+
+/// Returns one page of some [`ranges`]. The cursor is the key of the index at which it begins.
+fn of_ranges(access: &Access<'_>, ranges: &[Vec<u8>], cursor: Option<&[u8]>) -> RelationPage {
     let mut page = RelationPage::default();
-    for low in ranges(access, constraints) {
-        let high = prefix_end(&low);
+    for low in ranges {
+        let high = prefix_end(low);
         let low = low.as_slice().max(cursor.unwrap_or_default());
         if low >= high.as_slice() {
             continue;
@@ -86,8 +115,11 @@ fn ranges(access: &Access<'_>, constraints: &[Constraint]) -> Vec<Vec<u8>> {
     };
     grantees.sort_unstable();
     grantees.dedup();
-    let range = |grantee: u64| [&[tag::GRANTS_OF][..], &grantee.to_be_bytes()].concat();
     grantees.into_iter().map(range).collect()
+}
+
+fn range(grantee: u64) -> Vec<u8> {
+    [&[tag::GRANTS_OF][..], &grantee.to_be_bytes()].concat()
 }
 
 /// Adds the rows of a grant. One on a dropped object has none.

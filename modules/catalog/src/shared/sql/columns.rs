@@ -9,6 +9,7 @@ use quorate_sql::{DataType, Describe, IndexDef, KeyKind, Rollup, ShowColumns, Sh
 use super::answer::{Answer, Columns};
 use super::page::{Page, Position, Row};
 use super::{CHARSET, COLLATION};
+use crate::shared::names::Name;
 
 /// The columns of `DESC` and `SHOW COLUMNS`.
 const COLUMNS: &str = "Field, Type, Null, Key, Default, Extra";
@@ -158,15 +159,18 @@ impl Described {
         Self { columns: columns.into_iter().collect(), ..Self::default() }
     }
 
-    /// Adds the rows in `information_schema.columns` to a page. `place` has the names of the
+    /// Adds the wanted rows in `information_schema.columns` to a page. `place` has the names of the
     /// catalog, the database and the object.
     pub fn fill(
         self,
         place: (&str, &str, &str),
+        wanted: &Name,
         here: &Position,
         page: &mut Page<'_>,
     ) -> ControlFlow<()> {
-        page.add_each(here, self.columns, |line, at| line.row(place, i64::from(at) + 1))
+        page.pass_columns(self.columns.len());
+        let lines = (1..).zip(self.columns).filter(|(_, line)| wanted.admits(&line.name));
+        page.add_each(here, lines, |(position, line)| line.row(place, position))
     }
 
     /// Answers a `DESC`.

@@ -13,6 +13,8 @@ const PAGE_ROWS_MAX: usize = 1024;
 const PAGE_BYTES_MAX: usize = 200 << 10;
 /// The maximum number of databases, tables, views and partitions that are visited for one page.
 const PAGE_VISITS_MAX: usize = 2048;
+/// The number of columns that count as one visit.
+const VISIT_COLUMNS: usize = 64;
 
 /// A row with a value for each column of its relation.
 pub type Row = Vec<Value>;
@@ -84,6 +86,11 @@ impl Page<'_> {
         ControlFlow::Continue(())
     }
 
+    /// Counts columns that were read, because a filter may leave no row of a wide table.
+    pub fn pass_columns(&mut self, columns: usize) {
+        self.visits += columns / VISIT_COLUMNS;
+    }
+
     /// Adds a row. Breaks if the page is full, so that the next page begins with the row.
     pub fn add(&mut self, row: Row, here: impl FnOnce() -> Position) -> ControlFlow<()> {
         if self.rows.len() >= PAGE_ROWS_MAX || self.bytes >= PAGE_BYTES_MAX {
@@ -99,22 +106,21 @@ impl Page<'_> {
 
     /// Adds the rows of the object `here`, without those that earlier pages contain.
     pub fn add_all(&mut self, here: &Position, rows: Vec<Row>) -> ControlFlow<()> {
-        self.add_each(here, rows, |row, _| row)
+        self.add_each(here, rows, |row| row)
     }
 
-    /// Adds a row for each item of the object `here`. Calls `make`, with the number of the item,
-    /// only for the rows of this page.
+    /// Adds a row for each item of the object `here`. Calls `make` only for those of this page.
     pub fn add_each<T>(
         &mut self,
         here: &Position,
-        items: Vec<T>,
-        make: impl Fn(T, u32) -> Row,
+        items: impl IntoIterator<Item = T>,
+        make: impl Fn(T) -> Row,
     ) -> ControlFlow<()> {
         let Position { database, object, part, .. } = &self.start;
         let begun = (database, object, part) == (&here.database, &here.object, &here.part);
         let skipped = if begun { self.start.row } else { 0 };
         for (row, item) in (0..).zip(items).skip(skipped as usize) {
-            self.add(make(item, row), || Position { row, ..here.clone() })?;
+            self.add(make(item), || Position { row, ..here.clone() })?;
         }
         ControlFlow::Continue(())
     }

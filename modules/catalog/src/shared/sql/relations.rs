@@ -5,12 +5,11 @@
 //!
 //! Some relations are always empty (routines, triggers, ..). They exist because clients read them.
 
-use quorate_guest::{
-    ColumnType, Constraint, Failure, Operator, RelationColumn, RelationName, Value,
-};
+use quorate_guest::{ColumnType, Constraint, Failure, RelationColumn, RelationName};
 
 use super::columns::{Described, Line, Type};
-use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
+use super::filter;
+use crate::shared::names::{INFORMATION_SCHEMA, Name};
 use crate::shared::refusal;
 
 mod layout;
@@ -19,9 +18,6 @@ pub use layout::RELATIONS;
 
 /// The `TABLE_TYPE` of these relations.
 pub const SYSTEM_VIEW: &str = "SYSTEM VIEW";
-
-/// The maximum length of the name of a database, table or view in any catalog, in bytes.
-const NAME_BYTES_MAX: usize = 2000;
 
 /// A relation that `SELECT` can read.
 pub struct Relation {
@@ -47,7 +43,7 @@ impl Relation {
 
     /// Returns the description for the host.
     pub fn describe(&self) -> quorate_guest::Relation {
-        let narrowing = [self.schema_column(), self.table_column()];
+        let narrowing = [self.schema_column(), self.table_column(), self.name_column()];
         let column = |(at, (name, column_type)): (usize, (&str, ColumnType))| {
             let constrainable = narrowing.contains(&Some(at));
             RelationColumn { name: name.to_owned(), column_type, constrainable }
@@ -77,23 +73,16 @@ impl Relation {
         self.position(&["TABLE_NAME"])
     }
 
-    /// Returns the names of databases and tables to which the constraints narrow a scan.
-    pub fn wanted(&self, constraints: &[Constraint]) -> (Name, Name) {
-        let wanted = |column: Option<usize>| {
-            let column = column.and_then(|column| u32::try_from(column).ok());
-            let equal = constraints.iter().find_map(|constraint| match &constraint.value {
-                Value::Text(name)
-                    if Some(constraint.column) == column && constraint.operator == Operator::Eq =>
-                {
-                    // No object has the empty name, nor one that is too long for a key.
-                    let possible: &str = if name.len() > NAME_BYTES_MAX { "" } else { name };
-                    Some(Name::Folded(fold(possible)))
-                }
-                _ => None,
-            });
-            equal.unwrap_or_default()
-        };
-        (wanted(self.schema_column()), wanted(self.table_column()))
+    /// Returns the position of the column with the column name, in `columns`.
+    fn name_column(&self) -> Option<usize> {
+        self.position(&["COLUMN_NAME"]).filter(|_| self.name == "columns")
+    }
+
+    /// Returns the names of databases, tables and columns to which the constraints narrow a scan.
+    pub fn wanted(&self, constraints: &[Constraint]) -> (Name, Name, Name) {
+        let name = |at| filter::name(constraints, at);
+        let column = filter::text(constraints, self.name_column());
+        (name(self.schema_column()), name(self.table_column()), column)
     }
 
     /// Returns the position of the column with one of these names, if it can narrow a scan.

@@ -87,7 +87,7 @@ pub fn scan(
     };
     let List { columns, rows, schema, table, filter } = List::of(access, &show)?;
     let fulfils = |row: &Row| columns.fulfils(row, filter.as_ref());
-    let walk = Walk { access, rows, schema, table };
+    let walk = Walk { access, rows, schema, table, column: Name::Any };
     let mut page = Page::build(cursor, &fulfils, |page| walk.fill(page))?;
     if let (Show::Data(Some(of)), None) = (&show, &page.next) {
         page.rows.extend(data::totals(database(access.store, &of.name).ok()));

@@ -72,12 +72,12 @@ pub fn scan(
     if relation.name == RECYCLE_BIN {
         return Ok(super::recycled::relation(access, cursor));
     }
-    let (schema, table) = relation.wanted(constraints);
+    let (schema, table, column) = relation.wanted(constraints);
     let rows = match (relation.name, &table) {
         ("views", Name::Folded(_)) => Rows::Objects(tables::named_view),
         (name, _) => rows(name),
     };
-    let walk = Walk { access, rows, schema, table };
+    let walk = Walk { access, rows, schema, table, column };
     Page::build(cursor, &|_| true, |page| walk.fill(page))
 }
 

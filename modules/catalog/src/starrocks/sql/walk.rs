@@ -98,6 +98,8 @@ pub struct Walk<'a> {
     pub schema: Name,
     /// The wanted tables, views and relations in them.
     pub table: Name,
+    /// The wanted columns of these, for [`Rows::Columns`].
+    pub column: Name,
 }
 
 impl Walk<'_> {
@@ -246,7 +248,7 @@ impl Walk<'_> {
             Item::Object(database, object) => describe(subject.store, database, object),
             Item::Relation(relation) => relation.described(),
         };
-        described.fill((DEF, subject.schema, subject.name()), &here, page)
+        described.fill((DEF, subject.schema, subject.name()), &self.column, &here, page)
     }
 
     fn partitions(

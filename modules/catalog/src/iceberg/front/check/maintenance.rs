@@ -5,7 +5,7 @@ use quorate_guest::Table;
 use super::Check;
 use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::model::{
-    CONTROL, Control, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
+    CONTROL, Control, ORDERS, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
 };
 use crate::iceberg::state::maintenance::reach::{Attempt, FRONTIER, REACH, Rounds, UNCONFINED};
 use crate::iceberg::state::model::{Object, Warehouse};
@@ -29,6 +29,8 @@ impl Check<'_> {
             tag::PLANS => self.plan(decoded_key(key)?, &decoded(value)?),
             tag::TASKS => self.task(decoded_key(key)?, &decoded(value)?),
             tag::TASK_QUEUE => self.audit.index_key(&QUEUE, &TASKS, stored),
+            // The other direction does not hold before the migration has ended.
+            tag::TASK_ORDERS => self.audit.index_key(&ORDERS, &TASKS, stored),
             tag::ENDED_TASKS => {
                 let number = decoded_key::<(u8, u64)>(key).and(decoded(value))?;
                 let has_ended = self.find_task(number)?.is_some_and(|task| !task.is_open());

@@ -3,13 +3,13 @@
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
-    Codec, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage,
-    Value,
+    Codec, ColumnType, Constraint, Failure, Relation, RelationName, RelationPage, Value,
 };
 use quorate_sql::ObjectPrivilege;
 
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::front::search::Search;
 use crate::iceberg::state::holds::list::{self, Hold, Holding};
 use crate::iceberg::state::holds::sharing::Sharing;
 use crate::iceberg::state::owners::migration;
@@ -18,11 +18,16 @@ use crate::shared::changes::{DATABASE, lower_bound};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::refusal::invalid;
+use crate::shared::sql::filter::{self, Wanted, narrowed};
 
 /// The name of the relation for people.
 pub const FOR_PEOPLE: &str = "holds";
 /// The name of the relation for a clean.
 pub const FOR_CLEAN: &str = "warehouse_holds";
+/// The position of the column `Scope`, and its values.
+const SCOPE_AT: usize = 8;
+const OF_CATALOG: &str = "CATALOG";
+const OF_TABLE: &str = "TABLE";
 /// The number of warehouses, tables and views that a page visits.
 const PAGE_IDS: usize = 64;
 /// The number of rows of a page.
@@ -33,14 +38,16 @@ const LAST_SHOWN_US: u64 = 253_402_300_800_000_000;
 /// Returns the descriptions for the host.
 pub fn describe() -> [Relation; 2] {
     let relation = |name: &str, groups: [(&str, ColumnType); 3]| {
-        let columns = groups.into_iter().flat_map(|(names, kind)| {
-            names.split(' ').map(move |name| RelationColumn::new(name, kind))
-        });
+        let columns = groups
+            .into_iter()
+            .flat_map(|(names, kind)| names.split(' ').map(move |name| filter::column(name, kind)));
         Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
     };
     let (names, times) = (("Catalog Database Table Kind Name", Text), ("Since Until", Timestamp));
+    let mut for_people = relation(FOR_PEOPLE, [names, times, ("Reason Scope", Text)]);
+    for_people.columns[SCOPE_AT].constrainable = true;
     [
-        relation(FOR_PEOPLE, [names, times, ("Reason", Text)]),
+        for_people,
         relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]),
     ]
 }
@@ -77,6 +84,36 @@ pub fn scan(
         }
     }
     Ok(RelationPage { rows, next: ids.get(PAGE_IDS).map(|id| (*id, 0_u64).pack()) })
+}
+
+/// Returns one page of the relation for people, for the objects that the constraints name.
+pub(crate) fn filtered(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let store = access.store;
+    let wants_tables = filter::text(constraints, Some(SCOPE_AT)).admits(OF_TABLE);
+    let wanted = Wanted::of(&describe()[0], constraints);
+    narrowed(
+        (wanted.or_else(|| (!wants_tables).then(Wanted::default)), cursor),
+        |wanted, budget| {
+            let search = Search { store, wanted, budget };
+            search.in_catalogs(|catalog| {
+                let own = Vec::from_iter(wanted.is_whole_catalog().then_some(catalog));
+                if !wants_tables {
+                    return Some(own);
+                }
+                // The database of a left-over table is shown with an empty name.
+                if wanted.database.admits("") && search.has_left_overs(catalog)? {
+                    return None;
+                }
+                Some([own, search.live(catalog)?, search.dropped(catalog)?].concat())
+            })
+        },
+        |id| list::of(store, access.time_us(), *id).map_or(Vec::new(), |it| shown(access, it)),
+        |cursor| scan(access, FOR_PEOPLE, &[], cursor),
+    )
 }
 
 /// Moments need no row: their snapshots are in the documents of `quorate.warehouse_tables`.
@@ -129,7 +166,8 @@ fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> 
         let names = [Some(warehouse.name.clone()), database.clone(), table.clone()];
         let times = times.map(|us| us.filter(|us| *us < LAST_SHOWN_US).map(timestamp_text));
         let cells = names.into_iter().chain([Some(kind.to_owned()), name]).chain(times);
-        cells.map(Value::from).chain([reason.into()]).collect()
+        let scope = if table.is_some() { OF_TABLE } else { OF_CATALOG };
+        cells.map(Value::from).chain([reason.into(), scope.into()]).collect()
     };
     holds.into_iter().filter_map(|hold| told(hold, access.time_us())).map(row).collect()
 }

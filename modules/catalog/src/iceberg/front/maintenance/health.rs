@@ -23,14 +23,15 @@ const METADATA_LARGE: u64 = 8 << 20;
 /// Returns one page.
 pub(super) fn page(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let page = OBJECTS.page(access.store, cursor, PAGE_ROWS);
-    let tables = page.entries.iter().filter(|(_, object)| object.kind == Kind::Table);
-    RelationPage { rows: tables.filter_map(|(_, one)| row(access, one)).collect(), next: page.next }
+    let rows = page.entries.iter().filter_map(|(_, object)| row(access, object));
+    RelationPage { rows: rows.collect(), next: page.next }
 }
 
-fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
+/// Returns the row of a table, if the caller sees it. A view has none.
+pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let store = access.store;
     let namespace = live_namespace(store, object.namespace)?;
-    if !access.sees(object.securable(namespace.warehouse)) {
+    if object.kind != Kind::Table || !access.sees(object.securable(namespace.warehouse)) {
         return None;
     }
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;

@@ -5,7 +5,7 @@
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
-    ColumnType, Key, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Value, store,
+    ColumnType, Key, ReadStore, Relation, RelationName, RelationPage, Value, store,
 };
 use quorate_sql::ObjectPrivilege;
 
@@ -16,7 +16,7 @@ use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace,
 };
 use crate::iceberg::state::maintenance::model::{
-    NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Task, Work,
+    NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Tally, Task, Work,
 };
 use crate::iceberg::state::maintenance::queue::{self, control};
 use crate::iceberg::state::maintenance::settings::{self, Settings};
@@ -26,7 +26,12 @@ use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::tag;
+use crate::shared::sql::filter;
+use crate::shared::sql::page::Row;
 
+/// The names of the relations with the counts of tasks, and with the health of tables.
+pub(super) const COUNTS: &str = "maintenance_counts";
+pub(super) const HEALTH: &str = "table_health";
 /// The number of tasks or tables that a page visits. A row can have some thousand bytes.
 pub(super) const PAGE_ROWS: u32 = 64;
 /// The number up to which the due tasks of one kind in a catalog are counted.
@@ -52,12 +57,12 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
         tasks,
     ),
     (
-        "maintenance_counts",
+        COUNTS,
         &[("Catalog Kind", Text), ("Due Running Failing Done Failed Files Bytes NextMs", Int)],
         counts,
     ),
     (
-        "table_health",
+        HEALTH,
         &[
             ("Catalog Database Table", Text),
             ("Snapshots DataFiles MeanFileBytes DeleteFiles MetadataBytes", Int),
@@ -71,9 +76,9 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
 /// Returns the descriptions for the host.
 pub fn describe() -> impl Iterator<Item = Relation> {
     RELATIONS.iter().map(|(name, groups, _)| {
-        let columns = groups.iter().flat_map(|(names, kind)| {
-            names.split(' ').map(|name| RelationColumn::new(name, *kind))
-        });
+        let columns = groups
+            .iter()
+            .flat_map(|(names, kind)| names.split(' ').map(|name| filter::column(name, *kind)));
         Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
     })
 }
@@ -106,66 +111,80 @@ pub(super) fn sees(access: &Access<'_>, task: &Task) -> bool {
 }
 
 fn tasks(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
-    let (store, now_us) = (access.store, access.time_us());
-    let (page, is_paused) = (TASKS.page(store, cursor, PAGE_ROWS), control(store).is_paused);
-    let seen = page.entries.into_iter().filter(|(_, task)| sees(access, task));
-    let rows = seen.filter_map(|(number, task)| {
-        let state = match task.state {
-            State::Done => "DONE",
-            State::Failed => "FAILED",
-            State::Running if now_us < task.lease_us.1 => "RUNNING",
-            _ if is_paused => "PAUSED",
-            State::Waiting if task.failures > 0 => "FAILED",
-            State::Waiting if now_us < task.due_us => "SCHEDULED",
-            _ => "DUE",
-        };
-        let table = queue::present(store, &task);
-        let (database, table) = table.map(|at| (dotted(&at.levels, None), at.name)).unzip();
-        let text = |text: String| Value::from(Some(text).filter(|text| !text.is_empty()));
-        let time = |time_us: Option<u64>| Value::from(time_us.map(timestamp_text));
-        Some(vec![
-            int(number),
-            task.work.name().into(),
-            WAREHOUSES.get(store, &task.warehouse)?.name.into(),
-            database.into(),
-            table.into(),
-            state.into(),
-            text(task.worker),
-            int(task.lease),
-            int(task.failures),
-            time(Some(task.due_us).filter(|due_us| *due_us < LAST_SHOWN_US)),
-            time(task.started_us),
-            time(task.ended_us),
-            int(task.files),
-            int(task.bytes),
-            int(task.snapshots),
-            text(task.message),
-        ])
-    });
+    let page = TASKS.page(access.store, cursor, PAGE_ROWS);
+    let is_paused = control(access.store).is_paused;
+    let rows = page.entries.into_iter().filter_map(|(at, it)| task(access, is_paused, at, it));
     RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Returns the row of a task, if the caller sees it.
+pub(super) fn task(access: &Access<'_>, is_paused: bool, number: u64, task: Task) -> Option<Row> {
+    let (store, now_us) = (access.store, access.time_us());
+    if !sees(access, &task) {
+        return None;
+    }
+    let state = match task.state {
+        State::Done => "DONE",
+        State::Failed => "FAILED",
+        State::Running if now_us < task.lease_us.1 => "RUNNING",
+        _ if is_paused => "PAUSED",
+        State::Waiting if task.failures > 0 => "FAILED",
+        State::Waiting if now_us < task.due_us => "SCHEDULED",
+        _ => "DUE",
+    };
+    let table = queue::present(store, &task);
+    let (database, table) = table.map(|at| (dotted(&at.levels, None), at.name)).unzip();
+    let text = |text: String| Value::from(Some(text).filter(|text| !text.is_empty()));
+    let time = |time_us: Option<u64>| Value::from(time_us.map(timestamp_text));
+    Some(vec![
+        int(number),
+        task.work.name().into(),
+        WAREHOUSES.get(store, &task.warehouse)?.name.into(),
+        database.into(),
+        table.into(),
+        state.into(),
+        text(task.worker),
+        int(task.lease),
+        int(task.failures),
+        time(Some(task.due_us).filter(|due_us| *due_us < LAST_SHOWN_US)),
+        time(task.started_us),
+        time(task.ended_us),
+        int(task.files),
+        int(task.bytes),
+        int(task.snapshots),
+        text(task.message),
+    ])
 }
 
 fn counts(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let page = TALLIES.page(access.store, cursor, PAGE_ROWS / 4);
-    let seen = page.entries.into_iter().filter(|((id, _), _)| sees_catalog(access, *id));
-    let rows = seen.filter_map(|((warehouse, work), tally)| {
-        let [low, high] = [0, access.time_us() + 1].map(|time_us| {
-            let mut key = vec![tag::TASK_QUEUE];
-            (warehouse, work, time_us).encode_key(&mut key);
-            key
-        });
-        let due = store::range(access.store, &low, &high).take(DUE_MAX).count() as u64;
-        let catalog = WAREHOUSES.get(access.store, &warehouse)?.name;
-        let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
-        let numbers =
-            [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
-        let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
-        let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
-        let next =
-            next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
-        Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
-    });
+    let rows = page.entries.iter().filter_map(|(key, tally)| count(access, *key, tally));
     RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Returns the row with the counts of one kind of tasks in a catalog, if the caller sees it.
+pub(super) fn count(
+    access: &Access<'_>,
+    (warehouse, work): (u64, u8),
+    tally: &Tally,
+) -> Option<Row> {
+    if !sees_catalog(access, warehouse) {
+        return None;
+    }
+    let [low, high] = [0, access.time_us() + 1].map(|time_us| {
+        let mut key = vec![tag::TASK_QUEUE];
+        (warehouse, work, time_us).encode_key(&mut key);
+        key
+    });
+    let due = store::range(access.store, &low, &high).take(DUE_MAX).count() as u64;
+    let catalog = WAREHOUSES.get(access.store, &warehouse)?.name;
+    let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
+    let numbers =
+        [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
+    let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
+    let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
+    let next = next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
+    Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
 }
 
 /// Returns a function that tells whether the running clean of a catalog may delete in a folder of

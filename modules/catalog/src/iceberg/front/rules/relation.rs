@@ -1,13 +1,16 @@
 //! The relation `quorate.commit_rules`, which has the rows of `SHOW COMMIT RULES`.
 
-use quorate_guest::{Relation, RelationColumn, RelationName, RelationPage};
+use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 
 use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::front::search::Search;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, Binding};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
+use crate::shared::sql::filter::{self, Wanted, narrowed};
+use crate::shared::sql::page::Row;
 
 /// The name of the relation.
 pub const NAME: &str = "commit_rules";
@@ -21,33 +24,53 @@ pub(super) fn columns() -> Columns {
 
 /// Returns the description for the host.
 pub fn describe() -> Relation {
-    let columns = columns().0.into_iter().map(|it| RelationColumn::new(&it.name, it.column_type));
+    let columns = columns().0.into_iter().map(|it| filter::column(&it.name, it.column_type));
     Relation { name: RelationName::new(DATABASE, NAME), columns: columns.collect() }
 }
 
 /// Returns one page, with the bindings on objects that the caller sees, in one catalog or in all.
 pub fn scan(access: &Access<'_>, catalog: Option<&str>, cursor: Option<&[u8]>) -> RelationPage {
     let page = BINDINGS.page(access.store, cursor, PAGE_ROWS);
-    let rows = page.entries.into_iter().filter_map(|(name, binding)| {
-        let Binding { rule, warehouse, place, settings, warns, user, changed } = binding;
-        let found = bindings::locate(access.store, warehouse, place)?;
-        if catalog.is_some_and(|wanted| wanted != found.catalog) || !access.sees(found.on) {
-            return None;
-        }
-        let mut properties = Output::default();
-        properties.map(&settings);
-        Some(vec![
-            name.into(),
-            rule.into(),
-            found.catalog.as_str().into(),
-            found.on.object_type.keyword().into(),
-            found.full_name().into(),
-            properties.finish().into(),
-            if warns { "WARN" } else { "REFUSE" }.into(),
-            if found.is_dropped { "OBJECT DROPPED" } else { "ACTIVE" }.into(),
-            user.into(),
-            timestamp_text(changed.time_us).into(),
-        ])
-    });
+    let rows = page.entries.into_iter().filter_map(|(name, it)| row(access, catalog, name, it));
     RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Works as [`scan`], for the catalogs that the constraints name.
+pub(crate) fn filtered(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let store = access.store;
+    narrowed(
+        (Wanted::of(&describe(), constraints), cursor),
+        |wanted, budget| {
+            let names = |catalog| budget.all(bindings::in_warehouse(store, catalog));
+            Search { store, wanted, budget }.in_catalogs(names)
+        },
+        |name| row(access, None, name.clone(), BINDINGS.get(store, name)?),
+        |cursor| Ok(scan(access, None, cursor)),
+    )
+}
+
+fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Binding) -> Option<Row> {
+    let Binding { rule, warehouse, place, settings, warns, user, changed } = binding;
+    let found = bindings::locate(access.store, warehouse, place)?;
+    if catalog.is_some_and(|wanted| wanted != found.catalog) || !access.sees(found.on) {
+        return None;
+    }
+    let mut properties = Output::default();
+    properties.map(&settings);
+    Some(vec![
+        name.into(),
+        rule.into(),
+        found.catalog.as_str().into(),
+        found.on.object_type.keyword().into(),
+        found.full_name().into(),
+        properties.finish().into(),
+        if warns { "WARN" } else { "REFUSE" }.into(),
+        if found.is_dropped { "OBJECT DROPPED" } else { "ACTIVE" }.into(),
+        user.into(),
+        timestamp_text(changed.time_us).into(),
+    ])
 }

@@ -73,7 +73,7 @@ pub fn scan(
     let List { columns, rows, namespace, schema, table, filter } =
         List::of(access, warehouse, &show)?;
     let fulfils = |row: &Row| columns.fulfils(row, filter.as_ref());
-    let walk = Walk { access, warehouse, rows, namespace, schema, table };
+    let walk = Walk { access, warehouse, rows, namespace, schema, table, column: Name::Any };
     Page::build(cursor, &fulfils, |page| walk.fill(page))
 }
 

@@ -10,7 +10,7 @@ use quorate_sql::ObjectPrivilege;
 use super::columns::comment;
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
-use super::{names, warehouse};
+use super::{column_search, names, warehouse};
 use crate::iceberg::state::keys::{self, HISTORY, RECENT, SNAPSHOTS as SNAPSHOT_IDS};
 use crate::iceberg::state::model::{Commit, Kind, Warehouse};
 use crate::iceberg::state::moments::shown::Shown;
@@ -139,12 +139,15 @@ fn system(
         // StarRocks' own tables have keys, indexes and partitions that the catalog knows.
         _ => return Ok(RelationPage::default()),
     };
-    let (schema, table) = match relations::find(name) {
+    let (schema, table, column) = match relations::find(name) {
         Some(relation) => relation.wanted(constraints),
         None => return Err(refusal::no_table(name)),
     };
-    let walk = Walk { access, warehouse, rows, namespace: None, schema, table };
-    Page::build(cursor, &|_| true, |page| walk.fill(page))
+    let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
+    Page::build(cursor, &|_| true, |page| match column_search::replaces(&walk, &page.start) {
+        true => column_search::fill(&walk, page),
+        false => walk.fill(page),
+    })
 }
 
 fn schemata(visited: &Visited<'_>) -> Row {

@@ -8,13 +8,18 @@ use quorate_guest::{Codec, ReadStore};
 use super::columns::stored;
 use crate::iceberg::format::metadata::SnapshotSummary;
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::front::search::{NamedNamespace, Search};
 use crate::iceberg::state::history;
 use crate::iceberg::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::iceberg::state::model::{Definition, Entry, Namespace, Object, Warehouse};
 use crate::shared::grants::Access;
 use crate::shared::names::{INFORMATION_SCHEMA, Name};
+use crate::shared::sql::filter::{Budget, Wanted};
 use crate::shared::sql::page::{Page, Position, Row};
 use crate::shared::sql::relations::{self, Relation};
+
+/// The number of reads for finding a database by its name. After them, all names are passed.
+const DATABASE_READS_MAX: usize = 1000;
 
 /// The source of the rows of a relation or list.
 #[derive(Clone, Copy)]
@@ -97,6 +102,8 @@ pub struct Walk<'a> {
     pub schema: Name,
     /// The wanted tables, views and relations in them.
     pub table: Name,
+    /// The wanted columns of these, for [`Rows::Columns`].
+    pub column: Name,
 }
 
 impl Walk<'_> {
@@ -112,12 +119,11 @@ impl Walk<'_> {
         }
         let (store, warehouse) = (self.access.store, self.warehouse.id);
         let (parent, name) = <(u64, String)>::unpack(&page.start.part).unwrap_or_default();
-        let (from, all) = ((warehouse, parent, name), NAMESPACE_NAMES.prefix(&warehouse));
         let sees_all = self.access.sees_databases(warehouse);
         // The parent of the last namespace, with its levels or, if it was dropped, `None`. The
         // children of one parent are neighbours.
         let mut last = (warehouse, Some(Vec::new()));
-        for ((_, parent, name), id) in NAMESPACE_NAMES.scan_from(store, &from, &all) {
+        for ((_, parent, name), id) in self.namespaces((warehouse, parent, name)) {
             let part = (parent, name.clone()).pack();
             page.visit(|| here(&part, ""))?;
             if parent != last.0 {
@@ -130,6 +136,21 @@ impl Walk<'_> {
             }
         }
         ControlFlow::Continue(())
+    }
+
+    /// Returns rows of the index of namespaces from a key on. They include all wanted ones.
+    fn namespaces(
+        &self,
+        from: (u64, u64, String),
+    ) -> Box<dyn Iterator<Item = NamedNamespace> + '_> {
+        let (store, budget) = (self.access.store, &Budget::new(DATABASE_READS_MAX));
+        let wanted = &Wanted { database: self.schema.clone(), ..Wanted::default() };
+        if let Name::Folded(_) = self.schema
+            && let Some(found) = (Search { store, wanted, budget }).databases(from.0)
+        {
+            return Box::new(found.into_iter().filter(move |(key, _)| *key >= from));
+        }
+        Box::new(NAMESPACE_NAMES.scan_from(store, &from, &NAMESPACE_NAMES.prefix(&from.0)))
     }
 
     fn visited<'v>(&'v self, schema: &'v str, item: Item<'v>) -> Visited<'v> {
@@ -179,10 +200,11 @@ impl Walk<'_> {
             Item::Relation(relation) => relation.described(),
             Item::Database | Item::Object(..) => stored(visited.definition()),
         };
-        described.fill((visited.catalog, visited.schema, visited.name()), here, page)
+        described.fill((visited.catalog, visited.schema, visited.name()), &self.column, here, page)
     }
 
-    fn system(&self, page: &mut Page<'_>) -> ControlFlow<()> {
+    /// Visits information_schema.
+    pub fn system(&self, page: &mut Page<'_>) -> ControlFlow<()> {
         let position = |name: &str| Position::new(INFORMATION_SCHEMA, name);
         if let Rows::Databases(row) = self.rows {
             let row = row(&self.visited(INFORMATION_SCHEMA, Item::Database));

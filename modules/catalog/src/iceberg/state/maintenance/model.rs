@@ -9,6 +9,7 @@
 //! | 50 | warehouse id, [`Work`], time, number of a task | index of tag 49 |
 //! | 51 | 1 if ordered, position | number of an ended task |
 //! | 52 | warehouse id, [`Work`] | [`Tally`] |
+//! | 58 | warehouse id, number of an open ordered task | index of tag 49 |
 
 use quorate_guest::{Index, IndexedTable, Table, codec, versioned};
 
@@ -22,10 +23,14 @@ pub const SWITCHES: Table<(u64, u64), Switch> = Table::new(tag::SWITCHES);
 /// The plans of scheduled work.
 pub const PLANS: Table<Slot, Plan> = Table::new(tag::PLANS);
 /// Open and ended tasks by number.
-pub const TASKS: IndexedTable<u64, Task> = IndexedTable::new(tag::TASKS, &[&QUEUE]);
+pub const TASKS: IndexedTable<u64, Task> = IndexedTable::new(tag::TASKS, &[&QUEUE, &ORDERS]);
 /// The tasks that workers can get, by the time from which they can.
 pub const QUEUE: Index<u64, Task, (u64, u8, u64)> =
     Index::new(tag::TASK_QUEUE, |_, task| Some((task.warehouse, task.work as u8, task.turn_us()?)));
+/// The open tasks that users have ordered, by warehouse. No plan has them.
+pub(crate) const ORDERS: Index<u64, Task, u64> = Index::new(tag::TASK_ORDERS, |_, task| {
+    (task.order.is_some() && task.is_open()).then_some(task.warehouse)
+});
 /// The numbers of the last ended tasks.
 pub const ENDED: Table<(u8, u64), u64> = Table::new(tag::ENDED_TASKS);
 /// The counts of tasks.

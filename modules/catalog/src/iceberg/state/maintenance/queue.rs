@@ -1,10 +1,10 @@
 //! Stores tasks, and keeps plans, counts and the list of ended tasks consistent with them.
 
-use quorate_guest::{ReadStore, WriteStore};
+use quorate_guest::{Indexing, ReadStore, WriteStore};
 
 use super::jobs::{self, Job};
 use super::model::{
-    CONTROL, Control, ENDED, PLANS, Slot, State, Subject, TALLIES, TASKS, Tally, Task, Work,
+    CONTROL, Control, ENDED, ORDERS, PLANS, Slot, State, Subject, TALLIES, TASKS, Tally, Task, Work,
 };
 use crate::iceberg::state::keys::{OBJECTS, WAREHOUSES, live_namespace};
 use crate::iceberg::state::model::{Namespace, Object};
@@ -13,6 +13,19 @@ use crate::iceberg::state::model::{Namespace, Object};
 pub const ENDED_MAX: u64 = 1000;
 /// The number of failures in a row from which a task counts as failing.
 pub const FAILING: u64 = 3;
+/// The first schema in which [`ORDERS`] is complete.
+pub(crate) const ORDERS_SCHEMA: u32 = 6;
+/// The number of tasks in a step of the migration to that schema.
+const STEP_TASKS: u32 = 1000;
+
+/// Adds the open orders among some tasks to their index. Returns the cursor of the next step.
+pub(crate) fn index_orders(store: &mut dyn WriteStore, cursor: Option<&[u8]>) -> Option<Vec<u8>> {
+    let page = TASKS.page(store, cursor, STEP_TASKS);
+    for key in page.entries.iter().filter_map(|(number, task)| ORDERS.stored(number, task)) {
+        store.put(&key, &[]);
+    }
+    page.next
+}
 
 /// Returns the state of all maintenance.
 pub fn control(store: &dyn ReadStore) -> Control {

@@ -1,0 +1,78 @@
+//! The tables and folders of the inventory, as far as a filter on `Catalog` or `Name` wants them.
+
+use quorate_guest::{Constraint, Failure, RelationPage};
+
+use super::{FOLDERS, WAREHOUSES_NAME, folders_of, tables_of};
+use crate::iceberg::front::maintenance::statements::check_worker;
+use crate::iceberg::front::search::Search;
+use crate::iceberg::state::keys::{OWNERS, STAGED, WAREHOUSES};
+use crate::iceberg::state::moments::HELD;
+use crate::shared::grants::Access;
+use crate::shared::names::{Name, fold};
+use crate::shared::sql::filter::{self, Wanted, narrowed};
+
+/// The positions of the columns with the catalog and with the full name.
+const CATALOG_AT: usize = 0;
+const NAME_AT: usize = 1;
+/// The first schema in which each table has its row of [`OWNERS`].
+const OWNERS_SCHEMA: u32 = 2;
+
+/// Returns whether a filter on the column at a position narrows a relation.
+pub(super) fn narrows(relation: &str, at: usize) -> bool {
+    relation != WAREHOUSES_NAME && [CATALOG_AT, NAME_AT].contains(&at)
+}
+
+/// Works as [`super::scan`], for the objects that the constraints name.
+pub(crate) fn scan(
+    access: &Access<'_>,
+    name: &str,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let (store, catalog) = (access.store, filter::name(constraints, Some(CATALOG_AT)));
+    let full_name = filter::text(constraints, Some(NAME_AT));
+    let is_narrowed = constraints.iter().any(|it| narrows(name, it.column as usize))
+        && access.context.schema >= OWNERS_SCHEMA
+        && check_worker(access).is_ok();
+    narrowed(
+        (is_narrowed.then(|| Wanted { catalog, ..Wanted::default() }), cursor),
+        |wanted, budget| {
+            let search = Search { store, wanted, budget };
+            // No name leads to staged tables, nor to those that only moments need.
+            let mut ids = match name {
+                FOLDERS => budget.all(STAGED.iter(store).map(|(_, id)| id))?,
+                _ => budget.all(HELD.iter(store).map(|((id, _), _)| id))?,
+            };
+            ids.extend(search.in_catalogs(|catalog| owners(&search, catalog, &full_name))?);
+            Some(ids)
+        },
+        |&id| match name {
+            FOLDERS => OWNERS.get(store, &id).map_or(Vec::new(), |it| folders_of(store, id, &it)),
+            _ => tables_of(store, id),
+        },
+        |cursor| super::scan(access, name, cursor),
+    )
+}
+
+/// Returns the ids of the databases, and of the live and dropped objects, that may have a name.
+fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Option<Vec<u64>> {
+    let mut ids = Vec::new();
+    let mut add = |database, table| {
+        let search = Search { wanted: &Wanted { database, table, ..Wanted::default() }, ..*search };
+        ids.extend(search.databases(catalog)?.into_iter().map(|(_, id)| id));
+        ids.extend([search.live(catalog)?, search.dropped(catalog)?].concat());
+        Some(())
+    };
+    if let Name::Folded(name) = full_name {
+        let start = fold(&WAREHOUSES.get(search.store, &catalog)?.name) + ".";
+        let Some(rest) = name.strip_prefix(&start) else { return Some(Vec::new()) };
+        // Each dot may end the name of the database, and so may the end of the text.
+        for end in rest.match_indices('.').map(|(at, _)| at).chain([rest.len()]) {
+            let table = rest.get(end + 1..).unwrap_or_default();
+            add(filter::indexed(&rest[..end]), filter::indexed(table))?;
+        }
+    } else {
+        add(Name::Any, Name::Any)?;
+    }
+    (!search.has_left_overs(catalog)?).then_some(ids)
+}

@@ -1,0 +1,68 @@
+//! Finds the columns with one name in a whole, large catalog.
+//!
+//! A walk looks up the definition of each table. Each lookup gets dearer once the definitions no
+//! longer fit into the host's cache of rows, and displaces a row that commits need. This search
+//! reads them as one range, and looks up only the tables that have the column.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use quorate_guest::Codec;
+
+use super::columns::stored;
+use super::walk::Walk;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::front::search::Search;
+use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, live_namespace};
+use crate::shared::keys::tag;
+use crate::shared::names::Name;
+use crate::shared::sql::filter::{Budget, Wanted};
+use crate::shared::sql::page::{Page, Position};
+
+/// The number of databases and tables up to which a catalog is walked. The range has the
+/// definitions of all catalogs, and a small one must not pay for a large one.
+const WALKED_MAX: usize = if cfg!(test) { 60 } else { 1000 };
+/// The database in the positions of this search. No position of a walk has it.
+const MARK: &str = "*";
+
+/// Returns whether this search takes the place of a walk.
+pub(super) fn replaces(walk: &Walk<'_>, start: &Position) -> bool {
+    if !start.part.is_empty() {
+        return start.database == MARK;
+    }
+    let (wanted, budget) = (&Wanted::default(), &Budget::new(WALKED_MAX));
+    walk.column != Name::Any
+        && (&walk.schema, &walk.table) == (&Name::Any, &Name::Any)
+        && walk.access.sees_databases(walk.warehouse.id)
+        && Search { store: walk.access.store, wanted, budget }.objects(walk.warehouse.id).is_none()
+}
+
+/// Adds the rows of the walk to a page, in the order of the tables' ids.
+pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
+    let Walk { access, warehouse, column, .. } = walk;
+    if page.start.part.is_empty() {
+        walk.system(page)?;
+    }
+    let (from, mut databases) = (u64::unpack(&page.start.part).unwrap_or(0), BTreeMap::new());
+    for (id, definition) in DEFINITIONS.scan_from(access.store, &from, &[tag::DEFINITIONS]) {
+        let here = || Position { part: id.pack(), ..Position::new(MARK, "") };
+        page.visit(here)?;
+        page.pass_columns(definition.columns.len());
+        if !definition.columns.iter().any(|one| column.admits(&one.name)) {
+            continue;
+        }
+        let Some(object) = OBJECTS.get(access.store, &id) else { continue };
+        let database = databases.entry(object.namespace).or_insert_with(|| {
+            let found = live_namespace(access.store, object.namespace)?;
+            (found.warehouse == warehouse.id)
+                .then(|| (dotted(&found.levels, None), access.visible(warehouse.id, found.id)))
+        });
+        if let Some((schema, visible)) = database
+            && visible.has(object.kind, id)
+        {
+            let place = (&*warehouse.name, &**schema, &*object.name);
+            stored(definition).fill(place, column, &here(), page)?;
+        }
+    }
+    ControlFlow::Continue(())
+}
