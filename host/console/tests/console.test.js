@@ -150,11 +150,10 @@ step("the keyboard finds one of 100,000 tables, of which only a screenful is dra
   await tab.page.route("**/statement", async (route) => {
     const { statement } = route.request().postDataJSON();
     const isBranch = statement === "SHOW FULL TABLES FROM `lake`.`web`";
-    if (!isBranch && !statement.startsWith("SELECT TABLE_SCHEMA, TABLE_NAME FROM `lake`"))
-      return route.continue();
+    if (!isBranch && !statement.endsWith("FROM quorate.table_names")) return route.continue();
     const json = await (await route.fetch()).json();
     json.rows = json.rows.concat(
-      names.map((name) => (isBranch ? [name, "BASE TABLE"] : ["web", name])),
+      names.map((name) => (isBranch ? [name, "BASE TABLE"] : ["lake", "web", name])),
     );
     await route.fulfill({ json });
   });

@@ -7,6 +7,9 @@ import { Shared, useEffect, useShared, useState } from "./view.js";
 export const edits = new Shared(0);
 /** The pause between two loads of a live view, in milliseconds. */
 export const LIVE_MS = 2000;
+/** A view that is not live pauses so many times as long as its last load took, up to a limit. */
+const REST_FACTOR = 10;
+const REST_MAX_MS = 60_000;
 
 /**
  * @template T
@@ -14,8 +17,8 @@ export const LIVE_MS = 2000;
  */
 
 /**
- * Calls `work` now, and `every` milliseconds after each of its ends while the tab is visible.
- * Returns a function that ends this.
+ * Calls `work` now, and at least `every` milliseconds after each of its ends while the tab is
+ * visible. Returns a function that ends this.
  * @param {(signal: AbortSignal) => Promise<void>} work
  * @param {number} every 0 for a single call
  */
@@ -23,8 +26,11 @@ export function repeat(work, every) {
   const stop = new AbortController();
   const again = async (isFirst = false) => {
     if (stop.signal.aborted) return;
+    const start = performance.now();
     if (isFirst || !document.hidden) await work(stop.signal);
-    if (every) setTimeout(again, every);
+    // A view of all tasks of a large lake must not keep a frontend busy.
+    const rest = Math.min(REST_FACTOR * (performance.now() - start), REST_MAX_MS);
+    if (every) setTimeout(again, every > LIVE_MS ? Math.max(every, rest) : every);
   };
   again(true);
   return () => stop.abort();

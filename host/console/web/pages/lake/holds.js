@@ -25,18 +25,21 @@ export function target(row) {
 }
 
 /**
- * Returns the holds on an object and on all that contains it. Scheduled backups share one row.
+ * Returns the holds on a table and on its catalog, or all. Scheduled backups share one row.
  * @param {string[]} names
  * @param {AbortSignal} signal
  */
 function holds(names, signal) {
   const places = ["`Catalog`", "`Database`", "`Table`"];
-  const around = names.map((one, at) => `COALESCE(${places[at]}, '') IN ('', ${text(one)})`);
-  const where = names.length > 0 ? `WHERE ${around.join(" AND ")}` : "";
+  const own = names.map((one, at) => `${places[at]} = ${text(one)}`);
+  // The catalog looks up only the names that are compared with `=`.
+  const parts = [`${own[0]} AND \`Scope\` = 'CATALOG'`, own.join(" AND ")];
+  const around = parts.map((part) => `SELECT * FROM quorate.holds WHERE ${part}`);
+  const from = names.length > 0 ? `(${around.join(" UNION ALL ")}) AS around` : "quorate.holds";
   const same = `${places.join(", ")}, Kind, \`Until\``;
   return rows(
     `SELECT ${same}, MIN(Name) AS Name, MIN(Since) AS Since, MIN(Reason) AS Reason, COUNT(*) AS Holds
-     FROM quorate.holds ${where}
+     FROM ${from}
      GROUP BY ${same}, CASE WHEN Kind = 'BACKUP' THEN '' ELSE Name END
      ORDER BY COALESCE(\`Table\`, '') <> '', ${same} LIMIT ${HOLDS_MAX + 1}`,
     signal,

@@ -4,7 +4,7 @@
 import { counted } from "../../core/format.js";
 import { edits, useLoad } from "../../core/load.js";
 import { link, setQuery } from "../../core/route.js";
-import { read } from "../../core/server.js";
+import { isUnknownTable, read } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import {
   html,
@@ -17,7 +17,7 @@ import {
 } from "../../core/view.js";
 import { empty, loaded } from "../../parts/basics.js";
 import { icon } from "../../parts/icons.js";
-import { catalogs, databases, INTERNAL, OF_USERS } from "./names.js";
+import { catalogs, databases, INTERNAL, icebergCatalogs, OF_USERS } from "./names.js";
 
 /** The height of a line in pixels, as in the style sheet. */
 const LINE = 30;
@@ -79,12 +79,20 @@ async function index(signal) {
   const list = async (/** @type {string} */ catalog) => {
     const from = name(catalog, "information_schema", "tables");
     const statement = `SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${OF_USERS}`;
-    return (await read(statement, signal)).rows.map(([database, table]) => {
-      const names = [catalog, database ?? "", table ?? ""];
-      return { names, text: names.join(".").toLowerCase() };
-    });
+    return (await read(statement, signal)).rows.map((row) => [catalog, ...row]);
   };
-  return (await Promise.all((await catalogs(signal)).map((row) => list(row.Catalog)))).flat();
+  const lake = read("SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names", signal).then(
+    (result) => result.rows,
+    async (error) => {
+      // Catalogs before release 0.3.0 lack the relation.
+      if (!isUnknownTable(error)) throw error;
+      return (await Promise.all((await icebergCatalogs(signal)).map(list))).flat();
+    },
+  );
+  return (await Promise.all([lake, list(INTERNAL)])).flat().map((row) => {
+    const names = row.map((part) => part ?? "");
+    return { names, text: names.join(".").toLowerCase() };
+  });
 }
 
 /**
