@@ -266,7 +266,7 @@ impl View for RocksView {
     }
 
     fn scan(&self, range: Range<'_>, rows_max: usize, bytes_max: usize) -> Result<Scan, ViewError> {
-        if is_void(&range) {
+        if is_void(&range) || self.rows.has_none_in(&range, self.commit) {
             return Ok(Scan { pairs: Vec::new(), done: true });
         }
         let mut reads = ReadOptions::default();
@@ -288,7 +288,11 @@ impl View for RocksView {
             };
             Some(self.value(key, record).map(|value| (Bytes::copy_from_slice(key), value)))
         });
-        portion(pairs, rows_max, bytes_max)
+        let scan = portion(pairs, rows_max, bytes_max)?;
+        if scan.done && scan.pairs.is_empty() {
+            self.rows.add_empty(&range, self.commit);
+        }
+        Ok(scan)
     }
 }
 

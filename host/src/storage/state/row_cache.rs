@@ -10,6 +10,8 @@
 //!   commit's number.
 //! - A view takes no row that is valid since a later commit.
 //! - A view adds what it has read from the database only while no later commit has begun.
+//!
+//! The same rules hold for the ranges in which scans have found no row.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,7 +19,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::types::Writes;
+use super::empty_ranges::EmptyRanges;
+use crate::types::{Range, Writes};
 
 /// The number of parts, each with a lock. So readers rarely wait for each other.
 const PARTS: usize = 16;
@@ -32,6 +35,7 @@ const FIXED_BYTES: usize = 200;
 #[derive(Default)]
 pub(super) struct RowCache {
     parts: [Mutex<Part>; PARTS],
+    empty: Mutex<EmptyRanges>,
     /// Allows one commit at a time.
     commit: Mutex<()>,
     /// The last commit that has begun.
@@ -79,6 +83,9 @@ impl RowCache {
         let since = self.begun.load(Ordering::Relaxed);
         for (key, value) in writes {
             self.part(key).change(key, value.as_ref(), since);
+            if value.is_some() {
+                self.empty.lock().fill(key);
+            }
         }
         committing
     }
@@ -115,6 +122,19 @@ impl RowCache {
         // A commit that begins after this check waits for this part before it changes the row.
         if self.begun.load(Ordering::SeqCst) == commit {
             part.add(Bytes::copy_from_slice(key), row);
+        }
+    }
+
+    /// Returns whether it is remembered that a range had no row after `commit`.
+    pub fn has_none_in(&self, range: &Range<'_>, commit: u64) -> bool {
+        self.empty.lock().covers(range.low, range.high, commit)
+    }
+
+    /// Remembers that a range had no row after `commit`, unless a later commit has begun.
+    pub fn add_empty(&self, range: &Range<'_>, commit: u64) {
+        let mut empty = self.empty.lock();
+        if self.begun.load(Ordering::SeqCst) == commit {
+            empty.add(range.low, range.high, commit);
         }
     }
 
@@ -207,6 +227,20 @@ mod tests {
         assert_eq!(cache.get(b"k", 2), Some(Some(VALUE)));
         drop(cache.begin_removal(b"k", b"l"));
         assert_eq!((cache.get(b"k", 2), cache.get(b"k", 3)), (None, Some(None)));
+    }
+
+    #[test]
+    fn a_range_counts_as_empty_from_the_commit_of_its_scan_until_it_gets_a_row() {
+        let (cache, range) = (RowCache::default(), Range { low: b"k", high: b"l", reverse: false });
+        drop(cache.begin(&change(b"k", None)));
+        cache.add_empty(&range, 1);
+        drop(cache.begin(&change(b"l", Some(VALUE))));
+        assert_eq!([0, 1, 2].map(|commit| cache.has_none_in(&range, commit)), [false, true, true]);
+        let committing = cache.begin(&change(b"k", Some(VALUE)));
+        cache.add_empty(&range, 2);
+        drop(committing);
+        cache.add_empty(&range, 2);
+        assert!(!cache.has_none_in(&range, 3));
     }
 
     #[test]

@@ -51,6 +51,23 @@ fn a_view_does_not_change_and_outlives_its_store() {
 }
 
 #[test]
+fn a_scan_without_rows_changes_nothing_for_older_and_newer_views() {
+    let (_dir, stores) = both();
+    let range = Range { low: b"k", high: b"l", reverse: false };
+    let count = |view: &Arc<dyn View>| view.scan(range, 9, usize::MAX).unwrap().pairs.len();
+    for store in stores {
+        let mut views = Vec::new();
+        for writes in [put(&[(1, b"a")]), [(key(1), None)].into(), put(&[(2, b"b")])] {
+            store.commit(writes).unwrap();
+            views.push(store.view());
+            for _ in 0..2 {
+                assert_eq!(views.iter().map(count).collect::<Vec<_>>(), [1, 0, 1][..views.len()]);
+            }
+        }
+    }
+}
+
+#[test]
 fn scans_end_at_their_limits_and_say_whether_more_is_there() {
     let (_dir, stores) = both();
     for store in stores {
