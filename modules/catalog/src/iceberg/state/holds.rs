@@ -16,7 +16,7 @@
 use quorate_guest::{Table, WriteStore, codec, versioned};
 
 use self::ledger::{LEDGERS, Ledger};
-use self::retired::{RETIRED, Retired};
+use self::retired::Retired;
 use self::sharing::{Sharing, TENURES};
 use super::command::Command;
 use super::maintenance::model::Lease;
@@ -103,7 +103,7 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
     let mut tenures = TENURES.get(store, &object.id).unwrap_or_default();
     tenures.extend(TENURES.get(store, &id).unwrap_or_default());
     TENURES.put(store, &id, &tenures);
-    let both = [object.id, id].into_iter().filter_map(|id| RETIRED.get(store, &id)).flatten();
+    let both = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
     let all = both.chain([last]).collect();
     retired::save(store, id, all);
@@ -117,5 +117,5 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
 pub fn forget(store: &mut dyn WriteStore, id: u64) {
     TENURES.delete(store, &id);
     LEDGERS.delete(store, &id);
-    RETIRED.delete(store, &id);
+    retired::save(store, id, Vec::new());
 }

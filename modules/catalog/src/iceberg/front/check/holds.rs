@@ -16,10 +16,10 @@ use crate::shared::keys::tag;
 impl Check<'_> {
     /// Checks that a row decodes, and that its warehouse, owner or snapshot exists.
     pub(super) fn row_of_holds(&self, tag: u8, key: &[u8], value: &[u8]) -> Verdict {
-        let has_owner = || {
-            let owner = self.audit.read::<Owner>(&OWNERS.stored_key(&decoded_key(key)?));
-            owner.map(|owner| owner.is_some())
+        let is_owner = |id: u64| {
+            self.audit.read::<Owner>(&OWNERS.stored_key(&id)).map(|owner| owner.is_some())
         };
+        let has_owner = || is_owner(decoded_key(key)?);
         let exists = match tag {
             tag::BACKUPS => {
                 decoded_key::<u64>(key).and(decoded::<BackupHold>(value)).map(|_| true)?
@@ -30,7 +30,9 @@ impl Check<'_> {
             }
             tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
             tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,
-            tag::RETIRED => decoded::<Vec<Retired>>(value).and(has_owner())?,
+            tag::RETIRED => {
+                decoded::<Vec<Retired>>(value).and(is_owner(decoded_key::<(u64, u8)>(key)?.0))?
+            }
             _ => {
                 decoded::<u64>(value)?;
                 self.audit.read::<u64>(&SNAPSHOTS.stored_key(&decoded_key(key)?))?.is_some()

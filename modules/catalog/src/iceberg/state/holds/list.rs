@@ -3,7 +3,7 @@
 use quorate_guest::ReadStore;
 
 use super::ledger::Ledger;
-use super::retired::{RETIRED, Retired};
+use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
 use crate::iceberg::format::folders::{is_in, resolve};
@@ -154,8 +154,7 @@ pub fn of_object(
         holds.extend(fork.registered.into_iter().map(Hold::Registered));
     }
     let purged = is_purged.then(|| Retired { document: last.clone(), used_us: 0 });
-    for Retired { document, used_us } in RETIRED.get(store, &id).into_iter().flatten().chain(purged)
-    {
+    for Retired { document, used_us } in retired::of(store, id).into_iter().chain(purged) {
         let used_us = if is_purged { 0 } else { used_us };
         let until_us = used_us.saturating_add(settings.file_age_us());
         holds.push(Hold::Retired { document, used_us, until_us });

@@ -11,9 +11,14 @@ use crate::iceberg::state::keys::OWNERS;
 use crate::iceberg::state::maintenance::settings::Settings;
 use crate::shared::keys::tag;
 
-/// The documents by the ids of their tables, the oldest first.
-pub const RETIRED: Table<u64, Vec<Retired>> = Table::new(tag::RETIRED);
-/// The number of documents of a table: three weeks of hourly expiries.
+/// The documents by the ids of their tables and by [`OLDER`] or [`NEWER`], the oldest first.
+const RETIRED: Table<(u64, u8), Vec<Retired>> = Table::new(tag::RETIRED);
+const OLDER: u8 = 0;
+const NEWER: u8 = 1;
+/// The number of documents in the row [`NEWER`]. Most commits rewrite only that short row.
+const NEWER_MAX: usize = 16;
+/// The number of documents that a table keeps when both rows are written: three weeks of hourly
+/// expiries.
 const RETIRED_MAX: usize = 512;
 
 /// The document of a table before a commit that has removed snapshots.
@@ -34,21 +39,39 @@ pub fn record(
     at: &Passage<'_>,
 ) {
     let Some((old, used_us)) = at.old.zip(ledger.last_use_us(store, at)) else { return };
-    let mut all = RETIRED.get(store, &old.id).unwrap_or_default();
-    all.push(Retired { document: old.metadata.location.clone(), used_us });
-    if !needs_proof(store, old.id, ledger) {
-        let before_us = at.new.changed.time_us.saturating_sub(settings.file_age_us());
-        all.retain(|one| one.used_us >= before_us);
+    let before_us = match needs_proof(store, old.id, ledger) {
+        true => 0,
+        false => at.new.changed.time_us.saturating_sub(settings.file_age_us()),
+    };
+    add(store, old.id, Retired { document: old.metadata.location.clone(), used_us }, before_us);
+}
+
+/// Adds a document. May forget those that were last used before `before_us`.
+fn add(store: &mut dyn WriteStore, id: u64, new: Retired, before_us: u64) {
+    let is_needed = |one: &Retired| one.used_us >= before_us;
+    let mut newer = RETIRED.get(store, &(id, NEWER)).unwrap_or_default();
+    newer.push(new);
+    if newer.len() <= NEWER_MAX && newer.iter().all(is_needed) {
+        return RETIRED.put(store, &(id, NEWER), &newer);
     }
-    save(store, old.id, all);
+    let older = RETIRED.get(store, &(id, OLDER)).unwrap_or_default();
+    save(store, id, older.into_iter().chain(newer).filter(is_needed).collect());
+}
+
+/// Returns the documents of a table, the oldest first.
+pub(super) fn of(store: &dyn ReadStore, id: u64) -> Vec<Retired> {
+    [OLDER, NEWER].into_iter().filter_map(|row| RETIRED.get(store, &(id, row))).flatten().collect()
 }
 
 /// Stores the newest documents of a table.
 pub(super) fn save(store: &mut dyn WriteStore, id: u64, mut all: Vec<Retired>) {
     all.drain(..all.len().saturating_sub(RETIRED_MAX));
-    match all.is_empty() {
-        true => RETIRED.delete(store, &id),
-        false => RETIRED.put(store, &id, &all),
+    let newer = all.split_off(if all.len() <= NEWER_MAX { 0 } else { all.len() - 1 });
+    for (row, documents) in [(OLDER, all), (NEWER, newer)] {
+        match documents.is_empty() {
+            true => RETIRED.delete(store, &(id, row)),
+            false => RETIRED.put(store, &(id, row), &documents),
+        }
     }
 }
 
@@ -60,4 +83,27 @@ fn needs_proof(store: &dyn ReadStore, id: u64, ledger: &Ledger) -> bool {
     !ledger.writers.is_empty()
         || !ledger.forks.is_empty()
         || folders.any(|(one, is)| is == Sharing::Shared || one.is_path())
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_guest::testing::MemoryStore;
+
+    use super::*;
+
+    #[test]
+    fn few_commits_rewrite_the_long_row_and_no_needed_document_is_lost() {
+        let (mut store, mut rewritten) = (MemoryStore::default(), 0);
+        let retired = |used_us| Retired { document: String::new(), used_us };
+        let long = RETIRED.stored_key(&(1, OLDER));
+        for used_us in 0..600 {
+            let before = store.get(&long);
+            add(&mut store, 1, retired(used_us), 0);
+            rewritten += usize::from(store.get(&long) != before);
+        }
+        assert_eq!(rewritten, 600 / NEWER_MAX);
+        assert_eq!(of(&store, 1), (81..600).map(retired).collect::<Vec<_>>());
+        add(&mut store, 1, retired(600), 599);
+        assert_eq!((of(&store, 1), store.get(&long)), (vec![retired(599), retired(600)], None));
+    }
 }
