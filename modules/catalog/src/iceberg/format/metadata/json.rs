@@ -204,6 +204,9 @@ pub(in crate::iceberg) fn find_numbers<const N: usize>(
         }
     }
 
+    if let Some(found) = leading_numbers(text, names) {
+        return Ok(found);
+    }
     let mut search = Search(names.map(|name| (name, None)));
     let mut reader = serde_json::Deserializer::from_str(text);
     // The reader complains about the rest of the object, which was left unread on purpose.
@@ -212,6 +215,31 @@ pub(in crate::iceberg) fn find_numbers<const N: usize>(
         (None, _) => Ok(search.0.map(|(_, found)| found.unwrap_or_default())),
         (Some((name, _)), Ok(())) => Err(missing(name)),
         (Some((name, _)), Err(error)) => invalid(format!("Cannot parse field {name}: {error}")),
+    }
+}
+
+/// Returns the result of [`find_numbers`] if only integers and strings come before the last of the
+/// fields, without spaces and escapes. Engines write snapshots and logs that way. The general
+/// reader builds an error for each object that it leaves early.
+fn leading_numbers<const N: usize>(text: &str, names: [&str; N]) -> Option<[i64; N]> {
+    fn string(text: &str) -> Option<(&str, &str)> {
+        let text = text.strip_prefix('"')?;
+        let (content, rest) =
+            text.split_at(text.bytes().position(|at| matches!(at, b'"' | b'\\'))?);
+        Some((content, rest.strip_prefix('"')?))
+    }
+    let (mut rest, mut found) = (text.strip_prefix('{')?, [None; N]);
+    loop {
+        let (name, value) = string(rest)?;
+        let value = value.strip_prefix(':')?;
+        let (digits, after) = value.split_at(value.bytes().position(|at| !at.is_ascii_digit())?);
+        if let Some(at) = names.iter().position(|wanted| *wanted == name) {
+            found[at] = Some(digits.parse().ok()?);
+            if found.iter().all(Option::is_some) {
+                return after.starts_with([',', '}']).then(|| found.map(Option::unwrap_or_default));
+            }
+        }
+        rest = if digits.is_empty() { string(value)?.1 } else { after }.strip_prefix(',')?;
     }
 }
 
@@ -383,5 +411,26 @@ impl Output {
         if !matches!(self.text.last(), None | Some(b'{' | b'[' | b':')) {
             self.text.push(b',');
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_is_found_alike_with_and_without_the_general_reader() {
+        let values =
+            r#"0 7 -7 1.5 1e3 9223372036854775808 null "7" "ä," "\",\"a\":1," {"a":1} [1]"#;
+        let field = |name| values.split(' ').map(move |value| format!(r#""{name}":{value}"#));
+        let fields: Vec<_> = ["a", "b", r"\u0061"].into_iter().flat_map(field).collect();
+        for (first, second) in
+            fields.iter().flat_map(|one| fields.iter().map(move |two| (one, two)))
+        {
+            let spaced = format!(r#" {{{first},{second},"a":2,"b":3}}"#);
+            let found = |text| (find_number(text, "a").ok(), find_numbers(text, ["b", "a"]).ok());
+            assert_eq!(found(spaced.trim()), found(&spaced), "{spaced}");
+        }
+        assert_eq!(leading_numbers(r#"{"c":"x","a":1,"d":5,"b":2}"#, ["b", "a"]), Some([2, 1]));
     }
 }
