@@ -105,7 +105,8 @@ impl<'a> Appends<'a> {
     pub fn lost(&self, commit: &Commit<'_>) -> Option<Refusal> {
         let conflict = commit.lost_to(&self.object.uuid, self.object.current)?;
         let may_merge = self.may_merge() && commit.as_append().is_some();
-        let is_new = commit.added().iter().all(|(snapshot, _)| !self.has_had(snapshot.id));
+        let is_new =
+            commit.valid_snapshots().iter().all(|(snapshot, _)| !self.has_had(snapshot.id));
         (is_new && !may_merge).then(|| conflict.into())
     }
 

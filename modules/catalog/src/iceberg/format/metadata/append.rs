@@ -6,7 +6,7 @@ use super::commit::Commit;
 use super::error::Error;
 use super::json::{Object, Output};
 use super::requirement::{Requirement, check_ref};
-use super::snapshot::{MAIN, Snapshot, SnapshotFacts, SnapshotRef};
+use super::snapshot::{MAIN, NewSnapshot, Snapshot, SnapshotFacts, SnapshotRef};
 use super::table::Table;
 use crate::shared::digest::{digest, text};
 
@@ -138,25 +138,25 @@ fn is_known((key, value): (&String, &String)) -> bool {
 impl Commit<'_> {
     /// Returns the valid snapshots that the request adds, each with its [list](Snapshot::list).
     pub fn added(&self) -> Vec<(SnapshotFacts, Option<String>)> {
-        let read = |fields: &Object<'_>| {
-            let snapshot = Object::parse(fields.raw("snapshot")?).ok()?;
-            Some((SnapshotFacts::checked(&snapshot).ok()?, plain_list(&snapshot)))
-        };
-        self.all("add-snapshot").filter_map(read).collect()
+        self.valid_snapshots().into_iter().map(|(facts, list)| (facts.clone(), list)).collect()
+    }
+
+    /// Works as [`added`](Self::added), without copying the facts.
+    pub(crate) fn valid_snapshots(&self) -> Vec<(&SnapshotFacts, Option<String>)> {
+        let valid = self.snapshots().flatten().filter(|one| one.checked.is_ok());
+        valid.map(|one| (&one.facts, plain_list(&one.fields))).collect()
     }
 
     /// Returns the files that the new snapshots name, each with the id and time of its snapshot:
     /// manifest lists, also encrypted ones, and the manifests that format 1 may have instead.
     pub(crate) fn named_files(&self) -> Vec<(i64, i64, String)> {
-        let read = |fields: &Object<'_>| {
-            let snapshot = Object::parse(fields.raw("snapshot")?).ok()?;
-            let id: i64 = snapshot.need("snapshot-id").ok()?;
-            let time_ms: i64 = snapshot.need("timestamp-ms").ok()?;
-            let mut files: Vec<String> = snapshot.need("manifests").unwrap_or_default();
-            files.extend(snapshot.need::<String>("manifest-list").ok());
-            Some(files.into_iter().map(move |file| (id, time_ms, file)))
-        };
-        self.all("add-snapshot").filter_map(read).flatten().collect()
+        let mut named = Vec::new();
+        for NewSnapshot { fields, facts, .. } in self.snapshots().flatten() {
+            let manifests: Vec<String> = fields.get("manifests").ok().flatten().unwrap_or_default();
+            let files = manifests.into_iter().chain(fields.need("manifest-list").ok());
+            named.extend(files.map(|file| (facts.id, facts.timestamp_ms, file)));
+        }
+        named
     }
 
     /// Returns the request as an append that could be merged.
@@ -165,9 +165,8 @@ impl Commit<'_> {
         if (add.action, set.action) != ("add-snapshot", "set-snapshot-ref") {
             return None;
         }
-        let json = add.fields.raw("snapshot")?;
-        let snapshot = Object::parse(json).ok()?;
-        let (facts, list) = (SnapshotFacts::checked(&snapshot).ok()?, plain_list(&snapshot)?);
+        let NewSnapshot { json, fields: snapshot, facts, checked } = add.snapshot().ok()?;
+        let list = plain_list(snapshot).filter(|_| checked.is_ok())?;
         let branch: String = set.fields.need("ref-name").ok()?;
         let reference = SnapshotRef::parse(&set.fields).ok()?;
         let requirements = &self.requirements[..];
@@ -178,7 +177,14 @@ impl Commit<'_> {
             && reference.is_branch
             && reference.snapshot_id == facts.id
             && requirements.contains(&Requirement::RefSnapshot(branch.clone(), facts.parent()));
-        is_plain.then_some(Append { branch, facts, list, json, reference, requirements })
+        is_plain.then(|| Append {
+            branch,
+            facts: facts.clone(),
+            list,
+            json,
+            reference,
+            requirements,
+        })
     }
 
     /// Returns the conflict of a request that expects another snapshot than `current` in `main`.

@@ -133,7 +133,7 @@ impl<'a> Change<'a> {
             "remove-partition-specs" => self.remove_specs(&fields.need("spec-ids")?),
             "add-sort-order" => self.add_sort_order(fields.need_raw("sort-order")?),
             "set-default-sort-order" => self.set_default_sort_order(fields.need("sort-order-id")?),
-            "add-snapshot" => self.add_snapshot(fields.need_raw("snapshot")?),
+            "add-snapshot" => self.add_snapshot(update.snapshot()?),
             "set-snapshot-ref" => self.set_ref(fields.need("ref-name")?, fields),
             "remove-snapshots" => {
                 self.leaving.extend(fields.need::<Vec<i64>>("snapshot-ids")?);

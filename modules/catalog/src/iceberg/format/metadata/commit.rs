@@ -9,7 +9,7 @@ use super::error::{Result, conflict, ensure, invalid};
 use super::json::{Object, find_number, request};
 use super::properties::{FORMAT_VERSION, PATHS, format_version};
 use super::requirement::Requirement;
-use super::snapshot::SnapshotFacts;
+use super::snapshot::NewSnapshot;
 use super::table::Table;
 use super::view::{View, ViewChange};
 use crate::shared::digest::digest;
@@ -72,6 +72,8 @@ pub(super) struct Update<'a> {
     /// One of the names in [`TABLE_UPDATES`] and [`VIEW_UPDATES`].
     pub(super) action: &'static str,
     pub(super) fields: Object<'a>,
+    /// The content of `add-snapshot`. An error counts only when a stage needs the snapshot.
+    snapshot: Option<Box<Result<NewSnapshot<'a>>>>,
 }
 
 impl<'a> Commit<'a> {
@@ -122,9 +124,13 @@ impl<'a> Commit<'a> {
         let updates = object.need::<Vec<&RawValue>>("updates")?;
         ensure(updates.len() <= UPDATES_MAX, || too_many(UPDATES_MAX))?;
         let updates = updates.into_iter().map(|item| Update::parse(item.get()));
-        let updates = updates.collect::<Result<Vec<_>>>()?;
+        let mut updates = updates.collect::<Result<Vec<_>>>()?;
         let changes = updates.iter().filter(|update| !EXPIRY.contains(&update.action)).count();
         ensure(changes <= CHANGES_MAX, || too_many(CHANGES_MAX))?;
+        for update in updates.iter_mut().filter(|update| update.action == "add-snapshot") {
+            let json = update.fields.need_raw("snapshot");
+            update.snapshot = Some(Box::new(json.and_then(NewSnapshot::parse)));
+        }
         Ok(Self { requirements: requirements.collect::<Result<_>>()?, updates, digest })
     }
 
@@ -146,9 +152,8 @@ impl<'a> Commit<'a> {
     }
 
     /// Returns the snapshots that the request adds.
-    pub(super) fn snapshots(&self) -> Result<Vec<SnapshotFacts>> {
-        let read = |fields: &Object<'a>| SnapshotFacts::parse(fields.need_raw("snapshot")?);
-        self.all("add-snapshot").map(read).collect()
+    pub(super) fn snapshots(&self) -> impl Iterator<Item = Result<&NewSnapshot<'a>>> {
+        self.updates.iter().filter(|update| update.snapshot.is_some()).map(Update::snapshot)
     }
 
     /// Returns whether the request creates a table: it has the requirement `assert-create`.
@@ -337,9 +342,15 @@ impl<'a> Update<'a> {
         let action = fields.need::<String>("action")?.to_ascii_lowercase();
         let mut known = TABLE_UPDATES.iter().chain(&VIEW_UPDATES);
         match known.find(|known| **known == action) {
-            Some(action) => Ok(Self { action, fields }),
+            Some(action) => Ok(Self { action, fields, snapshot: None }),
             None => invalid(format!("Unknown update: {action}")),
         }
+    }
+
+    /// Returns the snapshot of an `add-snapshot`.
+    pub(super) fn snapshot(&self) -> Result<&NewSnapshot<'a>> {
+        let parsed = self.snapshot.as_deref().expect("the update adds a snapshot");
+        parsed.as_ref().map_err(Clone::clone)
     }
 
     /// Returns the properties to set. Old clients call the field `updated`.

@@ -96,7 +96,7 @@ impl Commit<'_> {
     /// # Errors
     /// Fails if a snapshot is invalid.
     pub fn needs_of_snapshots(&self) -> Result<BTreeSet<Need>> {
-        let snapshots = self.snapshots()?;
+        let snapshots = self.snapshots().map(|one| Ok(&one?.facts)).collect::<Result<Vec<_>>>()?;
         let has = |kinds: &[&str]| snapshots.iter().any(|one| kinds.contains(&one.operation()));
         // PyIceberg commits an overwrite or an upsert as two snapshots.
         let rewrites = has(&["append"]) && has(&["delete", "overwrite"]);
@@ -108,7 +108,7 @@ impl Commit<'_> {
             "overwrite" if !changes_rows(snapshot) => Need::UpdateOrDelete,
             _ => Need::Update,
         };
-        Ok(snapshots.iter().map(need).collect())
+        Ok(snapshots.into_iter().map(need).collect())
     }
 
     /// Returns the needs of all updates.
@@ -150,7 +150,7 @@ impl Judge<'_> {
         let (table, fields) = (self.table, &update.fields);
         let differs = |name: &str, now: i32| fields.need::<i32>(name).map(|wanted| wanted != now);
         let alters = match update.action {
-            "add-snapshot" => self.add(&SnapshotFacts::parse(fields.need_raw("snapshot")?)?),
+            "add-snapshot" => self.add(&update.snapshot()?.facts),
             "set-snapshot-ref" => {
                 self.set_ref(fields.need("ref-name")?, SnapshotRef::parse(fields)?)
             }

@@ -68,14 +68,18 @@ impl SnapshotFacts {
 
     /// Reads a snapshot that comes into the catalog, and checks the fields that only clients use.
     pub(super) fn checked(object: &Object<'_>) -> Result<Self> {
+        let facts = Self::read(object)?;
+        facts.check(object)?;
+        Ok(facts)
+    }
+
+    fn check(&self, object: &Object<'_>) -> Result<()> {
         object.get::<String>("manifest-list")?;
         object.get::<Vec<String>>("manifests")?;
         object.get::<String>("key-id")?;
-        let facts = Self::read(object)?;
-        ensure(OPERATIONS.contains(&facts.operation()), || {
-            format!("Invalid operation of snapshot {}: use {}", facts.id, OPERATIONS.join(", "))
-        })?;
-        Ok(facts)
+        ensure(OPERATIONS.contains(&self.operation()), || {
+            format!("Invalid operation of snapshot {}: use {}", self.id, OPERATIONS.join(", "))
+        })
     }
 
     fn read(object: &Object<'_>) -> Result<Self> {
@@ -91,22 +95,6 @@ impl SnapshotFacts {
         })
     }
 
-    /// Reads a snapshot that a client adds. It must name its manifests.
-    pub(super) fn parse_new(json: &str, format_version: u8) -> Result<Self> {
-        let object = Object::parse(json)?;
-        let has_list = object.get::<String>("manifest-list")?.is_some();
-        let has_manifests = object.get::<Vec<String>>("manifests")?.is_some();
-        ensure(has_list || has_manifests && format_version == 1, || {
-            "Cannot parse missing field: manifest-list".to_owned()
-        })?;
-        let facts = Self::checked(&object)?;
-        ensure(facts.id >= 0, || format!("Invalid snapshot id: {}", facts.id))?;
-        ensure((0..=NUMBER_MAX).contains(&facts.sequence_number), || {
-            format!("Invalid sequence number: {}", facts.sequence_number)
-        })?;
-        Ok(facts)
-    }
-
     /// Returns a count of the summary, for example `added-records`.
     pub(super) fn count(&self, name: &str) -> Option<u64> {
         self.summary.get(name)?.parse().ok()
@@ -115,6 +103,37 @@ impl SnapshotFacts {
     /// Returns the kind of change: `append`, `overwrite`, `delete` or `replace`.
     pub fn operation(&self) -> &str {
         self.summary.get("operation").map_or("overwrite", String::as_str)
+    }
+}
+
+/// A snapshot that a client adds. It is parsed once, for all stages of the commit.
+#[derive(Debug, Clone)]
+pub(super) struct NewSnapshot<'a> {
+    pub(super) json: &'a str,
+    pub(super) fields: Object<'a>,
+    pub(super) facts: SnapshotFacts,
+    /// The result of checking the fields that only clients use.
+    pub(super) checked: Result<()>,
+}
+
+impl<'a> NewSnapshot<'a> {
+    pub(super) fn parse(json: &'a str) -> Result<Self> {
+        let fields = Object::parse(json)?;
+        let facts = SnapshotFacts::read(&fields)?;
+        Ok(Self { json, checked: facts.check(&fields), fields, facts })
+    }
+
+    /// Checks the snapshot for a table. It must name its manifests.
+    pub(super) fn check(&self, format_version: u8) -> Result<()> {
+        let (has, facts) = (|name| self.fields.raw(name).is_some(), &self.facts);
+        ensure(has("manifest-list") || has("manifests") && format_version == 1, || {
+            "Cannot parse missing field: manifest-list".to_owned()
+        })?;
+        self.checked.clone()?;
+        ensure(facts.id >= 0, || format!("Invalid snapshot id: {}", facts.id))?;
+        ensure((0..=NUMBER_MAX).contains(&facts.sequence_number), || {
+            format!("Invalid sequence number: {}", facts.sequence_number)
+        })
     }
 }
 

@@ -73,7 +73,7 @@ impl Appends<'_> {
     /// Returns the lists of the new appends, and of their parents in the same commit. The state
     /// knows the rows of the last append, which is the usual parent.
     pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
-        let added = commit.added();
+        let added = commit.valid_snapshots();
         let (mut lists, mut parent) = (self.lists(added.len(), self.suspects(commit).len()), None);
         for (snapshot, list) in added.iter().rev().filter(|_| self.is_checking) {
             let is_needed = is_append(snapshot) || parent == Some(snapshot.id);
@@ -96,7 +96,7 @@ impl Appends<'_> {
         old: &Table<'_>,
         new: &Table<'_>,
     ) -> Result<Option<Appended>, Halt> {
-        let added = if self.is_checking { commit.added() } else { Vec::new() };
+        let added = if self.is_checking { commit.valid_snapshots() } else { Vec::new() };
         let suspects = self.suspects(commit);
         let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
         for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {

@@ -5,7 +5,7 @@ use crate::iceberg::format::metadata::commit::outdated;
 use crate::iceberg::format::metadata::error::Error;
 use crate::iceberg::format::metadata::json::{Object, find_number};
 use crate::iceberg::format::metadata::snapshot::{
-    MAIN, NUMBER_MAX, Snapshot, SnapshotFacts, SnapshotRef,
+    MAIN, NUMBER_MAX, NewSnapshot, Snapshot, SnapshotFacts, SnapshotRef,
 };
 
 /// The time by which clocks may differ. Clients refuse a document whose snapshot log runs backwards
@@ -14,13 +14,14 @@ const CLOCK_SKEW_MS: i64 = 60_000;
 
 impl<'a> Change<'a> {
     /// Adds a snapshot. It is not visible before a branch or tag refers to it.
-    pub(super) fn add_snapshot(&mut self, json: &'a str) -> Result<()> {
+    pub(super) fn add_snapshot(&mut self, new: &NewSnapshot<'a>) -> Result<()> {
         if !self.leaving.is_empty() {
             self.remove_snapshots();
         }
         let version = self.table.format_version;
-        let facts = SnapshotFacts::parse_new(json, version)?;
-        let SnapshotFacts { id, sequence_number, .. } = facts;
+        new.check(version)?;
+        let facts = &new.facts;
+        let SnapshotFacts { id, sequence_number, .. } = *facts;
         ensure(!self.has_snapshot(id), || format!("Snapshot already exists for id: {id}"))?;
         ensure(version > 1 || sequence_number == 0, || {
             format!("Sequence number must be 0 in v1: {sequence_number}")
@@ -36,12 +37,12 @@ impl<'a> Change<'a> {
             self.table.last_sequence_number = last.max(sequence_number);
         }
         if version > 2 {
-            self.count_rows(&facts)?;
+            self.count_rows(facts)?;
         }
-        self.check_schema(&facts)?;
-        self.parents.add(&facts);
+        self.check_schema(facts)?;
+        self.parents.add(facts);
         self.new_snapshots.insert(id, facts.timestamp_ms);
-        self.table.snapshots.push(Snapshot { id, json: json.into() });
+        self.table.snapshots.push(Snapshot { id, json: new.json.into() });
         self.is_changed = true;
         Ok(())
     }

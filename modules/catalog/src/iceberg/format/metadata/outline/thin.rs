@@ -51,7 +51,7 @@ impl Outline {
     /// Returns the cold items that a commit needs.
     pub fn wanted_by(&self, commit: &Commit<'_>) -> Wanted {
         let mut wanted = Wanted::default();
-        for Update { action, fields } in &commit.updates {
+        for Update { action, fields, .. } in &commit.updates {
             match *action {
                 // An equal schema keeps its id.
                 "add-schema" => {
@@ -197,7 +197,7 @@ struct Judge<'t> {
 }
 
 impl Judge<'_> {
-    fn decides(&mut self, Update { action, fields }: &Update<'_>) -> Result<bool> {
+    fn decides(&mut self, Update { action, fields, .. }: &Update<'_>) -> Result<bool> {
         let table = self.table;
         let id_in = |name| find_number(fields.need_raw(name)?, "snapshot-id");
         let is_hot = |id| table.snapshots.iter().any(|one| one.id == id);
