@@ -83,7 +83,8 @@ pub fn review(
         let times = (due_us.max(now_us), settings.interval_us());
         queue::wake(store, (warehouse, Some(&table), Work::Expire), times);
     }
-    review_files(store, now_us, settings, namespace, object);
+    let load = load_with(store, object, size);
+    review_load(store, now_us, settings, (namespace, object), load);
 }
 
 /// Returns a time before which nothing of a table expires, or `None` if nothing ever does.
@@ -108,8 +109,19 @@ pub fn review_files(
     namespace: &Namespace,
     object: &Object,
 ) {
+    let load = load(store, object);
+    review_load(store, now_us, settings, (namespace, object), load);
+}
+
+fn review_load(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    settings: &Settings<'_>,
+    (namespace, object): (&Namespace, &Object),
+    load: Load,
+) {
     let slot = (settings.warehouse.id, object.id, Work::Merge as u8);
-    let (load, mut plan) = (load(store, object), PLANS.get(store, &slot).unwrap_or_default());
+    let mut plan = PLANS.get(store, &slot).unwrap_or_default();
     if load.files < plan.merged.files || load.deletes < plan.merged.deletes {
         plan.merged = plan.merged.least(load);
         PLANS.put(store, &slot, &plan);
@@ -133,10 +145,13 @@ impl Load {
 
 /// Returns the files of a table, as far as the summary of its current snapshot tells them.
 pub fn load(store: &dyn ReadStore, object: &Object) -> Load {
+    load_with(store, object, RECENT.get(store, &object.id).and_then(|recent| recent.size))
+}
+
+fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load {
     let current = object.current.and_then(|id| history::find(store, object.history.0, id));
     let counts = current.and_then(|one| one.snapshot.total_files.zip(one.snapshot.total_bytes));
     let (files, bytes) = counts.unwrap_or_default();
-    let size = RECENT.get(store, &object.id).and_then(|recent| recent.size);
     Load { files, bytes, deletes: size.and_then(|size| size.delete_files).unwrap_or(0) }
 }
 
