@@ -220,6 +220,11 @@ fn one_table_costs_the_same_in_a_larger_lake_in_each_relation() {
                 }
                 if ["quorate.warehouse_tables", "quorate.warehouse_folders"].contains(&&*name) {
                     sets = vec![constraints(&relation, ["lake", "*", "*", "lake.shop.orders"])];
+                    sets[0].push(Constraint {
+                        column: 3,
+                        operator: Operator::Eq,
+                        value: "LIVE".into(),
+                    });
                 }
                 // The counts pass the due tasks of their catalog, up to a limit.
                 if name == "quorate.maintenance_counts" {

@@ -11,15 +11,16 @@ use crate::shared::grants::Access;
 use crate::shared::names::{Name, fold};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 
-/// The positions of the columns with the catalog and with the full name.
+/// The positions of the columns with the catalog, the full name and the state.
 const CATALOG_AT: usize = 0;
 const NAME_AT: usize = 1;
+const STATE_AT: usize = 3;
 /// The first schema in which each table has its row of [`OWNERS`].
 const OWNERS_SCHEMA: u32 = 2;
 
 /// Returns whether a filter on the column at a position narrows a relation.
 pub(super) fn narrows(relation: &str, at: usize) -> bool {
-    relation != WAREHOUSES_NAME && [CATALOG_AT, NAME_AT].contains(&at)
+    relation != WAREHOUSES_NAME && [CATALOG_AT, NAME_AT, STATE_AT].contains(&at)
 }
 
 /// Works as [`super::scan`], for the objects that the constraints name.
@@ -31,7 +32,9 @@ pub(crate) fn scan(
 ) -> Result<RelationPage, Failure> {
     let (store, catalog) = (access.store, filter::name(constraints, Some(CATALOG_AT)));
     let full_name = filter::text(constraints, Some(NAME_AT));
-    let is_narrowed = constraints.iter().any(|it| narrows(name, it.column as usize))
+    let state = filter::text(constraints, Some(STATE_AT));
+    let is_narrowed = narrows(name, NAME_AT)
+        && (catalog != Name::Any || full_name != Name::Any)
         && access.context.schema >= OWNERS_SCHEMA
         && check_worker(access).is_ok();
     narrowed(
@@ -40,7 +43,10 @@ pub(crate) fn scan(
             let search = Search { store, wanted, budget };
             // No name leads to staged tables, nor to those that only moments need.
             let mut ids = match name {
-                FOLDERS => budget.all(STAGED.iter(store).map(|(_, id)| id))?,
+                FOLDERS if state.admits("STAGED") => {
+                    budget.all(STAGED.iter(store).map(|it| it.1))?
+                }
+                _ if name == FOLDERS || !state.admits("DROPPED") => Vec::new(),
                 _ => budget.all(HELD.iter(store).map(|((id, _), _)| id))?,
             };
             ids.extend(search.in_catalogs(|catalog| owners(&search, catalog, &full_name))?);
