@@ -18,6 +18,10 @@ pub const PARTS_MAX: usize = 1 << 16;
 /// empty, only if the store has answered that it lacks the one without it. A store that fails gives
 /// no such proof, and neither does a host before release 0.3.0.
 pub const MISSING: &str = "missing:";
+/// The prefix by which [`read_meanwhile`] names a location to the host.
+pub const MEANWHILE: &str = "meanwhile:";
+/// The prefix by which [`read_anew`] names a location to the host.
+pub const ANEW: &str = "anew:";
 
 /// The way in which the host reads a document. The default is an ordinary read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -56,6 +60,23 @@ pub fn read_as(store: &dyn ReadStore, location: &str, how: Reading) {
     }
     #[cfg(not(target_family = "wasm"))]
     store.native_round().read_as(location, how);
+}
+
+/// Makes the [`Writing`](crate::Writing) that this call returns *tentative*. The host reads
+/// `location` while it writes the documents, and calls again with the same time and seed. It keeps
+/// the documents only if the last call returns exactly the same ones. Otherwise it deletes them,
+/// and repeats a call that has returned others with a new seed.
+///
+/// The locations of the documents must come from the seed. The step after them must be a reply that
+/// reports a failure: only a host before release 0.3.0 sends it.
+pub fn read_meanwhile(store: &dyn ReadStore, location: &str) {
+    read_as(store, &format!("{MEANWHILE}{location}"), Reading::default());
+}
+
+/// Lets the host ask the store for a location that this call wants read, even if the document is in
+/// its memory. A host before release 0.3.0 ignores this.
+pub fn read_anew(store: &dyn ReadStore, location: &str) {
+    read_as(store, &format!("{ANEW}{location}"), Reading::default());
 }
 
 /// Returns the number of bytes of a document that was read for this request, unless it is absent.

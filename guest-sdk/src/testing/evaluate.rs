@@ -39,6 +39,12 @@ impl<M: Machine> Harness<M> {
         self.copied.get()
     }
 
+    /// Returns the trips to the store that the last evaluation takes one after the other, on a
+    /// frontend without documents in memory. Each has the locations that it reads or writes.
+    pub fn trips(&self) -> Vec<Vec<String>> {
+        self.trips.borrow().clone()
+    }
+
     /// Sends HTTP requests that arrive together, and returns their answers in the same order. Those
     /// that need no [turn](crate::turns) run first. The others wait, and each sees those behind it.
     ///
@@ -129,8 +135,11 @@ impl<M: Machine> Harness<M> {
     ) -> Ended<M::Command> {
         // The documents as the host has them, and as the module gets them.
         let (mut documents, mut passed) = (Vec::new(), Vec::<Document>::new());
-        for _ in 0..=ROUNDS_MAX {
-            let evaluations = self.evaluations.get() + 1;
+        // The documents of a tentative write. The seed stays the same while there are any.
+        let (mut tentative, mut rounds) = (Vec::new(), 0);
+        self.trips.take();
+        while rounds <= ROUNDS_MAX {
+            let evaluations = self.evaluations.get() + u64::from(tentative.is_empty());
             self.evaluations.set(evaluations);
             // Differs from the seeds of all commands.
             let native_seed = Some(super::seed(evaluations, u32::MAX));
@@ -140,14 +149,26 @@ impl<M: Machine> Harness<M> {
             self.follow_up.replace(store.follow_up().filter(|_| evaluated.is_ok()));
             let asked = store.asked();
             self.count(asked.copied, &passed, evaluated.as_ref().ok());
-            let wanted = match (asked.turn, evaluated) {
-                (Some(key), _) => return Ended::Waits(key),
-                (None, Ok(Evaluation::Read(wanted))) => wanted,
-                (None, result) => {
-                    let result = result.map(|evaluation| self.cleanups.note(store, evaluation));
-                    return Ended::Decided(result, asked.served);
+            if let Some(key) = asked.turn {
+                return Ended::Waits(key);
+            }
+            let result = evaluated.map(|evaluation| self.cleanups.note(store, evaluation));
+            let wanted = result.as_ref().ok().and_then(|result| asked.reads(result));
+            let mut trip = wanted.clone().unwrap_or_default();
+            if let Ok(Evaluation::Write(writing)) = &result
+                && writing.documents != tentative
+            {
+                if !std::mem::take(&mut tentative).is_empty() {
+                    continue;
                 }
-            };
+                trip.extend(writing.documents.iter().map(|(location, _)| location.clone()));
+                if wanted.is_some() {
+                    tentative.clone_from(&writing.documents);
+                }
+            }
+            self.trips.borrow_mut().extend((!trip.is_empty()).then_some(trip));
+            let Some(wanted) = wanted else { return Ended::Decided(result, asked.served) };
+            rounds += 1;
             for location in wanted {
                 let how = asked.readings.get(&location).copied().unwrap_or_default();
                 match self.documents.read(location, how, &mut documents) {

@@ -60,6 +60,7 @@ pub struct Harness<M> {
     /// The number of calls of `evaluate` so far. Each has another seed.
     pub(super) evaluations: Cell<u64>,
     pub(super) copied: Cell<Copied>,
+    pub(super) trips: RefCell<Vec<Vec<String>>>,
     pub(super) cleanups: Cleanups,
     machine: PhantomData<M>,
 }
@@ -92,6 +93,7 @@ impl<M: Machine> Harness<M> {
             log: Log::new(),
             evaluations: Cell::new(0),
             copied: Cell::default(),
+            trips: RefCell::default(),
             cleanups: Cleanups::default(),
             machine: PhantomData,
         }

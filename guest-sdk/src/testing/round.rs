@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use quorate_wire::{Codec, HttpRequest};
 
-use crate::machine::{Document, Evaluation};
-use crate::parts::{PARTS_MAX, Part, Reading};
+use crate::machine::{Document, Evaluation, Then};
+use crate::parts::{MEANWHILE, PARTS_MAX, Part, Reading};
 use crate::turns::KEY_BYTES_MAX;
 
 /// The data that the host has for one call of `evaluate`.
@@ -32,6 +32,21 @@ pub struct Asked {
     pub served: BTreeSet<usize>,
     /// The bytes of slices, waiting requests and new parts.
     pub copied: Copied,
+}
+
+impl Asked {
+    /// Returns the locations that the host reads before it calls again, or `None` if the result of
+    /// the call is final.
+    pub fn reads<C>(&self, result: &Evaluation<C>) -> Option<Vec<String>> {
+        match result {
+            Evaluation::Read(wanted) => Some(wanted.clone()),
+            Evaluation::Write(writing) if matches!(writing.then, Then::Reply(_)) => {
+                let named = self.readings.keys().filter_map(|name| name.strip_prefix(MEANWHILE));
+                Some(named.map(str::to_owned).collect::<Vec<_>>()).filter(|all| !all.is_empty())
+            }
+            _ => None,
+        }
+    }
 }
 
 /// The bytes of documents and of waiting requests that have passed between host and module.
