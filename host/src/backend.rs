@@ -41,6 +41,7 @@ use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
 use tokio::task::JoinError;
 
 use crate::access::Providers;
+use crate::cluster::copies::Copies;
 use crate::cluster::{Cluster, Health, Operations};
 use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
@@ -65,6 +66,8 @@ pub struct Services {
     memory: Arc<Memory>,
     /// The documents that modules read and write.
     documents: Documents,
+    /// Passes new documents between the frontends.
+    pub(crate) copies: Copies,
     /// The keys of object stores that modules let their clients have.
     engine_keys: EngineKeys,
     /// The requests that wait for turns.
@@ -96,6 +99,7 @@ impl Services {
         let engine_keys = EngineKeys::of_frontend(&config);
         let documents = documents.with_charge(charge(&memory, config.document_cache_bytes));
         Ok(Self {
+            copies: Copies::new(cluster.clone(), documents.clone()),
             cluster,
             health,
             operations,

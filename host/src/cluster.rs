@@ -40,6 +40,7 @@
 
 pub(crate) mod changes;
 mod connections;
+pub(crate) mod copies;
 mod documents;
 mod due;
 mod environment;

@@ -30,8 +30,10 @@ mod parts;
 mod store;
 mod stores;
 mod survey;
+mod tentative;
 #[cfg(test)]
 mod tests;
+mod upkeep;
 
 pub use calls::Calls;
 pub use claims::Peers;
@@ -46,6 +48,7 @@ pub use optional::OPTIONAL_TIME;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
 pub(crate) use survey::{SURVEY, SURVEY_TIME};
+pub(crate) use tentative::Tentative;
 
 use client::limit;
 

@@ -2,10 +2,11 @@
 
 use futures_util::stream;
 use quorate::proto::cluster::cluster_client::ClusterClient;
+use quorate::proto::cluster::copies_client::CopiesClient;
 use quorate::proto::cluster::join_response::Answer;
 use quorate::proto::cluster::{
-    AnnounceRequest, JoinRequest, KillRequest, ReadMarkerRequest, StatusRequest, StatusResponse,
-    TransferLeaderRequest,
+    AnnounceRequest, JoinRequest, KillRequest, OfferRequest, ReadMarkerRequest, StatusRequest,
+    StatusResponse, TransferLeaderRequest,
 };
 use quorate::proto::peer::peer_client::PeerClient;
 use quorate::proto::peer::{
@@ -123,7 +124,9 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
     let kill = KillRequest { cluster, generation, target, connection: 1, ..KillRequest::default() };
     let folder = format!("file://{}", dir.path().display());
     let read = ReadMarkerRequest { cluster, generation, target, folder, ..Default::default() };
+    let offer = OfferRequest { cluster, generation, target, ..OfferRequest::default() };
     for (call, refusal) in [
+        ("Offer", CopiesClient::new(channel(&frontend)).offer(offer).await.err()),
         ("Heartbeat", peer.heartbeat(heartbeat).await.err()),
         ("Vote", peer.vote(candidate).await.err()),
         ("Append", peer.append(stream::iter([append])).await.err()),

@@ -16,6 +16,8 @@ use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
 /// Maximum number of calls that run at once for one folder. Each call to a folder on a disk needs a
 /// thread until the disk answers.
 const CALLS_MAX: usize = 32;
+/// The same for a claimed folder in a bucket, where a call needs only a connection.
+const BUCKET_CALLS_MAX: usize = 128;
 /// Time limit for the first attempt of a call. It doubles after each attempt that has reached it,
 /// because the size of a document is unknown before it is read.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -48,8 +50,9 @@ impl Calls {
     }
 
     /// Creates calls with a limit of their own.
-    pub(super) fn sibling(&self) -> Self {
-        Self { running: Arc::new(Semaphore::new(CALLS_MAX)), jitter: Arc::clone(&self.jitter) }
+    pub(super) fn sibling(&self, scheme: Scheme) -> Self {
+        let count = if scheme == Scheme::File { CALLS_MAX } else { BUCKET_CALLS_MAX };
+        Self { running: Arc::new(Semaphore::new(count)), jitter: Arc::clone(&self.jitter) }
     }
 
     fn attempts(&self, deadline: Instant, bytes: usize) -> Attempts<'_> {
@@ -66,7 +69,7 @@ impl Calls {
     ) -> Result<T, StoreError> {
         let permit = timeout_at(deadline, Arc::clone(&self.running).acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
-            let reason = format!("{CALLS_MAX} earlier calls still wait for an answer");
+            let reason = "too many earlier calls still wait for an answer";
             return Err(StoreError::new(StoreErrorKind::Unavailable, reason));
         };
         let call = call();

@@ -24,8 +24,10 @@ use crate::types::{ClusterId, Generation};
 
 /// Maximum time for reading or writing the documents of a statement, whatever its own deadline.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Maximum number of documents that one statement reads or writes at once.
+/// Maximum number of documents that one statement reads at once. Their sizes are not known before.
 const PARALLEL_MAX: usize = 16;
+/// Maximum number of documents that one statement writes at once.
+const PARALLEL_WRITES_MAX: usize = 64;
 /// Maximum size of all documents that one call reads, in bytes.
 const READ_BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 /// Maximum number of documents that wait for their deletion. Further ones stay.
@@ -206,7 +208,19 @@ impl Documents {
     /// Frees the memory of documents that newer versions have replaced. They can still be read.
     pub fn uncache(&self, locations: &[String]) {
         for location in locations.iter().filter_map(|location| Location::parse(location).ok()) {
-            self.inner.cache.remove(&(location, Form::Stored));
+            self.inner.cache.remove(&(location.clone(), Form::Stored));
+            self.inner.cache.remove(&(location, Form::Decompressed));
+        }
+    }
+
+    /// Keeps a copy of a document that another frontend has written for an applied command, unless
+    /// it would take more than half of the cache.
+    pub(crate) fn keep_copy(&self, location: &Location, content: &[u8]) {
+        self.uncache(&[location.to_string()]);
+        let cache = &self.inner.cache;
+        if content.len() as u64 <= cache.capacity() / 2 {
+            let content = self.charged(Bytes::copy_from_slice(content));
+            cache.insert((location.clone(), Form::Stored), content);
         }
     }
 
@@ -288,7 +302,7 @@ impl Documents {
         let writes = documents
             .iter()
             .map(|(location, content)| self.write_one(location, content, deadline).boxed());
-        let writes = stream::iter(writes.collect::<Vec<_>>()).buffered(PARALLEL_MAX);
+        let writes = stream::iter(writes.collect::<Vec<_>>()).buffered(PARALLEL_WRITES_MAX);
         let written: Vec<_> = writes.collect().await;
         let (mut own, mut failure) = (Vec::new(), None);
         for ((location, _), written) in documents.iter().zip(written) {
@@ -352,7 +366,7 @@ impl Documents {
     }
 
     /// Waits until a document is deleted, if it was discarded. Its location can then be used again.
-    async fn wait_discarded(&self, location: &Location, deadline: Instant) {
+    pub(super) async fn wait_discarded(&self, location: &Location, deadline: Instant) {
         let discarded = self.inner.discards.lock().get(location).cloned();
         if let Some(discarded) = discarded {
             let _ = timeout_at(deadline, discarded.cancelled()).await;

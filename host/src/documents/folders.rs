@@ -40,6 +40,8 @@ pub(super) struct Folder {
     seen: tokio::sync::Mutex<Seen>,
     /// True after a claim through this frontend has succeeded.
     is_confirmed: AtomicBool,
+    /// The end of the [upkeep](super::upkeep), while that runs.
+    pub in_use_until: Mutex<Option<Instant>>,
 }
 
 impl Folder {
@@ -84,7 +86,7 @@ impl Folders {
     pub fn new(store: Arc<dyn DocumentStore>, owner: (ClusterId, Generation), seed: u64) -> Self {
         let (known, unseen, markers, find_recovery, recovery) = Default::default();
         let searches = Calls::seeded(seed);
-        let disk_searches = searches.sibling();
+        let disk_searches = searches.sibling(Scheme::File);
         Self {
             store,
             owner,
@@ -213,8 +215,9 @@ impl Folders {
         }
         let new = || {
             let seen = Seen { number: 1, content, at: None }.into();
-            let (calls, is_confirmed) = (self.searches.sibling(), AtomicBool::new(false));
-            Arc::new(Folder { location: location.clone(), calls, seen, is_confirmed })
+            let calls = self.searches.sibling(location.scheme());
+            let (is_confirmed, in_use_until) = Default::default();
+            Arc::new(Folder { location: location.clone(), calls, seen, is_confirmed, in_use_until })
         };
         Arc::clone(known.entry(location.clone()).or_insert_with(new))
     }
@@ -288,9 +291,29 @@ impl Folders {
         if seen.at.is_some_and(|at| at + fresh > asked) {
             return Ok(seen.clone());
         }
+        *seen = self.last_marker(folder, seen.number, deadline).await?;
+        Ok(seen.clone())
+    }
+
+    /// Works as [`look`](Self::look), but nobody waits for it.
+    pub async fn look_ahead(&self, folder: &Folder, deadline: Instant) {
+        let number = folder.seen.lock().await.number;
+        let Ok(found) = self.last_marker(folder, number, deadline).await else { return };
+        let mut seen = folder.seen.lock().await;
+        if seen.number <= found.number && seen.at < found.at {
+            *seen = found;
+        }
+    }
+
+    /// Reads the markers of a folder from a known one on.
+    async fn last_marker(
+        &self,
+        folder: &Folder,
+        mut number: u32,
+        deadline: Instant,
+    ) -> Result<Seen, Failure> {
         let began = Instant::now();
         let is_disk = folder.location.scheme() == Scheme::File;
-        let mut number = seen.number;
         let read = |number| self.marker(&folder.calls, &folder.location, number, deadline);
         let (last, mut next) = join(read(number), read(number + 1)).await;
         let last = last.map_err(|error| failed(&folder.location, &error))?;
@@ -313,12 +336,11 @@ impl Folders {
             }
             next = read(number + 1).await;
         }
-        *seen = Seen { number, content, at: Some(began) };
         if is_disk {
             let mut unseen = self.unseen.lock();
             unseen.take_if(|unseen| unseen.is_in(&folder.location));
         }
-        Ok(seen.clone())
+        Ok(Seen { number, content, at: Some(began) })
     }
 
     fn foreign(&self, folder: &Folder, seen: &Seen) -> Failure {

@@ -7,9 +7,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate_wire::Failure;
 use tokio::time::Instant;
 
-use super::{DOCUMENT_BYTES_MAX, Documents, Location};
+use super::{DOCUMENT_BYTES_MAX, Documents, Location, limit};
 
 /// Maximum time for the optional documents of one round of a request.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
@@ -21,6 +22,16 @@ impl Documents {
     pub fn knows_folder_of(&self, location: &str) -> bool {
         let location = Location::parse(location.strip_prefix(MISSING).unwrap_or(location)).ok();
         location.is_some_and(|location| self.inner.folders.known(&location).is_some())
+    }
+
+    /// Looks for the marked folder of a document that exists, unless it is known. A document from
+    /// memory does not lead to its folder, as one from the store does.
+    pub(crate) async fn find_folder_of(
+        &self,
+        document: &str,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
+        self.inner.folders.of(&Location::parse(document)?, limit(deadline)).await.map(drop)
     }
 
     /// Returns a document, unless it is larger than `bytes_max`, is in no

@@ -16,6 +16,7 @@ use super::tasks::{TaskParts, Tasks};
 use super::{Services, SetLogLevel, StartError, engine};
 use crate::access::Logins;
 use crate::backend::overlay_settings;
+use crate::cluster::copies::Copies;
 use crate::cluster::health::commits::CommitTimeline;
 use crate::cluster::health::report::LatestReport;
 use crate::cluster::membership::announce::AddressRecord;
@@ -123,6 +124,7 @@ pub struct Assembly {
     /// The background tasks, not started yet.
     pub tasks: Tasks,
     operations: Operations,
+    copies: Copies,
     /// Addresses to ask in addition to those in the registry.
     helpers: Vec<String>,
 }
@@ -141,13 +143,14 @@ impl Assembly {
 
     /// Returns the services for other frontends, for a network without IP addresses.
     pub fn peer_services(&self) -> Routes {
-        let peers = Routes::new(self.cluster.node().service());
+        let peers = Routes::new(self.cluster.node().service()).add_service(self.copies.service());
         peers.add_service(service::service(self.operations.clone(), self.kill()))
     }
 
     /// Returns the services for other frontends, which check the address of every caller.
     pub fn guarded_peer_services(&self, access: &PeerAccess) -> Routes {
         let peers = Routes::new(access.guard_consensus(self.cluster.node().service()));
+        let peers = peers.add_service(access.identify(self.copies.service()));
         peers.add_service(access.identify(service::service(self.operations.clone(), self.kill())))
     }
 
@@ -220,7 +223,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         documents,
         Arc::clone(logins.providers()),
     )?;
-    let own_sessions = services.sessions();
+    let (own_sessions, copies) = (services.sessions(), services.copies.clone());
     let backend = decorator.backend(services);
     let settings = Settings {
         sessions_max: config.qe_max_connection,
@@ -260,5 +263,5 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         report: latest,
         expelled: removed,
     });
-    Ok(Assembly { cluster, health, report, expelled, sessions, tasks, operations, helpers })
+    Ok(Assembly { cluster, health, report, expelled, sessions, tasks, operations, copies, helpers })
 }

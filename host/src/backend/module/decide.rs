@@ -9,10 +9,11 @@ use quorate_wire::{Codec, Failure, HttpAnswer, HttpRequest, Listing, Reply, erro
 use tokio::time::Instant;
 
 use super::Services;
-use super::documents::{Reading, Written};
+use super::documents::{Reading, Written, within};
 use super::failures::{exceeded, lasting, passing};
 use crate::backend::choice::chosen;
 use crate::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
+use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
 use crate::types::{Caller, Cancel, ModuleDigest};
@@ -20,6 +21,12 @@ use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, 
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
+
+/// The prefix with which a module names a location to read during a tentative write.
+const MEANWHILE: &str = "meanwhile:";
+
+/// Maximum time that a request waits for the deletion of its tentative documents.
+const ABANDON_TIME: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Maximum size in bytes of a request with its documents that may be evaluated on the thread that
 /// serves its client. They are copied into the module first, and no deadline ends the copying.
@@ -66,9 +73,32 @@ pub struct Evaluated {
     asked: Asked,
     reading: Reading,
     work: u64,
+    /// The write of exactly the documents in the result, if an earlier call has begun it.
+    begun: Option<Tentative>,
 }
 
 impl Evaluated {
+    /// Turns a tentative write into the read that goes with it, and returns its documents.
+    fn take_tentative(&mut self) -> Option<Vec<(String, Bytes)>> {
+        let Ok(Evaluation::Write(writing)) = &mut self.result else { return None };
+        let named = self.asked.readings.keys().filter_map(|name| name.strip_prefix(MEANWHILE));
+        let wanted: Vec<_> = named.map(str::to_owned).collect();
+        if wanted.is_empty() || matches!(writing.then, Then::Command(_)) {
+            return None;
+        }
+        let documents = std::mem::take(&mut writing.documents);
+        self.result = Ok(Evaluation::Read(wanted));
+        Some(documents)
+    }
+
+    /// Returns whether the result may still lead to a command that names these documents.
+    fn agrees_with(&self, begun: &Tentative) -> bool {
+        match &self.result {
+            Ok(Evaluation::Write(writing)) => writing.documents == begun.documents,
+            result => matches!(result, Ok(Evaluation::Read(_))),
+        }
+    }
+
     /// Returns the key whose turn the request must wait for. The result does not count then.
     pub fn wanted_turn(&self) -> Option<Bytes> {
         self.asked.turn.clone()
@@ -124,14 +154,33 @@ impl Services {
         turn: Option<Given>,
     ) -> Result<Evaluated, Failure> {
         let (turn, mut reading) = (turn.unwrap_or_default(), Reading::default());
-        let (mut view, mut rounds) = (None, 0);
+        let (mut view, mut rounds, mut begun) = (None, 0, None::<Tentative>);
+        let (environment, mut chance) = (self.cluster.environment(), Default::default());
         loop {
-            let evaluated = self.evaluate(context, request, view, reading, turn.clone()).await?;
+            // With the same time and seed, the module makes the same documents again.
+            if begun.is_none() {
+                chance = (environment.now_us(), environment.seed());
+            }
+            let mut evaluated =
+                self.evaluate(context, request, view, reading, turn.clone(), chance).await?;
+            if let Some(wrong) = begun.take_if(|begun| !evaluated.agrees_with(begun)) {
+                Box::pin(wrong.abandon(within(ABANDON_TIME, context.deadline))).await;
+                if let Ok(Evaluation::Write(_)) = evaluated.result {
+                    // A late deletion could hit a new document at the same location.
+                    (view, reading) = (Some(evaluated.view), evaluated.reading);
+                    continue;
+                }
+            }
+            let tentative = evaluated.take_tentative();
             let may_read = rounds < ROUNDS_MAX && evaluated.asked.turn.is_none();
             let wanted = match evaluated.result {
                 Ok(Evaluation::Read(wanted)) if may_read => wanted,
-                _ => return Ok(evaluated),
+                _ => return Ok(Evaluated { begun, ..evaluated }),
             };
+            if let Some(documents) = tentative.filter(|_| begun.is_none()) {
+                let documents = self.charged(&documents)?;
+                begun = Some(self.documents.write_tentatively(documents, context.deadline));
+            }
             reading = evaluated.reading;
             Box::pin(self.read(context, wanted, &evaluated.asked.readings, &mut reading)).await?;
             // The next call sees the same state, so that commits of other clients cannot make the
@@ -146,20 +195,24 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, asked, reading, work }: Evaluated,
+        Evaluated { view, digest, result, asked, reading, work, begun }: Evaluated,
     ) -> Result<Decided, Failure> {
-        // The old documents need no memory while the new ones are written.
-        drop(reading);
         let lsn = view.lsn().0;
         let decision = match result {
             Ok(Evaluation::Reply(reply)) => Decision::Reply(reply),
             Ok(Evaluation::Listing(listing)) => Decision::Listing(listing, view),
             Ok(Evaluation::Command(command)) => Decision::Command(command, None),
             Ok(Evaluation::Write(writing)) => {
-                // Storage keeps the old data while the view exists.
-                drop(view);
-                let mut written = Box::pin(self.write(context, &writing)).await?;
-                written.sources.extend(asked.sources);
+                let mut sources = asked.sources;
+                sources.extend(reading.replaced_by(&writing.documents));
+                // Storage keeps the old data while the view exists. The old documents need no
+                // memory while the new ones are written.
+                drop((view, reading));
+                let mut written = Box::pin(self.write(context, &writing, begun)).await?;
+                written.sources.extend(sources);
+                let optional =
+                    asked.readings.into_iter().filter(|(_, how)| how.optional_bytes_max.is_some());
+                written.optional.extend(optional.map(|(location, _)| location));
                 match writing.then {
                     Then::Reply(reply) => Decision::Reply(reply),
                     Then::Command(command) => Decision::Command(command, Some(written)),
@@ -195,6 +248,7 @@ impl Services {
         view: Option<MachineView>,
         mut reading: Reading,
         turn: Given,
+        (now_us, seed): (u64, [u8; 32]),
     ) -> Result<Evaluated, Failure> {
         let machine = self.cluster.machine().clone();
         let deadline = self.evaluator.limit(context.deadline);
@@ -203,8 +257,6 @@ impl Services {
         let size = size + turn.waiting.iter().map(|request| request.size()).sum::<usize>();
         let (cancel, module) = (context.cancel.clone(), context.module.clone());
         let evaluator = self.evaluator_of(module.as_deref())?;
-        let environment = self.cluster.environment();
-        let (now_us, seed) = (environment.now_us(), environment.seed());
         let share = self.user_share(context).filter(|share| share.has_company(now_us));
         let evaluation = move |limits, view: Option<_>, reading: Reading| {
             let (deadline, processor_time, gauge): (_, _, Option<Gauge>) = limits;
@@ -231,7 +283,7 @@ impl Services {
                     result = Err(ReadError::Failure(exceeded(&request, rejection, &reason)));
                 }
             }
-            Ok(Evaluated { digest: active.digest, result, asked, view, reading, work })
+            Ok(Evaluated { digest: active.digest, result, asked, view, reading, work, begun: None })
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX

@@ -13,7 +13,8 @@ use tokio::time::Instant;
 
 use super::Services;
 use crate::backend::blocking;
-use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME};
+use crate::cluster::copies::COPY_TIME;
+use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME, Tentative};
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
 
@@ -26,8 +27,12 @@ const BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 
 /// Maximum number of bytes of the optional documents of one request. Further ones count as absent.
 const OPTIONAL_BYTES_MAX: usize = 128 << 20;
-/// Maximum number of optional documents that one request reads at once, and of its surveys.
+/// Maximum number of optional documents that one request reads at once if all of them could exceed
+/// these bytes, and of its surveys.
 const OPTIONAL_PARALLEL_MAX: usize = 16;
+
+/// The prefix with which a module names a document that must not come from memory.
+const ANEW: &str = "anew:";
 
 /// The advice for a request beyond these limits.
 const ADVICE: &str = "use fewer objects in one request";
@@ -44,8 +49,10 @@ pub struct Written {
     own: Vec<String>,
     /// The locations of older documents, which are deleted if the command is applied.
     deletions: Vec<String>,
-    /// The locations of the documents from which the new ones were spliced.
+    /// The locations of the documents that the new ones replace in memory.
     pub sources: Vec<String>,
+    /// The locations of the new ones that the module reads as optional. Others get no copy of them.
+    pub optional: Vec<String>,
 }
 
 impl Written {
@@ -62,11 +69,26 @@ pub struct Reading {
     pub all: Vec<Document>,
     /// The same as the module gets them: held ones are empty.
     pub passed: Vec<Document>,
+    /// The indexes of those that exist, and that the request cannot do without.
+    needed: Vec<usize>,
     bytes: usize,
     optional_bytes: usize,
 }
 
 impl Reading {
+    fn needed(&self) -> impl Iterator<Item = &String> {
+        self.needed.iter().map(|at| &self.all[*at].location)
+    }
+
+    /// Returns the needed documents that lie beside a new one, as its earlier version does.
+    pub fn replaced_by(&self, new: &[(String, Bytes)]) -> Vec<String> {
+        fn folder(location: &str) -> Option<&str> {
+            Some(location.rsplit_once('/')?.0)
+        }
+        let is_beside = |old: &&String| new.iter().any(|(new, _)| folder(new) == folder(old));
+        self.needed().filter(is_beside).cloned().collect()
+    }
+
     fn add(
         &mut self,
         location: String,
@@ -77,6 +99,9 @@ impl Reading {
         if how.optional_bytes_max.is_none() {
             self.bytes += bytes;
             check_bytes("read", self.bytes)?;
+            if content.is_some() && !location.starts_with(SURVEY) {
+                self.needed.push(self.all.len());
+            }
         } else if self.optional_bytes + bytes <= OPTIONAL_BYTES_MAX {
             self.optional_bytes += bytes;
         } else {
@@ -89,9 +114,9 @@ impl Reading {
     }
 }
 
-/// Returns the deadline of a read that a request can do without. The request keeps at least half of
+/// Returns the deadline of a wait that a request can do without. The request keeps at least half of
 /// its time for its work.
-fn within(time_max: Duration, deadline: Instant) -> Instant {
+pub(super) fn within(time_max: Duration, deadline: Instant) -> Instant {
     let now = Instant::now();
     now + time_max.min(deadline.saturating_duration_since(now) / 2)
 }
@@ -151,14 +176,22 @@ impl Services {
             }
         }
         let is_known = optional.iter().all(|(at, _)| self.documents.knows_folder_of(at));
-        let needed = self.documents.read(&needed, context.deadline);
+        let anew = readings.keys().filter_map(|name| name.strip_prefix(ANEW));
+        self.documents.uncache(&anew.map(str::to_owned).collect::<Vec<_>>());
+        let read = self.documents.read(&needed, context.deadline);
         let optional = self.read_optional(&optional, context.deadline);
         let (needed, mut optional) = if is_known {
-            let (needed, optional) = join(needed, optional).await;
+            let (needed, optional) = join(read, optional).await;
             (needed?, optional)
         } else {
             // The other documents may lead this frontend to the folder.
-            (needed.await?, optional.await)
+            let read = read.await?;
+            let found = needed.iter().zip(&read).filter_map(|(at, one)| one.as_ref().and(Some(at)));
+            let found: Vec<_> = found.chain(reading.needed()).collect();
+            for document in found {
+                self.documents.find_folder_of(document, context.deadline).await?;
+            }
+            (read, optional.await)
         };
         // The documents are charged already, even beyond the limit.
         if self.memory.check().is_err() {
@@ -200,12 +233,14 @@ impl Services {
         deadline: Instant,
     ) -> Vec<Option<Bytes>> {
         let deadline = within(OPTIONAL_TIME, deadline);
-        let mut reads = Vec::new();
+        let (mut reads, mut room) = (Vec::new(), 0);
         for (location, bytes_max) in wanted {
             let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;
+            room += bytes_max;
             reads.push(self.documents.read_optional(location, bytes_max, deadline).boxed());
         }
-        let mut reads = stream::iter(reads).buffered(OPTIONAL_PARALLEL_MAX);
+        let count = if room <= OPTIONAL_BYTES_MAX { DOCUMENTS_MAX } else { OPTIONAL_PARALLEL_MAX };
+        let mut reads = stream::iter(reads).buffered(count);
         let (mut contents, mut bytes) = (Vec::new(), 0);
         while bytes < OPTIONAL_BYTES_MAX
             && let Some(content) = reads.next().await
@@ -216,13 +251,12 @@ impl Services {
         contents
     }
 
-    /// Claims folders and writes new documents. All are durable when this returns.
-    pub(super) async fn write(
+    /// Checks the limits for new documents, and charges their memory.
+    pub(super) fn charged(
         &self,
-        context: &StatementContext,
-        Writing { claims, owned, documents, deletions, .. }: &Writing,
-    ) -> Result<Written, Failure> {
-        check_count("write", documents.len().max(claims.len()).max(owned.len()))?;
+        documents: &[(String, Bytes)],
+    ) -> Result<Vec<(String, Bytes)>, Failure> {
+        check_count("write", documents.len())?;
         let bytes = documents.iter().map(|(_, content)| content.len()).sum();
         check_bytes("write", bytes)?;
         let charged = documents
@@ -233,15 +267,45 @@ impl Services {
             // They are charged already, even beyond the limit.
             self.memory.check()?;
         }
+        Ok(documents)
+    }
+
+    /// Claims folders and writes new documents. All are durable when this returns. `begun` has the
+    /// same documents.
+    pub(super) async fn write(
+        &self,
+        context: &StatementContext,
+        Writing { claims, owned, documents, deletions, .. }: &Writing,
+        begun: Option<Tentative>,
+    ) -> Result<Written, Failure> {
+        check_count("write", claims.len().max(owned.len()))?;
+        let documents = match &begun {
+            Some(begun) => begun.documents.clone(),
+            None => self.charged(documents)?,
+        };
         let deadline = context.deadline;
         try_join_all(claims.iter().map(|folder| self.documents.claim(folder, deadline))).await?;
         let owned = owned.iter().map(|folder| self.documents.refuse_foreign(folder, deadline));
         try_join_all(owned).await?;
-        let own = match documents.is_empty() {
-            true => Vec::new(),
-            false => self.documents.write(documents.clone(), deadline).await?,
+        let own = match begun {
+            Some(begun) => begun.keep().await?,
+            None if documents.is_empty() => Vec::new(),
+            None => self.documents.write(documents.clone(), deadline).await?,
         };
-        Ok(Written { documents, own, deletions: deletions.clone(), sources: Vec::new() })
+        Ok(Written { documents, own, deletions: deletions.clone(), ..Written::default() })
+    }
+
+    /// Sends the documents of an applied command to the other frontends, unless they are on a disk.
+    pub(super) async fn send_copies(&self, context: &StatementContext, written: &Written) {
+        let is_wanted = |at: &String| {
+            !at.starts_with("file:") && !at.ends_with('/') && !written.optional.contains(at)
+        };
+        let new: Vec<_> = written.documents.iter().filter(|(at, _)| is_wanted(at)).collect();
+        if !new.is_empty() {
+            let outdated = [&written.sources[..], &written.deletions].concat();
+            let deadline = within(COPY_TIME, context.deadline);
+            Box::pin(self.copies.send(new, outdated, deadline)).await;
+        }
     }
 
     /// Lets go of the documents that an applied command has replaced.

@@ -344,6 +344,8 @@ impl<'a> StagedRequest<'a> {
 
     async fn finish(&mut self, command: PendingCommand, reply: Reply, lsn: Lsn) -> NextStage {
         let Self { services, context, .. } = *self;
+        // The next request of this client, or the next turn, may be at another frontend.
+        services.send_copies(context, &command.written).await;
         if let Some(turn) = self.turn.take() {
             turn.end(lsn);
         }

@@ -43,8 +43,8 @@ const LIFETIME: Duration = Duration::from_secs(60 * 60);
 const SHARED: Duration = Duration::from_secs(30 * 60);
 /// Time limit for getting keys, including all attempts.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Maximum number of keys that are kept for other engines.
-const KEPT_MAX: usize = 1000;
+/// Maximum number of keys that are kept for other engines. Each takes about 4 KiB.
+const KEPT_MAX: usize = 20_000;
 /// Maximum size of an answer of the service, in bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 /// The code with which AWS refuses a policy that is too long after its own compression.

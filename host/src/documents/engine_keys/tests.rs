@@ -111,6 +111,8 @@ async fn a_frontend_assumes_a_role_with_its_own_identity_and_shortens_a_refused_
     let found = String::from_utf8(found.to_vec()).unwrap();
     assert!(found.contains(r#""s3.access-key-id":"new""#), "{found}");
     assert!(!found.contains("tenant7") && !found.contains("key7"), "{found}");
+    let again = keys.members(&["s3://b/t".to_owned()], true, "", deadline).await.unwrap();
+    assert_eq!(again, found, "the next load gets the same keys, without a request");
     let asked = server.asked.lock();
     let [_, long, short] = &asked[..] else { panic!("{} requests", asked.len()) };
     assert!(short.body.len() < long.body.len());
