@@ -84,6 +84,7 @@ mod tls;
 mod tools;
 mod traps;
 mod trino;
+mod trips;
 mod turns;
 mod verify;
 mod visible;

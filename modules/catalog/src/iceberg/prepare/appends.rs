@@ -4,6 +4,7 @@
 //! - [`missing`] refuses a snapshot whose list a clean may have deleted.
 //! - [`merge`] puts appends that lost a race on the head of their branch, several in one commit. In
 //!   a table with merging, all commits take turns.
+//! - [`tentative`] lets the reads of these three share a trip to the store with the write.
 //! - Any other commit that has lost already is refused here, from the state.
 //!
 //! The state has the counts. `docs/lake-writers.md` describes the behaviour.
@@ -25,6 +26,7 @@ mod files;
 mod merge;
 mod missing;
 mod queue;
+mod tentative;
 
 pub use merge::Merged;
 pub use queue::{Company, Waiting};
@@ -136,6 +138,10 @@ impl<'a> Appends<'a> {
 
     /// Returns the manifest lists that are read together with the metadata.
     pub fn first_reads(&self, commit: &Commit<'_>) -> Vec<String> {
+        if self.is_tentative() {
+            // The metadata is probably in memory, and the write must not wait for a list.
+            return Vec::new();
+        }
         self.lists_to_merge(commit).unwrap_or_else(|| self.lists_to_check(commit))
     }
 

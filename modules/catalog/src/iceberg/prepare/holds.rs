@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use quorate_guest::{Request, folders, turns};
+use quorate_guest::{ReadStore, Request, folders, turns};
 
 use crate::iceberg::format::metadata::{Origin, plain, streaming_writers};
 use crate::iceberg::prepare;
-use crate::iceberg::state::command::{Action, Target};
+use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::holds::{Observed, sharing};
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::maintenance::settings::is_registered;
@@ -15,31 +15,41 @@ use crate::shared::sql::Scope;
 /// The number of folders that one change has listed. Further ones count as not empty.
 const SURVEYS_MAX: usize = 32;
 
-/// Returns the facts about a change, or the locations that the host must read first.
-pub fn observe(
-    scope @ Scope { store, documents, .. }: &Scope<'_>,
-    request: Request<'_>,
-    action: &Action,
-) -> Result<Observed, Vec<String>> {
-    let swaps = match action {
+fn swaps(action: &Action) -> &[Swap] {
+    match action {
         Action::Commit(swap) | Action::Stage { swap, .. } => std::slice::from_ref(&**swap),
         Action::Transaction { swaps, .. } => swaps,
         _ => &[],
-    };
+    }
+}
+
+/// Returns the folders that a change gives to tables, and that may have files of other programs.
+pub(super) fn new_folders<'a>(store: &dyn ReadStore, action: &'a Action) -> BTreeSet<&'a String> {
+    let swaps = swaps(action);
     let mut new = BTreeSet::new();
     for (swap, effects) in swaps.iter().filter_map(|it| Some((it, it.summary.effects.as_ref()?))) {
         let old = match swap.target {
             Target::New { .. } => None,
-            Target::Existing { id, .. } | Target::Replaced { id, .. } => OBJECTS.get(*store, &id),
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => OBJECTS.get(store, &id),
         };
         let is_chosen = effects.origin != Origin::Assigned
             && old.as_ref().is_none_or(|old| old.location != swap.location);
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         let (urls, id) = (paths.chain(is_chosen.then_some(&swap.location)), old.map(|old| old.id));
         new.extend(
-            urls.filter(|url| sharing::known(*store, id, &swap.uuid, effects, url).is_none()),
+            urls.filter(|url| sharing::known(store, id, &swap.uuid, effects, url).is_none()),
         );
     }
+    new
+}
+
+/// Returns the facts about a change, or the locations that the host must read first.
+pub fn observe(
+    scope @ Scope { store, documents, .. }: &Scope<'_>,
+    request: Request<'_>,
+    action: &Action,
+) -> Result<Observed, Vec<String>> {
+    let (swaps, new) = (swaps(action), new_folders(*store, action));
     let (mut seen, mut unread) = (Observed::default(), Vec::new());
     for url in new.into_iter().take(SURVEYS_MAX) {
         match folders::is_empty(documents, url) {

@@ -21,7 +21,6 @@ pub(crate) struct Probe<'o> {
     /// The snapshot that becomes current, unless it is so already.
     pub snapshot: Option<i64>,
     /// True if the table was dropped or replaced, so that an engine may have deleted all its files.
-    /// The files that the catalog has written prove nothing then, because frontends cache them.
     pub was_away: bool,
 }
 
@@ -38,6 +37,9 @@ impl Probe<'_> {
     pub fn next_read(&self, scope: &Scope<'_>) -> Result<Option<String>, Refusal> {
         let document = &self.source.metadata.location;
         if !has_read(scope, document)? {
+            if self.was_away {
+                parts::read_anew(scope.store, document);
+            }
             return Ok(Some(document.clone()));
         }
         let Some(list) = self.list(scope)? else {
@@ -51,6 +53,7 @@ impl Probe<'_> {
             };
         };
         if !has_read(scope, &list)? {
+            parts::read_anew(scope.store, &list);
             return Ok(Some(list));
         }
         let manifest = self.was_away.then(|| self.own(&last_manifest(scope, &list)?)).flatten();

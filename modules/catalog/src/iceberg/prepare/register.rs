@@ -61,6 +61,8 @@ impl Scope<'_> {
         wanted.retain(|url| read(url).is_none());
         if !wanted.is_empty() {
             wanted.iter().for_each(|url| self.hold(url));
+            // A frontend may remember a file that was deleted or replaced.
+            quorate_guest::parts::read_anew(self.store, &location);
             return Ok(Prepared::Read(wanted));
         }
         let Some(document) = &read(&location).and_then(|read| self.bytes_of(read)) else {

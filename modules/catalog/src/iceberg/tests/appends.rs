@@ -17,6 +17,7 @@ mod purged;
 mod rules;
 mod slow;
 mod traps;
+mod trips;
 
 /// The table `orders` with its client.
 struct Lake {

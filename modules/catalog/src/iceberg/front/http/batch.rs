@@ -22,6 +22,7 @@ impl Call<'_> {
         parse: impl Fn(&[u8]) -> Option<Commit<'_>>,
         run: impl Fn(&Company<'_>) -> Evaluated,
     ) -> Evaluated {
+        let run = |company: &Company<'_>| self.scope.tentatively(company, &run);
         let store = self.scope.store;
         let requests = turns::waiting(store);
         let mut keys = BTreeSet::new();

@@ -158,7 +158,9 @@ impl Call<'_> {
             prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
         };
         // DuckDB sends each commit as a transaction.
-        let [(table, _)] = &commits[..] else { return run(&Company::of(commits.len())) };
+        let [(table, _)] = &commits[..] else {
+            return self.scope.tentatively(&Company::of(commits.len()), run);
+        };
         self.with_waiting(
             |body| {
                 let mut all = Commit::parse_transaction(body).ok()?;

@@ -104,7 +104,11 @@ impl Appends<'_> {
             let own = list.as_ref().and_then(|list| lists.tally(list));
             appended.last = own.or(appended.last);
             let mut total = None;
-            let before = match snapshot.parent().filter(|_| own.is_some()) {
+            // Both lists come in one trip, if a needless read cannot exceed the table's share.
+            let is_coming = (added.len() == 1 || self.company.tables == 1)
+                && own.is_none()
+                && list.as_ref().is_some_and(|list| lists.files.awaits(list));
+            let before = match snapshot.parent().filter(|_| own.is_some() || is_coming) {
                 None => Some(0),
                 Some(id) => {
                     // The commit may also remove the parent.
@@ -124,8 +128,8 @@ impl Appends<'_> {
                 _ => appended.unchecked += 1,
             }
         }
-        lists.files.need_all()?;
-        self.need(suspects.iter())?;
+        self.put_off(lists.files.need_all())?;
+        self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
         Ok(appended)
     }
 }

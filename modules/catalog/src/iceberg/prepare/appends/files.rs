@@ -98,7 +98,7 @@ impl<'a> Files<'a> {
 
     /// Returns whether a file is wanted, and the host has not read it yet.
     pub fn awaits(&self, location: &str) -> bool {
-        self.own(location).is_some_and(|url| self.wanted.contains(&url))
+        !self.wanted.is_empty() && self.own(location).is_some_and(|url| self.wanted.contains(&url))
     }
 
     /// Returns the files that the host has not read yet.

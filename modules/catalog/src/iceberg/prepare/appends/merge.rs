@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_avro::lists::{self, Writer};
+use quorate_guest::parts::{self, Reading};
 
 use self::manifests::{Inherited, Own};
 use super::files::{FILE_BYTES_MAX, Files};
@@ -148,12 +149,18 @@ impl Appends<'_> {
                 _ => {}
             }
         }
-        files.need_all()?;
-        let mut parents = BTreeMap::new();
-        all.retain(|Listed { member, own, parent }| {
-            Inherited::of(parent.as_deref(), &mut parents, &mut files) == Some(own.inherited)
-                && own.are_plain(&member.append.facts, &mut files)
-        });
+        // The new lists are made of these. The other files only decide who is left out.
+        let sources = members.iter().map(|member| &member.append.list);
+        if sources.chain(head.as_ref().map(|(_, list)| list)).any(|list| files.awaits(list)) {
+            files.need_all()?;
+        }
+        if self.put_off(files.need_all())? {
+            let mut parents = BTreeMap::new();
+            all.retain(|Listed { member, own, parent }| {
+                Inherited::of(parent.as_deref(), &mut parents, &mut files) == Some(own.inherited)
+                    && own.are_plain(&member.append.facts, &mut files)
+            });
+        }
         if !is_needed(all.iter().map(|listed| listed.member), table) {
             return Ok(None);
         }
@@ -218,7 +225,11 @@ impl Appends<'_> {
             let (folder, _) = append.list.rsplit_once('/')?;
             let list = format!("{folder}/snap-{id}-merged-{}.avro", random.uuid());
             written += content.len();
-            lists.push((files.own(&list)?, content));
+            let url = files.own(&list)?;
+            // Other frontends need no copy: they read a list together with that of a client.
+            let how = Reading { is_held: true, optional_bytes_max: Some(FILE_BYTES_MAX) };
+            parts::read_as(self.scope.store, &url, how);
+            lists.push((url, content));
             rows = rows.and_then(|rows| rows.checked_add_signed(own.rows));
             manifests += own.entries.len() as u64;
             assert_eq!(writer.count(), manifests, "a list has all manifests of its parent");

@@ -21,7 +21,7 @@ const CLOCK_SKEW_MS: i64 = 3_600_000;
 /// A list that must exist.
 pub(super) struct Suspect {
     /// The location in normal form.
-    url: String,
+    pub(super) url: String,
     /// True if its snapshot is old enough for a clean.
     is_old: bool,
 }

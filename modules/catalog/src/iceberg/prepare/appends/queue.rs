@@ -1,6 +1,7 @@
 //! The other commits that a request has to reckon with.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
 use quorate_guest::documents::DELETIONS_MAX;
 
@@ -24,6 +25,8 @@ pub struct Company<'a> {
     pub(super) waiting: &'a [Waiting<'a>],
     /// True once the request has asked for a turn. It can have only one.
     pub(super) has_turn: Cell<bool>,
+    /// The files whose reads the checks have put off, or `None` if they must not do so.
+    pub(super) unread: RefCell<Option<BTreeSet<String>>>,
     /// The number of old documents of each table that the host may delete.
     pub deletions_max: usize,
 }
@@ -33,7 +36,13 @@ impl<'a> Company<'a> {
     pub fn of(tables: usize) -> Self {
         let tables = tables.max(1);
         let deletions_max = DELETIONS_MAX / tables;
-        Self { tables, waiting: &[], has_turn: Cell::new(false), deletions_max }
+        Self {
+            tables,
+            waiting: &[],
+            has_turn: Cell::new(false),
+            unread: RefCell::default(),
+            deletions_max,
+        }
     }
 
     /// Returns the company of a commit to one table that may serve others. One call can try this

@@ -25,7 +25,7 @@ pub(super) fn with_late(lake: &Lake, request: &HttpRequest, late: &[&str]) -> Op
         let evaluation = evaluate(&context, &store, request, &documents);
         let asked = store.asked();
         drop(store);
-        match evaluation {
+        match asked.reads(&evaluation).map_or(evaluation, Evaluation::Read) {
             _ if asked.turn.is_some() => turn = asked.turn,
             Evaluation::Read(wanted) => {
                 for location in wanted {

@@ -1,0 +1,75 @@
+//! Lets the host write the documents of a commit while it reads the files that only checks need.
+//!
+//! A check that lacks a file notes it, and the commit goes on as if the check had passed. Nothing
+//! but the documents of such an evaluation leaves the module: no command, and no refusal. The next
+//! call has the files, and runs all stages again.
+
+use quorate_guest::{Evaluation, Reply, Then, Writing, parts};
+
+use super::{Appends, Company, Halt};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{Scope, holds};
+use crate::iceberg::state::answer;
+use crate::iceberg::state::command::Command;
+use crate::iceberg::state::keys::RECENT;
+
+/// The size of a document from which making it twice takes longer than a trip, in bytes: if it is
+/// parsed whole, and if it is spliced.
+const WHOLE_BYTES_MAX: u64 = 1 << 20;
+const SPLICED_BYTES_MAX: u64 = 16 << 20;
+
+impl Scope<'_> {
+    /// Evaluates the commits of a request with `run`, whose checks may put off their reads.
+    pub(crate) fn tentatively(
+        &self,
+        company: &Company<'_>,
+        run: impl FnOnce(&Company<'_>) -> Result<Evaluation<Command>, Refusal>,
+    ) -> Result<Evaluation<Command>, Refusal> {
+        company.unread.replace(Some([].into()));
+        let evaluated = run(company);
+        let Some(mut unread) = company.unread.take().filter(|all| !all.is_empty()) else {
+            return evaluated;
+        };
+        match evaluated {
+            // A new folder must be surveyed before it gets a file.
+            Ok(Evaluation::Write(Writing { then: Then::Command(command), documents, .. }))
+                if holds::new_folders(self.store, &command.action).is_empty() =>
+            {
+                unread.iter().for_each(|location| parts::read_meanwhile(self.store, location));
+                let why =
+                    Refusal::new(Reason::Busy, "The commit is not checked. Nothing was changed");
+                let then = Then::Reply(Reply::http(answer::refused(&why)));
+                let (claims, owned) = Default::default();
+                return Ok(Evaluation::Write(Writing { claims, owned, documents, then }));
+            }
+            Ok(Evaluation::Read(further)) => unread.extend(further),
+            _ => {}
+        }
+        Ok(Evaluation::Read(unread.into_iter().collect()))
+    }
+}
+
+impl Appends<'_> {
+    /// Returns whether the checks put off their reads. On a disk, a read costs less than a call.
+    pub(super) fn is_tentative(&self) -> bool {
+        if self.warehouse.location.starts_with("file:") || self.company.unread.borrow().is_none() {
+            return false;
+        }
+        let recent = RECENT.get(self.scope.store, &self.object.id).unwrap_or_default();
+        let bytes_max = if recent.outline.is_some() { SPLICED_BYTES_MAX } else { WHOLE_BYTES_MAX };
+        recent.size.is_none_or(|size| size.bytes <= bytes_max)
+    }
+
+    /// Goes on after a check that lacks files, if they can be read during the write. Returns
+    /// whether the check has all its files.
+    pub(super) fn put_off(&self, checked: Result<(), Halt>) -> Result<bool, Halt> {
+        match checked {
+            Err(Halt::Read(locations)) if self.is_tentative() => {
+                let mut unread = self.company.unread.borrow_mut();
+                unread.as_mut().expect("the evaluation is tentative").extend(locations);
+                Ok(false)
+            }
+            checked => checked.map(|()| true),
+        }
+    }
+}
