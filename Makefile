@@ -218,6 +218,6 @@ bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in
 	@xtask/setup.sh etcd zookeeper
 	$(measure) $(args)
 
-bench-lake: production  ## Iceberg commits and loads beside rustberg and SeaweedFS, and the price of history; needs micromamba
-	@xtask/setup.sh rustberg seaweedfs engines lake >/dev/null
+bench-lake: production  ## the lake beside rustberg and SeaweedFS, on a far store, with 100,000 tables: args='--only PART'; needs micromamba
+	@xtask/setup.sh $(if $(findstring --only,$(args)),,rustberg seaweedfs engines) lake >/dev/null
 	$(measure) --lake $(args)

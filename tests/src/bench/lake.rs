@@ -1,20 +1,29 @@
 //! Iceberg tables, beside other catalogs.
 
+mod append;
 pub mod beside;
+mod cost;
+mod delay;
+mod far;
+mod large;
 mod long;
 mod many;
 mod site;
+mod swap;
 mod table;
 mod writers;
 
-use std::path::Path;
+use std::panic::AssertUnwindSafe;
+use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, anyhow, ensure};
 use clap::ValueEnum;
+use futures_util::FutureExt;
 
-use self::site::Site;
+use self::site::{Server, Site, Store};
 use super::compare::Rounds;
 use crate::lake::http::Miss;
+use crate::{Frontend, Output};
 
 const FRONTENDS: usize = 3;
 const NAMESPACE: &str = "bench";
@@ -22,6 +31,8 @@ const NAMESPACE: &str = "bench";
 /// A part of the measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Part {
+    /// Commits and loads on a store with 30 ms of delay, beside rustberg
+    Far,
     /// Many writers on one table, in a folder and on MinIO
     Writers,
     /// Commits to a table with 10,000 snapshots, in a folder and on MinIO
@@ -30,6 +41,10 @@ pub enum Part {
     Rustberg,
     /// Commits with history beside those without
     History,
+    /// The change to a catalog with a few other lines
+    Swap,
+    /// Work on one table, searches and a restore, in lakes of many tables
+    Large,
 }
 
 /// Options of the measurement.
@@ -41,39 +56,81 @@ pub struct Options {
     pub tables: usize,
     /// Numbers of snapshots that they have. Each is measured on its own.
     pub snapshots: Vec<usize>,
+    /// Numbers of tables in the large lakes.
+    pub sizes: Vec<usize>,
+    /// The file of the catalog to which a frontend changes.
+    pub module: PathBuf,
     /// The rounds for each kind of request.
     pub rounds: Rounds,
 }
 
-/// Measures one part or all, and prints the results.
+/// Measures these parts, or all if none is given, and prints the results.
 ///
 /// # Errors
-/// If a system does not start, or a request to Quorate fails.
-///
-/// # Panics
-/// If a cluster does not form.
-pub async fn run(dir: &Path, options: &Options, only: Option<Part>) -> Result<()> {
-    let has = |part| only.is_none_or(|only| only == part);
-    let stores: &[bool] =
-        if has(Part::Writers) || has(Part::Long) { &[true, false] } else { &[false] };
-    for is_minio in stores {
-        let site = Site::start(dir, *is_minio).await?;
-        if has(Part::Writers) {
-            writers::run(&site, options.rounds.count).await?;
-        }
-        if has(Part::Long) {
-            long::run(&site, options.rounds.count).await?;
-        }
-        if has(Part::Rustberg) && !is_minio {
-            many::run(&site, options).await?;
-        }
-        if has(Part::History) && !is_minio {
-            many::history(&site, options).await?;
-        }
+/// If a system does not start, or a request to Quorate fails. The other parts are measured first.
+pub async fn run(dir: &Path, options: &Options, only: &[Part]) -> Result<()> {
+    let mut failures = Failures::default();
+    for part in Part::value_variants().iter().filter(|part| only.is_empty() || only.contains(part))
+    {
+        let name = format!("{part:?}").to_lowercase();
+        println!("\n{name}");
+        // The harness panics if a server does not start.
+        let ended =
+            AssertUnwindSafe(measure(&dir.join(&name), options, *part)).catch_unwind().await;
+        failures.note(&name, ended.unwrap_or_else(|_| Err(anyhow!("see the panic above"))));
     }
-    Ok(())
+    failures.end()
+}
+
+/// Measures a part on servers of its own.
+async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
+    const ALL: &[Server] = &[Server::Quorate, Server::Rustberg, Server::Seaweedfs];
+    let (alone, two, rounds) = (&ALL[..1], &ALL[..2], options.rounds.count);
+    let site = |store: Store, servers| {
+        Site::start(format!("{}-{store:?}", dir.display()).into(), store, servers)
+    };
+    match part {
+        Part::Far => far::run(&site(Store::Far, two).await?, rounds).await,
+        // SeaweedFS is an object store too, and has no place beside folders.
+        Part::Writers => {
+            writers::run(&site(Store::Minio, ALL).await?, rounds).await?;
+            writers::run(&site(Store::Folder, two).await?, rounds).await
+        }
+        Part::Long => {
+            long::run(&site(Store::Minio, ALL).await?, rounds).await?;
+            long::run(&site(Store::Folder, two).await?, rounds).await
+        }
+        Part::Rustberg => many::run(&site(Store::Folder, two).await?, options).await,
+        Part::History => many::history(&site(Store::Folder, alone).await?, options).await,
+        Part::Swap => swap::run(dir, &options.module, rounds).await,
+        Part::Large => large::run(dir, &options.sizes, rounds).await,
+    }
+}
+
+/// The names of the measurements that have failed while the others went on.
+#[derive(Default)]
+struct Failures(Vec<String>);
+
+impl Failures {
+    /// Returns the result of a measurement, or prints why there is none.
+    fn note<T>(&mut self, name: &str, result: Result<T>) -> Option<T> {
+        if let Err(error) = &result {
+            println!("{name}: FAILED: {error:#}");
+            self.0.push(name.trim().to_owned());
+        }
+        result.ok()
+    }
+
+    fn end(self) -> Result<()> {
+        ensure!(self.0.is_empty(), "these have failed: {}", self.0.join("; "));
+        Ok(())
+    }
+}
+
+fn sql(frontend: &Frontend, statements: &str) -> Result<Output> {
+    frontend.mariadb().run(statements).map_err(anyhow::Error::msg)
 }
 
 fn failed(path: &str, miss: &Miss) -> anyhow::Error {
-    anyhow::anyhow!("{path}: {miss:?}")
+    anyhow!("{path}: {miss:?}")
 }

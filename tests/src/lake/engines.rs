@@ -91,6 +91,11 @@ impl Minio {
         self.url.trim_start_matches("http://")
     }
 
+    /// Makes all further settings for clients name a proxy at `host:port` instead of the server.
+    pub(crate) fn hide_behind(&mut self, proxy: &str) {
+        self.url = format!("http://{proxy}");
+    }
+
     /// Lets clients without keys read and write the bucket.
     ///
     /// # Panics

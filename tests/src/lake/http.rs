@@ -16,7 +16,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 
 use super::CATALOG;
 
-/// Time that the client waits for an answer.
+/// Time that the client waits for an answer by default.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Minimum time between two attempts after failures.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -43,6 +43,7 @@ pub struct Client {
     connection: Option<SendRequest<Full<Bytes>>>,
     /// Limits how often the client tries again. It exists after the first failure.
     retries: Option<Interval>,
+    answer_timeout: Duration,
 }
 
 impl Client {
@@ -55,7 +56,19 @@ impl Client {
     /// Works like [`new`](Self::new), with another beginning for all paths.
     pub fn with_prefix(prefix: &str, addresses: Vec<String>, at: usize) -> Self {
         let at = at % addresses.len();
-        Self { prefix: prefix.to_owned(), addresses, at, connection: None, retries: None }
+        Self {
+            prefix: prefix.to_owned(),
+            addresses,
+            at,
+            connection: None,
+            retries: None,
+            answer_timeout: ANSWER_TIMEOUT,
+        }
+    }
+
+    /// Sets the time that the client waits for an answer.
+    pub(crate) fn with_timeout(self, answer_timeout: Duration) -> Self {
+        Self { answer_timeout, ..self }
     }
 
     /// Sends a request once and returns the answer, or null if it has no body. `path` is the part
@@ -110,7 +123,7 @@ impl Client {
             anyhow::Ok((status, response.into_body().collect().await?.to_bytes()))
         };
         let unknown = |reason: String| Miss::Unknown(reason);
-        let answer = timeout(ANSWER_TIMEOUT, answer).await;
+        let answer = timeout(self.answer_timeout, answer).await;
         let (status, body) = answer
             .map_err(|_elapsed| unknown("no answer".to_owned()))?
             .map_err(|error| unknown(format!("{error:#}")))?;

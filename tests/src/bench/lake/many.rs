@@ -14,6 +14,7 @@ use super::site::{Files, Server, Site};
 use super::table::Table;
 use super::{NAMESPACE, Options};
 use crate::bench::load::measure;
+use crate::bench::rustberg::Rustberg;
 use crate::bench::{Operation, Running, System, report};
 use crate::lake::addresses;
 use crate::lake::appender::create_namespace;
@@ -144,7 +145,7 @@ impl System for Catalog<'_> {
 
     fn processes(&self) -> Vec<u32> {
         match self.server {
-            Server::Rustberg => self.site.rustberg.processes(),
+            Server::Rustberg => self.site.rustberg.iter().flat_map(Rustberg::processes).collect(),
             _ => self.site.cluster.processes(),
         }
     }

@@ -1,11 +1,12 @@
 //! A store, and the catalogs that keep their tables in it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
 use bytes::Bytes;
 
+use super::delay::Delay;
 use super::{FRONTENDS, NAMESPACE};
 use crate::bench::rustberg::Rustberg;
 use crate::bench::seaweedfs::Seaweedfs;
@@ -32,25 +33,43 @@ impl Server {
     }
 }
 
+/// The place of the warehouses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Store {
+    Folder,
+    Minio,
+    /// MinIO behind a [`Delay`].
+    Far,
+}
+
 /// All servers for one store.
 pub struct Site {
     pub cluster: Cluster,
-    pub rustberg: Rustberg,
-    /// MinIO, and SeaweedFS, which is an object store too and has no place beside folders.
-    stores: Option<(Minio, Seaweedfs)>,
+    pub rustberg: Option<Rustberg>,
+    seaweedfs: Option<Seaweedfs>,
+    servers: &'static [Server],
+    minio: Option<Minio>,
+    _delay: Option<Delay>,
+    /// The address of MinIO itself, also if it is behind a delay.
+    near: Option<String>,
     pub rows: Arc<Rows>,
     pub dir: PathBuf,
 }
 
 impl Site {
-    /// Starts the catalogs with their warehouses on MinIO or in folders, each with the namespace.
-    pub async fn start(dir: &Path, is_minio: bool) -> Result<Self> {
-        let dir = dir.join(if is_minio { "minio" } else { "folder" });
-        eprintln!("starting the catalogs in {}", dir.display());
+    /// Starts these catalogs, each with the namespace. The first one must be Quorate.
+    pub async fn start(dir: PathBuf, store: Store, servers: &'static [Server]) -> Result<Self> {
+        eprintln!("starting {servers:?} in {}; a missing one is installed first", dir.display());
         let python = Python::new();
         let rows = Arc::new(Rows::prepare(&python, &dir.join("rows"), 1));
-        let minio = is_minio.then(|| Minio::start(&python, &dir.join("store")));
+        let mut minio = (store != Store::Folder).then(|| Minio::start(&python, &dir.join("store")));
         minio.iter().for_each(|minio| minio.open_to_all(&python));
+        let near = minio.as_ref().map(|minio| minio.address().to_owned());
+        let (mut delay, mut rustberg, mut seaweedfs) = (None, None, None);
+        if let (Store::Far, Some(minio)) = (store, &mut minio) {
+            let proxy = delay.insert(Delay::before(minio.address()).await?);
+            minio.hide_behind(&proxy.address);
+        }
         let prepare = |_, frontend: &mut Frontend| {
             for (name, value) in minio.iter().flat_map(Minio::environment) {
                 frontend.set_environment(&name, &value);
@@ -58,15 +77,20 @@ impl Site {
         };
         let start = || Cluster::start_prepared(&dir.join("quorate"), FRONTENDS, None, prepare);
         let cluster = tokio::task::block_in_place(start);
-        let rustberg = Rustberg::start(&dir.join("rustberg"), minio.as_ref()).await?;
-        let stores = if let Some(minio) = minio {
-            lake::create_at(&cluster, &format!("s3://{BUCKET}/quorate"));
-            Some((minio, Seaweedfs::start(&dir.join("seaweedfs")).await?))
-        } else {
-            lake::create(&cluster, &dir.join("warehouse"));
-            None
-        };
-        let site = Self { cluster, rustberg, stores, rows, dir };
+        if servers.contains(&Server::Rustberg) {
+            rustberg = Some(Rustberg::start(&dir.join("rustberg"), minio.as_ref()).await?);
+        }
+        if servers.contains(&Server::Seaweedfs) {
+            seaweedfs = Some(Seaweedfs::start(&dir.join("seaweedfs")).await?);
+        }
+        match store {
+            Store::Folder => lake::create(&cluster, &dir.join("warehouse")),
+            Store::Minio | Store::Far => {
+                lake::create_at(&cluster, &format!("s3://{BUCKET}/quorate"))
+            }
+        }
+        let site =
+            Self { cluster, rustberg, seaweedfs, servers, minio, _delay: delay, near, rows, dir };
         for server in site.servers() {
             create_namespace(&mut site.client(*server, 0), NAMESPACE).await?;
         }
@@ -75,28 +99,32 @@ impl Site {
 
     /// Returns the name of the store.
     pub fn name(&self) -> &'static str {
-        if self.stores.is_some() { "minio" } else { "folder" }
+        if self.minio.is_some() { "minio" } else { "folder" }
     }
 
     /// Returns the catalogs, Quorate first.
     pub fn servers(&self) -> &'static [Server] {
-        let all = &[Server::Quorate, Server::Rustberg, Server::Seaweedfs];
-        if self.stores.is_some() { all } else { &all[..2] }
+        self.servers
     }
 
     /// Creates the client of a catalog with this number.
     pub fn client(&self, server: Server, number: usize) -> Client {
-        match (server, &self.stores) {
-            (Server::Rustberg, _) => self.rustberg.client(),
-            (Server::Seaweedfs, Some((_, seaweedfs))) => seaweedfs.client(),
-            _ => Client::new(addresses(&self.cluster), number),
+        match (server, &self.rustberg, &self.seaweedfs) {
+            (Server::Rustberg, Some(rustberg), _) => rustberg.client(),
+            (Server::Seaweedfs, _, Some(seaweedfs)) => seaweedfs.client(),
+            (Server::Quorate, ..) => Client::new(addresses(&self.cluster), number),
+            _ => unreachable!("{server:?} was not started"),
         }
     }
 
     /// Creates a client of the store.
     pub fn files(&self) -> Files {
-        let client = |minio: &Minio| Client::with_prefix("/", vec![minio.address().to_owned()], 0);
-        Files(self.stores.as_ref().map(|(minio, _)| client(minio)))
+        Files::at(self.minio.as_ref().map(Minio::address))
+    }
+
+    /// Creates a client of the store whose requests are not delayed.
+    pub fn near_files(&self) -> Files {
+        Files::at(self.near.as_deref())
     }
 }
 
@@ -108,6 +136,10 @@ impl Files {
     /// Creates a client of a warehouse in a folder.
     pub fn in_folder() -> Self {
         Self(None)
+    }
+
+    fn at(minio: Option<&str>) -> Self {
+        Self(minio.map(|address| Client::with_prefix("/", vec![address.to_owned()], 0)))
     }
 
     pub async fn read(&mut self, url: &str) -> Result<Bytes> {

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use bytes::Bytes;
-use serde_json::{Value, json};
+use anyhow::Result;
+use serde_json::json;
 
+use super::append::Append;
 use super::site::{Files, Server, Site};
 use super::{NAMESPACE, failed};
 use crate::bench::report::Spread;
 use crate::lake::Rows;
-use crate::lake::appender::{append_to, create_table_with};
+use crate::lake::appender::create_table_with;
 use crate::lake::http::{Client, Miss};
 
 /// The numbers of writers.
@@ -123,7 +123,7 @@ struct Writer {
 impl Writer {
     /// Appends a row. Returns `false` if it gives up.
     async fn append(&mut self) -> Result<bool> {
-        let (id, mut manifest) = (rand::random_range(1..i64::MAX), None);
+        let mut append = Append::new(&self.rows);
         for attempt in 0..=RETRIES {
             if attempt > 0 {
                 let pause = FIRST_PAUSE * (1 << (attempt - 1));
@@ -132,13 +132,7 @@ impl Writer {
             let path = format!("{}?snapshots=refs", self.path);
             let loaded = self.client.call("GET", &path, None).await;
             let metadata = loaded.map_err(|miss| failed(&path, &miss))?["metadata"].take();
-            let folder = format!("{}/metadata", metadata["location"].as_str().unwrap_or_default());
-            let manifest = match &mut manifest {
-                Some(written) => written,
-                None => manifest.insert(self.manifest(format!("{folder}/{id}-m0.avro")).await?),
-            };
-            let list = format!("{folder}/snap-{id}-{}-bench.avro", attempt + 1);
-            let commit = self.commit(&metadata, id, manifest, &list).await?;
+            let commit = append.attempt(&mut self.files, &metadata).await?;
             match self.client.send("POST", &self.path, commit.to_string().into()).await {
                 Ok(_) => return Ok(true),
                 Err(Miss::Conflict(_)) => {}
@@ -146,31 +140,5 @@ impl Writer {
             }
         }
         Ok(false)
-    }
-
-    /// Writes a manifest, and returns its URL and its length.
-    async fn manifest(&mut self, url: String) -> Result<(String, i64)> {
-        let content = Bytes::copy_from_slice(self.rows.manifest());
-        let length = i64::try_from(content.len())?;
-        self.files.write(&url, content).await?;
-        Ok((url, length))
-    }
-
-    /// Writes the manifest list of a new snapshot, and returns the body of its commit.
-    async fn commit(
-        &mut self,
-        metadata: &Value,
-        id: i64,
-        manifest: &(String, i64),
-        list: &str,
-    ) -> Result<Value> {
-        let (commit, parent_list, sequence) = append_to(metadata, id, list)?;
-        let parent = match parent_list {
-            Some(url) => Some(self.files.read(url).await.context("the parent's list")?.into()),
-            None => None,
-        };
-        let content = self.rows.list_with(parent, manifest, 1, (id, sequence))?;
-        self.files.write(list, content.into()).await?;
-        Ok(commit)
     }
 }

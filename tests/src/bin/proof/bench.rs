@@ -46,13 +46,21 @@ pub struct Arguments {
     /// the comparison
     #[arg(long)]
     tables: Option<u64>,
-    /// Compares Iceberg tables with rustberg and SeaweedFS instead: many writers on one table, a
-    /// long history, and 64 clients on 1000 tables. Then compares commits with and without history
+    /// Measures Iceberg tables instead, in the parts that --only lists
     #[arg(long)]
     lake: bool,
-    /// Measures only this part of --lake
+    /// Measures only these parts of --lake
+    #[arg(long, value_delimiter = ',', requires = "lake")]
+    only: Vec<lake::Part>,
+    /// Numbers of snapshots of each table in the part `rustberg`
+    #[arg(long, value_delimiter = ',', default_value = "10,500", requires = "lake")]
+    snapshots: Vec<usize>,
+    /// Numbers of tables in the part `large`
+    #[arg(long, value_delimiter = ',', default_value = "10000,100000", requires = "lake")]
+    sizes: Vec<usize>,
+    /// File of the catalog for the part `swap`, instead of version 2.0.0 of the tests
     #[arg(long, requires = "lake")]
-    only: Option<lake::Part>,
+    module: Option<PathBuf>,
     /// Compares statements in a cluster with TLS, accounts and grants to the same statements in a
     /// cluster without them instead. Then measures writes while many clients log in
     #[arg(long)]
@@ -75,7 +83,8 @@ pub struct Arguments {
 
 #[tokio::main]
 pub async fn run(arguments: Arguments) -> Result<()> {
-    let Arguments { lake, only, secure, state, gib, beside, users, .. } = arguments;
+    let Arguments { lake, only, snapshots, sizes, module, .. } = arguments;
+    let Arguments { secure, state, gib, beside, users, .. } = arguments;
     let Arguments { clients, peers, seconds, rounds, dir, out, tables, .. } = arguments;
     // The location of a warehouse must not contain `.`.
     let dir = dir.canonicalize().with_context(|| format!("cannot use {}", dir.display()))?;
@@ -88,8 +97,10 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     let plan = Plan { warm_up: WARM_UP, duration: Duration::from_secs(seconds), rate: None };
     let rounds = Rounds { count: rounds, plan };
     if lake {
-        let options = lake::Options { clients: 64, tables: 1000, snapshots: vec![10, 500], rounds };
-        return lake::run(dir.path(), &options, only).await;
+        ensure!(!snapshots.contains(&0), "--snapshots must be at least 1");
+        let module = module.unwrap_or_else(|| quorate_tests::modules::CATALOG_2.into());
+        let options = lake::Options { clients: 64, tables: 1000, snapshots, sizes, module, rounds };
+        return lake::run(dir.path(), &options, &only).await;
     }
     if beside {
         return lake::beside::run(dir.path(), rounds).await;
