@@ -36,8 +36,11 @@ pub struct Ledger {
     pub writers: Vec<StreamingWriter>,
     /// The places at which the histories of two clusters may part, by the LSNs of the take-overs.
     pub forks: BTreeMap<u64, Fork>,
+    /// The ids that the table had before it was dropped and registered again: the last one, and at
+    /// most one for each backup.
+    pub(super) former_ids: Vec<u64>,
 }
-versioned!(struct Ledger { 1 = { since_us, refs, writers, forks } });
+versioned!(struct Ledger { 1 = { since_us, refs, writers, forks, former_ids } });
 
 /// A job of Flink, a sink of Kafka Connect or a streaming query of Spark.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use quorate_guest::ReadStore;
 
-use super::ledger::Ledger;
+use super::ledger::{LEDGERS, Ledger};
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
@@ -113,10 +113,16 @@ fn pause(now_us: u64, settings: &Settings<'_>) -> Hold {
 /// Returns the earlier documents of a table or view that backups name. They stay in the metadata
 /// log, because PyIceberg and the removal of orphans by engines delete what has left it.
 pub fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
-    let backups =
-        BACKUPS.iter(store).map(|(lsn, _)| lsn).filter(|lsn| *lsn >= warehouse.created.lsn);
-    records_at(store, warehouse.id, id, backups)
-        .into_iter()
+    let backups: Vec<_> = BACKUPS
+        .iter(store)
+        .map(|(lsn, _)| lsn)
+        .filter(|lsn| *lsn >= warehouse.created.lsn)
+        .collect();
+    if backups.is_empty() {
+        return Vec::new();
+    }
+    let ids = LEDGERS.get(store, &id).unwrap_or_default().former_ids.into_iter().chain([id]);
+    ids.flat_map(|id| records_at(store, warehouse.id, id, backups.iter().copied()))
         .map(|it| it.metadata.location)
         .collect()
 }

@@ -58,6 +58,27 @@ fn a_backup_keeps_its_snapshot_and_its_metadata_file_until_it_is_released() {
 }
 
 #[test]
+fn a_backup_keeps_its_metadata_file_after_the_table_was_dropped_and_registered() {
+    let mut client = maintained();
+    let tidy = json!({ "write.metadata.delete-after-commit.enabled": "true",
+        "write.metadata.previous-versions-max": "1" });
+    client.done("POST", ORDERS, &set(tidy));
+    let (saved, lsn) = (client.pointer(), client.sql("HOLD BACKUP").remove(0));
+    client.commit(json!({}));
+    for _ in 0..2 {
+        let last = client.pointer();
+        client.sql("DROP TABLE lake.shop.orders");
+        client.register("orders", &last);
+        (0..2).for_each(|_| client.commit(json!({})));
+        assert!(client.harness.documents.get(&saved).is_some());
+    }
+    client.sql(&format!("RELEASE BACKUP {lsn}"));
+    client.commit(json!({}));
+    assert!(client.harness.documents.get(&saved).is_none());
+    client.check();
+}
+
+#[test]
 fn a_backup_delays_a_purge_and_one_with_a_time_outlasts_the_schedule() {
     let mut client = maintained();
     client.sql("HOLD BACKUP FOR '30d'");
