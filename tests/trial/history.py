@@ -12,7 +12,7 @@ import checks
 from engines import ENGINES, NotingIO
 from files import Files, local
 from model import Excepted, Model, without
-from ports import MEMBERS
+from ports import BALANCER, MEMBERS
 from rest import Database
 from servers import PATIENCE_SECONDS, Cluster, Stuck, insist
 
@@ -38,7 +38,7 @@ class History:
         self.options, self.seed, self.folder, self.age = options, seed, folder, options.age
         self.warehouse = folder / "lake"
         self.warehouse.mkdir(parents=True)
-        self.cluster = Cluster(options.program, folder, "trino" in options.engines)
+        self.cluster = Cluster(options.program, folder, "trino" in options.engines, seed)
         self.model, self.files = Model(), Files(self.warehouse, self.age)
         self.model.foreign_folders.append(self.warehouse / "exports")
         self.random, self.numbers = Random(seed), itertools.count(1)
@@ -110,6 +110,7 @@ class History:
                 words = [f"{number:>3}", kind.__name__, *self.words, *errors]
                 self.log(" ".join(words), SHOWN_CHARACTERS)
                 self.counts[kind.__name__, self.by, not self.errors] += 1
+        self.frontend = self.db.frontend = self.random.choice(MEMBERS)
         self.check()
         return True
 
@@ -159,7 +160,9 @@ class History:
         if warehouse is None:
             warehouse = self.choose(["lake"] * 6 + [f"file://{self.warehouse}", ""])
         self.say("by", self.by, "on", repr(warehouse))
-        return ENGINES[self.by](self.frontend, warehouse)
+        if balanced := self.chance(0.5):
+            self.say("(balanced)")
+        return ENGINES[self.by](BALANCER if balanced else self.frontend, warehouse)
 
     def new_rows(self, table):
         """Returns new rows, with values that need all the room which the column has now."""
@@ -228,8 +231,8 @@ class History:
                     self.forget_other_histories(uuid)
 
     def erase(self, name):
-        self.model.erase(name)
-        self.cluster.once(f"ERASE TABLE lake.db.{name} FROM HISTORY")
+        for known in self.model.erase(name):
+            self.cluster.once(f"ERASE TABLE lake.db.{known} FROM HISTORY")
 
     def discard(self, table):
         """Removes a ruined table, without the others that were dropped under its name."""

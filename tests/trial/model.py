@@ -91,6 +91,8 @@ class Model:
         self.own_folders = {}
         # For each table that was registered, the moments and backups with another history of it.
         self.registered = {}
+        # UUID and last name of each dropped table that was registered again.
+        self.aliases = []
         # The tables that have no promise any more, with the exception; None after ERASE.
         self.ruined = {}
         self.excepted = Counter()
@@ -117,10 +119,12 @@ class Model:
         self.excepted[exception] += 1
 
     def erase(self, name):
+        """Returns the names under which the catalog has the erased tables."""
         gone = [table.uuid for table in self.dropped.values() if table.name == name]
         self.ruined = dict.fromkeys(gone) | self.ruined
         self.dropped = without(self.dropped, *gone)
         self.moments = [one._replace(tables=without(one.tables, *gone)) for one in self.moments]
+        return [name, *(alias for uuid, alias in self.aliases if uuid in gone)]
 
 
 def without(items, *keys):

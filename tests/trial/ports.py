@@ -11,6 +11,8 @@ KEYS = ("edit_log_port", "rpc_port", "query_port", "http_port", "rest_port")
 MEMBERS = range(3)
 # The frontend on which a backup is tried while the cluster runs.
 COPY = 3
+# Engines use the load balancer like a frontend with this number.
+BALANCER = 4
 
 
 def reserve():
@@ -38,7 +40,7 @@ def address(frontend, key):
 
 
 def publish():
-    frontends = [*MEMBERS, COPY]
+    frontends = [*MEMBERS, COPY, BALANCER]
     os.environ.update(
         QUORATE_CATALOGS=",".join(f"http://{address(one, 'rest_port')}" for one in frontends),
         SQL_PORTS=",".join(str(port(one, "query_port")) for one in frontends),

@@ -18,6 +18,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import steps
+from balancer import balancer
 from ending import garbage_goes
 from engines import ENGINES
 from history import History
@@ -92,6 +93,7 @@ def main():
     counts, excepted, failed = Counter(), Counter(), []
     with ExitStack() as servers:
         print(f"starting {', '.join(options.engines)} in {folder}")
+        servers.enter_context(balancer())
         if "trino" in options.engines:
             servers.enter_context(trino_server(folder / "trino"))
         for engine in options.engines:

@@ -2,10 +2,12 @@
 
 import itertools
 import os
+import signal
 import subprocess
 import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from random import Random
 
 import requests
 from model import Finding
@@ -16,6 +18,8 @@ from tools import SqlError, sql
 PATIENCE_SECONDS = 300
 TRINO_START_SECONDS = 1200
 ATTEMPTS = 3
+# At each start, a frontend gets memory for no documents, for a few, or for all.
+CACHE_BYTES = (0, 32 << 10, 64 << 20, 64 << 20)
 UNANSWERED = (requests.RequestException, SqlError, subprocess.SubprocessError)
 
 
@@ -41,8 +45,8 @@ def insist(*statements, frontend=0):
 
 
 class Cluster:
-    def __init__(self, program, folder, merges):
-        self.program, self.folder = program, folder
+    def __init__(self, program, folder, merges, seed):
+        self.program, self.folder, self.random = program, folder, Random(f"caches {seed}")
         self.processes, self.numbers, self.generation = {}, itertools.count(), 1
         engine = f"type = trino\nurl = {os.environ['TRINO_URL']}" if merges else "type = none"
         (folder / "engines.conf").write_text(f"[*]\n{engine}\n")
@@ -56,6 +60,7 @@ class Cluster:
                 "meta_dir": self.data(frontend),
                 "election_profile": "lan",
                 "ballast_bytes": 0,
+                "document_cache_bytes": self.random.choice(CACHE_BYTES),
                 "storage_keys_from_metadata": "false",
                 "lake_engines_file": self.folder / "engines.conf",
             }
@@ -63,6 +68,7 @@ class Cluster:
                 keys["initial_members"] = ",".join(address(n, "edit_log_port") for n in MEMBERS)
             command = [self.program, "start", *(f"--set={key}={keys[key]}" for key in keys)]
             with open(f"{self.data(frontend)}.log", "a") as log:
+                print(*command, file=log, flush=True)
                 started = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
             self.processes[frontend] = started
         self.fence()
@@ -72,6 +78,25 @@ class Cluster:
             self.processes[frontend].kill()
         for frontend in frontends:
             self.processes.pop(frontend).wait()
+
+    @contextmanager
+    def killed(self, frontend):
+        self.kill(frontend)
+        self.fence()
+        yield
+        self.start(frontend)
+
+    @contextmanager
+    def paused(self, frontend):
+        """The frontend keeps its memory, and has not caught up when this ends."""
+        process = self.processes.pop(frontend)
+        try:
+            process.send_signal(signal.SIGSTOP)
+            self.fence()
+            yield
+        finally:
+            self.processes[frontend] = process
+            process.send_signal(signal.SIGCONT)
 
     def check_alive(self):
         for frontend, process in self.processes.items():
