@@ -409,8 +409,13 @@ impl<'a> Alive<'a> {
         let is_free = |table| is_sure && !self.owners.of(table).iter().any(|own| self.is_held(own));
         let mut last = self.unnamed.proofs.clone();
         last.values_mut().for_each(|is_spent| *is_spent &= is_sure);
+        // A moment may have the table from before it was dropped and registered. Without the last
+        // document, the files of that time would later pass for those of an unknown table.
+        let earlier = self.inventory.tables.iter().filter(|one| one.state == State::Recoverable);
+        let earlier: BTreeSet<_> = earlier.map(|table| &table.folder).collect();
         purged.for_each(|table| {
-            *last.entry(table.document.clone()).or_insert(true) &= is_free(table)
+            *last.entry(table.document.clone()).or_insert(true) &=
+                is_free(table) && !earlier.contains(&table.folder)
         });
         last
     }

@@ -98,6 +98,20 @@ fn a_purged_table_goes_whole_also_after_a_failed_deletion() {
 }
 
 #[test]
+fn a_purged_table_goes_whole_after_a_moment_has_kept_its_earlier_self() {
+    let mut lake = Lake::new();
+    lake.add("t", Purged, &[("t/data/2", 1)]);
+    let document = lake.write(("t", "t"), 1, &[("t/data/1", 1)]);
+    let earlier = Table { state: Recoverable, document, ..lake.inventory.tables[0].clone() };
+    lake.inventory.tables.push(earlier);
+    cleaned(&lake, &usual());
+    assert!(lake.has("t/data/1") && lake.has(DOCUMENT));
+    lake.inventory.tables.pop();
+    cleaned(&lake, &usual());
+    assert!(!lake.has("t/data/1") && !lake.has(DOCUMENT));
+}
+
+#[test]
 fn files_of_tables_of_other_catalogs_are_kept() {
     let mut lake = lake();
     lake.add("/second/b", Live, &[("shared/b1.parquet", 1), ("t/data/adopted", 1)]);
