@@ -201,11 +201,12 @@ impl Lake {
                 self.expect("SHOW DATABASES FROM lake", 0, &database).await?;
                 (format!("SHOW FULL TABLES FROM lake.{database}"), 0, &*table)
             }
-            Work::Search => {
-                let statement = "SELECT TABLE_SCHEMA, TABLE_NAME FROM lake.information_schema.tables \
-                                 WHERE TABLE_SCHEMA <> 'information_schema'";
-                (statement.to_owned(), 1, &*table)
-            }
+            // The console loads all names once, and searches them in the browser.
+            Work::Search => (
+                "SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names".into(),
+                2,
+                &*table,
+            ),
             // The third column has the number of deleted files.
             Work::Clean => (
                 format!("ALTER TABLE lake.{database}.{table} EXECUTE remove_orphan_files()"),
