@@ -32,9 +32,9 @@ const ROUND: Duration = Duration::from_millis(500);
 const REPETITIONS_MAX: usize = 50;
 /// The age from which orphan files are deleted.
 const FILE_AGE: Duration = Duration::from_secs(5);
-/// The time limit of a request, and of the restore.
+/// The time limit of a request, and of a statement that concerns all tables.
 const TIMEOUT: Duration = Duration::from_secs(300);
-const RESTORE_TIMEOUT: Duration = Duration::from_secs(3600);
+const LONG_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Maximum time for which a request is repeated.
 const BUSY_MAX: Duration = Duration::from_secs(20);
 /// Number of tables that are loaded to check their metadata files.
@@ -61,7 +61,8 @@ const WORK: [(Work, &str); 6] = [
 
 /// Measures a lake with each of these numbers of tables, and prints the results.
 pub async fn run(dir: &Path, sizes: &[usize], rounds: usize) -> Result<()> {
-    let probes = rounds * REPETITIONS_MAX;
+    // The last one is for the first clean.
+    let probes = rounds * REPETITIONS_MAX + 1;
     ensure!(sizes.iter().all(|size| *size >= probes), "each of --sizes must be {probes} or more");
     let (mut failures, mut lakes) = (Failures::default(), Vec::new());
     cost::print_header();
@@ -70,6 +71,12 @@ pub async fn run(dir: &Path, sizes: &[usize], rounds: usize) -> Result<()> {
         lakes.extend(failures.note(&format!("{size}: build the lake"), lake));
     }
     for (work, name) in WORK {
+        if work == Work::Clean {
+            for lake in &mut lakes {
+                let outcome = lake.first_clean(probes - 1).await;
+                failures.note(&lake.label("the first clean"), outcome);
+            }
+        }
         let mut costs = vec![Vec::new(); lakes.len()];
         let mut order: Vec<_> = (0..lakes.len()).collect();
         for round in 0..rounds {
@@ -162,11 +169,29 @@ impl Lake {
         cost::rest(&self.cluster.frontends[0]).await
     }
 
+    /// Prints the cost of the first clean in the cluster, which reads each table once.
+    async fn first_clean(&mut self, probe: usize) -> Result<()> {
+        self.set_ages(&format!("{}s", FILE_AGE.as_secs())).await?;
+        tokio::time::sleep_until((self.littered + 2 * FILE_AGE).into()).await;
+        let (database, table) = names(self.probe(probe));
+        let statement =
+            format!("ALTER TABLE lake.{database}.{table} EXECUTE remove_orphan_files()");
+        self.run_long("the first remove_orphan_files", &statement, ("Files", 1))?;
+        cost::rest(&self.cluster.frontends[0]).await
+    }
+
+    /// Prints the cost of a long statement, whose answer must have this number in a column.
+    fn run_long(&self, work: &str, statement: &str, (column, number): (&str, usize)) -> Result<()> {
+        eprintln!("{} begins", self.label(work));
+        let (frontend, seconds) = (&self.cluster.frontends[0], LONG_TIMEOUT.as_secs());
+        let meter = Meter::start(frontend)?;
+        let answer = sql(frontend, &format!("SET query_timeout = {seconds}; {statement}"))?;
+        cost::print(&self.label(work), &[meter.read(1)?]);
+        ensure!(answer.column(column) == [number.to_string()], "it answers {}", answer.text);
+        Ok(())
+    }
+
     async fn round(&mut self, work: Work, round: usize) -> Result<Cost> {
-        if work == Work::Clean {
-            self.set_ages(&format!("{}s", FILE_AGE.as_secs())).await?;
-            tokio::time::sleep_until((self.littered + 2 * FILE_AGE).into()).await;
-        }
         let (meter, mut done) = (Meter::start(&self.cluster.frontends[0])?, 0);
         while done == 0 || done < REPETITIONS_MAX && meter.began.elapsed() < ROUND {
             self.work(work, self.probe(round * REPETITIONS_MAX + done)).await?;
@@ -224,13 +249,11 @@ impl Lake {
         self.rows("CREATE TAG sound ON CATALOG lake").await?;
         self.change_all("empty all tables", EMPTIED_AT_ONCE, content::emptying, |_| Ok(())).await?;
         self.check_tables(false).await?;
-        eprintln!("restoring {} tables", self.size);
-        let (frontend, seconds) = (&self.cluster.frontends[0], RESTORE_TIMEOUT.as_secs());
-        let statement = format!("SET query_timeout = {seconds}; RESTORE CATALOG lake TO 'sound'");
-        let meter = Meter::start(frontend)?;
-        let answer = sql(frontend, &statement)?;
-        cost::print(&self.label("RESTORE CATALOG"), &[meter.read(1)?]);
-        ensure!(answer.column("Changed") == [self.size.to_string()], "it answers {}", answer.text);
+        self.run_long(
+            "RESTORE CATALOG",
+            "RESTORE CATALOG lake TO 'sound'",
+            ("Changed", self.size),
+        )?;
         self.check_tables(true).await
     }
 
