@@ -46,10 +46,10 @@ pub fn describe() -> [Relation; 2] {
     let (names, times) = (("Catalog Database Table Kind Name", Text), ("Since Until", Timestamp));
     let mut for_people = relation(FOR_PEOPLE, [names, times, ("Reason Scope", Text)]);
     for_people.columns[SCOPE_AT].constrainable = true;
-    [
-        for_people,
-        relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]),
-    ]
+    let mut for_clean =
+        relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]);
+    for_clean.columns[0].constrainable = true;
+    [for_people, for_clean]
 }
 
 /// Returns one page of either relation. The rows are in the order of the ids.
