@@ -1,9 +1,10 @@
 //! Moments, restores and the procedures of maintenance, with PyIceberg, DuckDB and the MySQL client.
 
 use std::path::Path;
+use std::thread;
 
-use quorate_tests::Cluster;
 use quorate_tests::lake::{self, Python};
+use quorate_tests::{Cluster, eventually};
 
 use crate::lake::run;
 
@@ -35,4 +36,62 @@ fn engines_read_and_write_restored_tables() {
     let (cluster, python) = start(warehouse.path());
     run(&python, &["test_moments.Restoring"]);
     cluster.assert_agreement(0);
+}
+
+/// More objects differ than one command can change, and than it can compare.
+#[test]
+fn a_large_restore_outlives_its_leader_and_readers_see_all_of_it_or_nothing() {
+    const WRITERS: usize = 8;
+    const RESTORE: &str = "RESTORE CATALOG lake TO 'm'";
+    let (warehouse, mut cluster) = (crate::folder(), Cluster::start(3));
+    lake::create(&cluster, warehouse.path());
+    let [leader, survivor, _] = cluster.leader_and_followers();
+    let [doomed, client] = [leader, survivor].map(|at| cluster.frontends[at].mariadb());
+    let repeat = |count: usize, statement: &str| {
+        thread::scope(|scope| {
+            for first in 0..WRITERS {
+                let own = (first..count).step_by(WRITERS);
+                let script: String = own.map(|n| statement.replace('#', &n.to_string())).collect();
+                let doomed = &doomed;
+                scope.spawn(move || drop(doomed.load(&script)));
+            }
+        });
+    };
+    doomed.ok("CREATE DATABASE lake.shop; ALTER CATALOG lake SET ('restore.step-size' = '16')");
+    repeat(510, "CREATE TABLE lake.shop.t# (id INT);");
+    doomed.ok("CREATE TAG m ON CATALOG lake");
+    repeat(510, "ALTER TABLE lake.shop.t# ADD COLUMN harm INT;");
+    repeat(130, "DROP TABLE lake.shop.t#;");
+    repeat(1500, "CREATE DATABASE lake.d#;");
+    assert_eq!(doomed.ok(&format!("EXPLAIN {RESTORE}")).rows().len(), 2010);
+
+    let (damaged, sound) = ("760", "510");
+    let columns = || {
+        let found = client.ok("SET read_consistency = 'linearizable'; SELECT COUNT(*) AS n \
+             FROM lake.information_schema.columns WHERE TABLE_SCHEMA = 'shop'");
+        found.column("n")[0].to_owned()
+    };
+    let restored = thread::scope(|scope| {
+        scope.spawn(|| drop(doomed.run(RESTORE)));
+        let number = eventually("the restore has prepared tables", || {
+            let found = client.ok("SELECT * FROM quorate.restores WHERE Prepared > 0");
+            found.rows().first().map(|row| row[0].to_owned())
+        });
+        cluster.frontends[leader].kill();
+        let client = &client;
+        let resumed = scope.spawn(move || client.ok(&format!("RESUME RESTORE {number}")));
+        eventually("the restore ends", || {
+            let seen = columns();
+            assert!(seen == damaged || seen == sound, "{seen} columns");
+            resumed.is_finished().then_some(())
+        });
+        resumed.join().expect("the restore succeeds")
+    });
+    assert_eq!((restored.column("Changed")[0], &*columns()), ("2010", sound));
+
+    cluster.frontends[leader].start_and_wait();
+    client.ok("ALTER CATALOG lake SET ('restore.step-size' = '0')");
+    assert_eq!(client.ok(restored.column("Undo")[0]).column("Changed"), ["2010"]);
+    assert_eq!(columns(), damaged);
+    cluster.assert_agreement(survivor);
 }

@@ -7,11 +7,13 @@ use quorate_guest::{
 
 use crate::Command;
 use crate::WholeCatalog;
+use crate::iceberg::state::publication::layer;
 use crate::route;
 use crate::shared::sql::Scope;
 
 /// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds
 /// no backups, knows no streaming writers, and takes each folder that a client chooses as shared.
+/// It refuses a restore that does not fit into one command.
 #[derive(Debug)]
 pub struct Catalog;
 
@@ -29,7 +31,9 @@ impl Machine for Catalog {
         request: Request<'_>,
         documents: &[Document],
     ) -> Result<Evaluation<Command>, Failure> {
-        route::evaluate(&Scope { session, context, store, documents }, request)
+        layer::read(store, |store| {
+            route::evaluate(&Scope { session, context, store, documents }, request)
+        })
     }
 
     fn http_failure(failure: &Failure) -> HttpAnswer {

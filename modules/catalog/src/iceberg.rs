@@ -7,7 +7,7 @@
 //! document.
 //!
 //! A layer imports only those below it. A feature has the same name in each layer that it needs:
-//! `appends`, `holds`, `maintenance`, `moments`, `restore`, `rules`.
+//! `appends`, `holds`, `maintenance`, `moments`, `publication`, `restore`, `rules`.
 //!
 //! | layer | work |
 //! |---|---|

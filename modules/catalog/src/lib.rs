@@ -37,6 +37,7 @@ use quorate_guest::{
     Session, WriteStore, errors,
 };
 
+use crate::iceberg::state::publication::layer;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
 
@@ -110,7 +111,9 @@ impl Machine for WholeCatalog {
         request: Request<'_>,
         documents: &[Document],
     ) -> Result<Evaluation<AnyCommand>, Failure> {
-        route::any::evaluate(&Scope { session, context, store, documents }, request)
+        layer::read(store, |store| {
+            route::any::evaluate(&Scope { session, context, store, documents }, request)
+        })
     }
 
     fn http_failure(failure: &Failure) -> HttpAnswer {
@@ -139,7 +142,7 @@ impl Machine for WholeCatalog {
         store: &dyn ReadStore,
         name: &RelationName,
     ) -> Result<Option<Relation>, Failure> {
-        route::relations::find(&Access::new(context, store), name)
+        layer::read(store, |store| route::relations::find(&Access::new(context, store), name))
     }
 
     fn scan(
@@ -149,7 +152,9 @@ impl Machine for WholeCatalog {
         constraints: &[Constraint],
         cursor: Option<&[u8]>,
     ) -> Result<RelationPage, Failure> {
-        route::relations::scan(&Access::new(context, store), relation, constraints, cursor)
+        layer::read(store, |store| {
+            route::relations::scan(&Access::new(context, store), relation, constraints, cursor)
+        })
     }
 
     fn migrate(

@@ -70,7 +70,7 @@ pub fn apply(
     }
 }
 
-/// Runs a job. Those that remove grants or empty the recycle bin have keys of their own. Of the
+/// Runs a job. Those of grants, the recycle bin and publications have keys of their own. Of the
 /// others, only those of the Iceberg catalog have a payload.
 ///
 /// # Errors
@@ -86,6 +86,9 @@ pub fn run_job(
     }
     if removal::run_job(store, key) || iceberg::apply::restore::run_job(context, store, payload) {
         return Ok(());
+    }
+    if let Some(result) = iceberg::apply::publication::run_job(context, store, key) {
+        return result;
     }
     match payload {
         [] => starrocks::run_schedule(context, store, key)

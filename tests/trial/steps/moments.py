@@ -1,6 +1,8 @@
 """Moments are kept, restored, and treated by engines as if they were the present."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import checks
 from engines import ago
@@ -8,8 +10,8 @@ from files import Unreadable
 from history import Skip
 from model import Excepted, Finding, Moment, without
 from rest import Refused
-from servers import insist
-from tools import sql
+from servers import insist, persist
+from tools import SqlError, sql
 
 from steps import step
 from steps.tables import widen
@@ -85,15 +87,46 @@ def restore_narrow(history):
     restore_to(history, history.model.moments[-1], table)
 
 
-def restore_to(history, moment, table):
-    """Restores the table, its database or the catalog."""
+@step(3)
+def restore_in_steps(history):
+    """The restore takes the way of a large one, and may lose the leader meanwhile."""
+    moment, leader = history.choose(history.model.moments), history.cluster.leader()
+    kills, seconds = history.chance(0.3), history.random.expovariate(10)
+    known = {row["Restore"] for row in insist("SELECT * FROM quorate.restores")}
+
+    def end():
+        rows = [row for row in sql("SELECT * FROM quorate.restores") if row["Restore"] not in known]
+        if rows and rows[0]["State"] != "FAILED":
+            return sql(f"RESUME RESTORE {rows[0]['Restore']}")
+        return None
+
+    def run(statement, frontend):
+        with ThreadPoolExecutor() as pool:
+            first = pool.submit(sql, statement, frontend=frontend)
+            if kills:
+                time.sleep(seconds)
+                history.say(f"(kills frontend {leader})")
+                history.cluster.kill(leader)
+                history.cluster.start(leader)
+        with suppress(SqlError):
+            return first.result()
+        history.cluster.fence()
+        return persist(end) or first.result()
+
+    insist("ALTER CATALOG lake SET ('restore.step-size' = '1')")
+    restore_to(history, moment, None, run)
+    insist("ALTER CATALOG lake SET ('restore.step-size' = '0')")
+
+
+def restore_to(history, moment, table, run=sql):
+    """Restores the table if there is one, or the database, or the catalog."""
     model, before, answer = history.model, history.model.tables, []
     what, tables = history.choose(["CATALOG lake", "DATABASE lake.db"]), moment.tables
-    if history.chance(0.6):
+    if table and history.chance(0.6):
         what, tables = f"TABLE lake.db.{table.name}", with_restored(model, moment, table)
     statement = f"RESTORE {what} TO '{history.choose(moment.names)}'"
     history.say(statement)
-    history.change(lambda: answer.extend(sql(statement, frontend=history.frontend)), tables)
+    history.change(lambda: answer.extend(run(statement, frontend=history.frontend)), tables)
     if answer and answer[0]["Tag"] not in ("", "NULL"):
         keep(history, answer[0]["Tag"], before)
     for table in model.tables.values():

@@ -33,6 +33,7 @@ mod moments;
 mod names;
 mod objects;
 mod privileges;
+pub(crate) mod publication;
 pub(crate) mod restore;
 mod rules;
 mod tenure;
@@ -109,8 +110,8 @@ fn run_with(
     let store = &mut Recorder::new(store, Stamp::of(context));
     let mut change = Change::new(context, store, seen);
     change.check_privileges(&action)?;
+    publication::gate::check(change.store, &action)?;
     if let Action::Restore(step) = action {
-        change.hearing.get_mut().is_restore = true;
         return change.restore(*step).map(|reply| change.warned(reply, true));
     }
     if let Action::Maintain(step) = action {

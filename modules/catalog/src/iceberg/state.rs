@@ -18,6 +18,7 @@ pub mod model;
 pub mod moments;
 pub mod outcome;
 pub mod owners;
+pub mod publication;
 pub mod removal;
 pub mod restore;
 pub mod rules;

@@ -3,19 +3,23 @@
 
 use quorate_guest::{
     Codec, Context, DecodeError, Evaluation, Failure, Reader, Reply, Request, StatementKind, Then,
-    WriteStore, Writer, Writing,
+    WriteStore, Writer, Writing, errors,
 };
 
 use super::command::{Command, converted};
 use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::parts;
+use crate::iceberg::front::restore::large::{self, Way};
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
+use crate::iceberg::state::restore::large::LargeStep;
 use crate::shared::sql::Scope;
 
 /// The tag before a command that concerns the holds. A [`Command`] has lower ones.
 const CARE: u8 = 128;
+/// The tag before a command of a large restore.
+const RESTORE: u8 = 140;
 
 /// A change of the state. A [`Command`] converts into one with the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +29,7 @@ pub struct AnyCommand(Family);
 enum Family {
     Plain(Command),
     Care(Box<Care>),
+    Restore(Box<LargeStep>),
 }
 
 impl AnyCommand {
@@ -32,6 +37,7 @@ impl AnyCommand {
     pub fn into_plain(self) -> Option<Command> {
         match self.0 {
             Family::Plain(command) => Some(command),
+            Family::Restore(_) => None,
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
                 _ => None,
@@ -54,12 +60,17 @@ impl Codec for AnyCommand {
                 out.byte(CARE);
                 care.encode(out);
             }
+            Family::Restore(step) => {
+                out.byte(RESTORE);
+                step.encode(out);
+            }
         }
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match input.rest().first() {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
+            Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
             _ => Command::decode(input).map(Self::from),
         }
     }
@@ -69,10 +80,15 @@ fn of_care(care: Care) -> AnyCommand {
     AnyCommand(Family::Care(Box::new(care)))
 }
 
+fn of_restore(step: LargeStep) -> AnyCommand {
+    AnyCommand(Family::Restore(Box::new(step)))
+}
+
 /// Returns the kinds of statements, for the module's description.
 pub fn statements() -> Vec<StatementKind> {
     let of_holds = holds::statements::FORMS.map(StatementKind::writes);
-    super::statements().into_iter().chain(of_holds).chain(parts::forms()).collect()
+    let cancel = [StatementKind::writes(large::CANCEL)];
+    super::statements().into_iter().chain(of_holds).chain(parts::forms()).chain(cancel).collect()
 }
 
 /// Turns a request into an answer or a command.
@@ -88,6 +104,12 @@ pub fn evaluate(
             if let Some(evaluation) = family(scope, text)? {
                 return Ok(converted(evaluation, of_care));
             }
+        }
+        if let Some(way) = large::evaluate(scope, text)? {
+            return Ok(match way {
+                Way::Small(evaluation) => converted(*evaluation, AnyCommand::from),
+                Way::Large(evaluation) => converted(*evaluation, of_restore),
+            });
         }
     }
     let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
@@ -119,5 +141,9 @@ pub fn apply(
     match command.0 {
         Family::Plain(command) => super::apply(context, store, command),
         Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
+        // After a conflict, the next evaluation finds the reason and gives the restore up.
+        Family::Restore(step) => iceberg::apply::restore::large::run(context, store, *step)
+            .map(|()| Reply::done())
+            .map_err(|refusal| Failure::of(errors::CONFLICT, refusal.message)),
     }
 }

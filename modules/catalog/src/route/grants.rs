@@ -7,6 +7,7 @@ use quorate_guest::{Context, Evaluation, Failure, Reply, WriteStore, codec, erro
 use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, SystemPrivilege};
 
 use super::{Command, views};
+use crate::iceberg::apply::publication::gate;
 use crate::shared::grants::{ALL, Access, Grant, INTERNAL, ObjectType, Privileges, Securable};
 use crate::shared::keys::GRANTS;
 use crate::shared::refusal;
@@ -126,6 +127,7 @@ pub fn apply(
         access.check_grant(change.privileges, *on)?;
     }
     for (on, name) in &change.objects {
+        gate::granted(context, store, *on, change.revoke.then_some(change.grantee))?;
         change.set(store, *on, name)?;
     }
     Ok(Reply::done())

@@ -12,6 +12,7 @@ use crate::iceberg;
 use crate::iceberg::front::holds::relations as holds;
 use crate::iceberg::front::inventory;
 use crate::iceberg::front::moments as history;
+use crate::iceberg::front::restore::{explain, relation as restores};
 use crate::iceberg::front::sql::table_names;
 use crate::iceberg::front::{maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
@@ -27,7 +28,8 @@ pub fn fixed() -> Vec<Relation> {
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
     let own = own.into_iter().chain([colocation::relation::describe(), table_names::describe()]);
     let lake = maintenance::relations::describe().chain(inventory::describe());
-    let lake = lake.chain([rules::relation::describe()]).chain(holds::describe());
+    let lake =
+        lake.chain([rules::relation::describe(), restores::describe()]).chain(holds::describe());
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
@@ -59,6 +61,9 @@ pub fn scan(
         Some(_) => return iceberg::scan(access, name, constraints, cursor),
         None => {}
     }
+    if let Some(wanted) = name.name.strip_prefix(explain::LIST).filter(|_| name.schema == SHOW) {
+        return explain::scan(access, wanted, cursor);
+    }
     match (name.schema == SHOW).then(|| catalog_statement(&name.name)) {
         Some(Ok(CatalogStatement::Show(Show::RecycleBin(filter)))) => {
             return Ok(recycled::scan(access, filter.as_ref(), cursor));
@@ -73,6 +78,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),
+        (DATABASE, restores::NAME) => Ok(restores::scan(access, cursor)),
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
         (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),
         (DATABASE, holds::FOR_PEOPLE) => holds::filtered(access, constraints, cursor),

@@ -58,6 +58,21 @@ pub fn record(store: &mut dyn WriteStore, change: &Change) {
     }
 }
 
+/// Runs `work`, which makes changes as of an earlier position, and lists them at `now`. So the rows
+/// stay in the order of their LSNs.
+pub fn listed_at<T>(
+    store: &mut dyn WriteStore,
+    now: Stamp,
+    work: impl FnOnce(&mut dyn WriteStore) -> T,
+) -> T {
+    let first = NEXT_ID.get(store, &CHANGE_COUNTER).unwrap_or(0);
+    let result = work(store);
+    for (number, change) in Vec::from_iter(CHANGES.scan_from(store, &first, &[tag::CHANGES])) {
+        CHANGES.put(store, &number, &Change { at: now, ..change });
+    }
+    result
+}
+
 /// Returns the description for the host.
 pub fn describe() -> Relation {
     let columns = vec![

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Deletion, Job, Page, ReadStore, WriteStore};
+use quorate_guest::{Deletion, Job, Page, ReadStore, WriteStore, store};
 
 /// A read-only store with additional writes in memory.
 pub struct Draft<'a> {
@@ -15,12 +15,13 @@ pub struct Draft<'a> {
     gone: Vec<(Vec<u8>, Vec<u8>)>,
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     event_bytes: usize,
+    notices: usize,
 }
 
 impl<'a> Draft<'a> {
     /// Creates a draft without changes.
     pub fn new(base: &'a dyn ReadStore) -> Self {
-        Self { base, gone: Vec::new(), writes: BTreeMap::new(), event_bytes: 0 }
+        Self { base, gone: Vec::new(), writes: BTreeMap::new(), event_bytes: 0, notices: 0 }
     }
 
     /// Returns whether no key was written or removed. Events and jobs do not count.
@@ -33,6 +34,20 @@ impl<'a> Draft<'a> {
     pub fn largest(&self) -> usize {
         let values = self.writes.values().flatten().map(Vec::len);
         values.max().unwrap_or(0).max(self.event_bytes)
+    }
+
+    /// Returns the number of events and changed jobs, and the size of the events in bytes.
+    pub fn notices(&self) -> (usize, usize) {
+        (self.notices, self.event_bytes)
+    }
+
+    /// Returns the new values by key; `None` for a removed one.
+    pub fn into_writes(mut self) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+        for (key, _) in self.gone.iter().flat_map(|(low, high)| store::range(self.base, low, high))
+        {
+            self.writes.entry(key).or_default();
+        }
+        self.writes
     }
 
     fn is_gone(&self, key: &[u8]) -> bool {
@@ -109,11 +124,16 @@ impl WriteStore for Draft<'_> {
 
     fn emit(&mut self, topic: &str, key: &[u8], body: &[u8]) {
         self.event_bytes += topic.len() + key.len() + body.len();
+        self.notices += 1;
     }
 
-    fn put_job(&mut self, _job: &Job) {}
+    fn put_job(&mut self, _job: &Job) {
+        self.notices += 1;
+    }
 
-    fn delete_job(&mut self, _key: &[u8]) {}
+    fn delete_job(&mut self, _key: &[u8]) {
+        self.notices += 1;
+    }
 }
 
 #[cfg(test)]

@@ -93,6 +93,12 @@ pub mod tag {
     pub const RESTORES: u8 = 42;
     pub const RESTORE_DRAFTS: u8 = 43;
 
+    // The tables of `iceberg/state/publication.rs`.
+    pub const LOCKS: u8 = 140;
+    pub const PUBLICATIONS: u8 = 141;
+    pub const BATCHES: u8 = 142;
+    pub const LAYERS: u8 = 143;
+
     // The table in `iceberg/state/restore/ending.rs`.
     pub const RESTORE_TAGS: u8 = 44;
 

@@ -3,6 +3,7 @@
 use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
 use quorate_sql::SystemPrivilege;
 
+use super::publication::{gate, given_up};
 use super::{Change, Event};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
@@ -16,6 +17,7 @@ use crate::iceberg::state::maintenance::reach::{self, Note};
 use crate::iceberg::state::maintenance::{due, leases, queue};
 use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::migration;
+use crate::iceberg::state::publication::Lock;
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
 
@@ -126,6 +128,10 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        // The earlier owner may have published or deleted the prepared documents.
+        if let Some(lock) = Lock::within(self.store, id) {
+            self.give_up(&lock, given_up("the warehouse was taken over"))?;
+        }
         let at = self.stamp;
         self.amend_estate(id, "hold warehouse", |estate| estate.take_overs.push(at))
     }
@@ -166,6 +172,7 @@ impl Change<'_> {
         let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
         let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
         let warehouse = self.warehouse(namespace.warehouse)?;
+        gate::check_unlocked(self.store, warehouse.id)?;
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
         TENURES.put(self.store, &id, &folders.into_iter().map(|one| (one.url, sharing)).collect());
         due::table_littered(self.store, self.stamp.time_us, warehouse.id, id);

@@ -7,21 +7,24 @@ use quorate_guest::{Codec, Context, Reply, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
 use super::moments::TAGS_MAX;
+use super::publication::edits::Mode;
 use super::{Change, Event};
-use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Client, Command, Named, Swap, Target};
-use crate::iceberg::state::keys::{self, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::keys::{self, OBJECTS};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::JOURNALS;
+use crate::iceberg::state::publication::PUBLICATIONS;
 use crate::iceberg::state::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
 use crate::iceberg::state::restore::model::{
     DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
 };
-use crate::iceberg::state::restore::plan::{Database, Item, Placed, Plan};
-use crate::iceberg::state::restore::{CHANGED_MAX, answer, draft, running, too_large};
+use crate::iceberg::state::restore::plan::{Database, Plan};
+use crate::iceberg::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
+
+pub(crate) mod large;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;
@@ -40,10 +43,7 @@ impl Change<'_> {
             let stored = (!is_first).then_some(number);
             let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end)?;
             if !is_first {
-                self.store.delete_job(&ending.key());
-                if let Some((warehouse, name)) = ending.finish(self.store) {
-                    self.drop_tag(warehouse, name)?;
-                }
+                self.forget_restore(number)?;
             }
             return Ok(reply);
         }
@@ -63,9 +63,16 @@ impl Change<'_> {
         Ok(Reply::done())
     }
 
+    /// Removes the record, the drafts and the tag of a restore in steps.
+    fn forget_restore(&mut self, number: u64) -> Result<(), Refusal> {
+        let ending = Ending::Restore { number };
+        self.store.delete_job(&ending.key());
+        ending.finish(self.store).map_or(Ok(()), |(warehouse, name)| self.drop_tag(warehouse, name))
+    }
+
     /// Checks that the caller can begin a restore in steps.
     fn check_room(&self, number: u64) -> Result<(), Refusal> {
-        if RESTORES.contains(self.store, &number) {
+        if RESTORES.contains(self.store, &number) || PUBLICATIONS.contains(self.store, &number) {
             return Err(Refusal::new(Reason::Conflict, "another restore has begun meanwhile"));
         }
         let mut own =
@@ -100,7 +107,7 @@ impl Change<'_> {
             drafts.insert(item.id(), draft);
         }
         let warnings = plan.warnings(&drafts);
-        let mut swaps: BTreeMap<_, _> =
+        let swaps: BTreeMap<_, _> =
             drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
         plan.databases.retain(Database::differs);
@@ -112,7 +119,7 @@ impl Change<'_> {
             return Ok(answer::unchanged(warnings));
         }
         let tag = self.keep_before(warehouse.id)?;
-        self.run_plan(&plan, &mut swaps)?;
+        self.edit(warehouse.id, edits::all(&plan, swaps), Mode::Whole)?;
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
         self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
@@ -123,8 +130,7 @@ impl Change<'_> {
     fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
         let Stamp { lsn: now, time_us } = self.stamp;
         let (lsn, ending) = (now - 1, Ending::Undo { warehouse, lsn: now - 1 });
-        let journal = JOURNALS.get(self.store, &warehouse);
-        if journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn <= lsn) {
+        if self.retains_undo(warehouse) {
             return Ok(None);
         }
         if let Some(name) = ending.find_tag(self.store, warehouse, lsn) {
@@ -133,6 +139,12 @@ impl Change<'_> {
         self.check_undo_room(warehouse)?;
         ending.plan(self.store, time_us + UNDO_US);
         self.put_own_tag(warehouse, &ending, Stamp { lsn, time_us }).map(Some)
+    }
+
+    /// Returns whether the retention keeps the moment before this log entry for [`UNDO_US`].
+    fn retains_undo(&self, warehouse: u64) -> bool {
+        let journal = JOURNALS.get(self.store, &warehouse);
+        journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn < self.stamp.lsn)
     }
 
     /// Checks that the caller can have one more tag for undo. None is dropped to make room, because
@@ -164,85 +176,6 @@ impl Change<'_> {
         Ok(key.2)
     }
 
-    /// Runs the commands of a plan, in an order in which each finds its name and its folder free.
-    fn run_plan(&mut self, plan: &Plan, swaps: &mut BTreeMap<u64, Swap>) -> Result<(), Refusal> {
-        let warehouse = plan.warehouse;
-        for database in &plan.databases {
-            let Some(properties) = database.wanted.clone() else { continue };
-            let levels = database.levels.clone();
-            let action = match &database.now {
-                None => Action::CreateNamespace { warehouse, levels, properties },
-                Some(now) => {
-                    let gone = now.properties.keys().filter(|name| !properties.contains_key(*name));
-                    let (remove, mut set) = (gone.cloned().collect(), properties);
-                    set.retain(|name, value| now.properties.get(name) != Some(value));
-                    Action::SetProperties { namespace: now.id, set, remove }
-                }
-            };
-            self.run_for_database(database, action)?;
-        }
-        for item in plan.items.iter().filter(|item| !item.is_dropped) {
-            match item.then {
-                None => self.run_for(item, Action::Drop { object: named(item), purge: false })?,
-                Some(_) => self.rewind(item, swaps)?,
-            }
-        }
-        // Objects may have swapped their names.
-        for Item { now, .. } in plan.items.iter().filter(|item| item.is_renamed()) {
-            OBJECT_NAMES.delete(self.store, &name_key(now.object.namespace, &now.object.name));
-        }
-        for item in &plan.items {
-            let Some(Placed { object, levels }) = &item.then else { continue };
-            if !item.changes_name() {
-                continue;
-            }
-            let namespace = keys::namespace_id(self.store, warehouse, levels);
-            let namespace = namespace.ok_or_else(|| Refusal::no_namespace(levels))?;
-            let name = object.name.clone();
-            if item.is_dropped {
-                let from = (item.now.levels.clone(), item.now.object.name.clone());
-                let (id, to) = (item.id(), (namespace, name));
-                self.run_for(item, Action::Recover { id, warehouse, from, to })?;
-                self.rewind(item, swaps)?;
-            } else {
-                self.run_for(item, Action::Rename { object: named(item), namespace, name })?;
-            }
-        }
-        for database in plan.databases.iter().rev().filter(|one| one.wanted.is_none()) {
-            let Some(now) = &database.now else { continue };
-            self.run_for_database(database, Action::DropNamespace { namespace: now.id })?;
-        }
-        Ok(())
-    }
-
-    /// Commits the document of an object, if it has one. The digest of the plan has shown that only
-    /// this command has changed the version since.
-    fn rewind(&mut self, item: &Item, swaps: &mut BTreeMap<u64, Swap>) -> Result<(), Refusal> {
-        let (id, object) = (item.id(), OBJECTS.get(self.store, &item.id()));
-        let Some((swap, object)) = swaps.remove(&id).zip(object) else { return Ok(()) };
-        let target = match swap.target {
-            Target::Replaced { .. } => Target::Replaced { id, version: object.version },
-            _ => Target::Existing { id, version: object.version },
-        };
-        self.run_for(item, Action::Commit(Box::new(Swap { target, ..swap })))
-    }
-
-    fn run_checked(&mut self, action: Action) -> Result<(), Refusal> {
-        self.check_privileges(&action)?;
-        self.run(action, false).map(drop)
-    }
-
-    fn run_for(&mut self, item: &Item, action: Action) -> Result<(), Refusal> {
-        self.run_checked(action).map_err(|why| item.refusal(why.reason, &why.message))
-    }
-
-    fn run_for_database(&mut self, database: &Database, action: Action) -> Result<(), Refusal> {
-        self.run_checked(action).map_err(|Refusal { reason, message }| {
-            let name = dotted(&database.levels, None);
-            Refusal::new(reason, format!("Cannot restore database {name}: {message}"))
-        })
-    }
-
     /// Tells of the restore as a whole, after the changes of its objects.
     fn tell_restore(
         &mut self,
@@ -269,10 +202,6 @@ impl Change<'_> {
         let event = Event { action, restored: Some(positions), ..Event::default() };
         self.tell(on.unwrap_or(Securable::catalog(warehouse.id)), warehouse, levels, name, &event);
     }
-}
-
-fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {
-    Named { id: object.id, namespace: object.namespace, name: object.name.clone() }
 }
 
 /// Runs a job. Returns false if it is none of a restore.

@@ -11,13 +11,13 @@ use crate::iceberg::state::keys::{
     self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
 };
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
+use crate::iceberg::state::publication::Warning;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, guards};
 use crate::iceberg::state::{changes, removal};
-use crate::shared::grants::Securable;
 
 /// The number of warnings of one command.
-const WARNINGS_MAX: usize = 64;
+pub(super) const WARNINGS_MAX: usize = 64;
 /// The number of tables, views and namespaces that are dropped at once where rules judge drops.
 const JUDGED_MAX: usize = 1000;
 /// The number of bindings on one object, and in one warehouse.
@@ -32,18 +32,11 @@ const SETTINGS_BYTES_MAX: usize = 8 << 10;
 #[derive(Default)]
 pub(super) struct Hearing {
     judge: Judge,
-    warnings: Vec<Warning>,
+    pub warnings: Vec<Warning>,
     /// True while the changes are those of a restore.
     pub is_restore: bool,
-    /// True while they are those of maintenance, which no rule judges.
+    /// True while they are those of maintenance, which no rule judges, or were judged before.
     pub is_exempt: bool,
-}
-
-struct Warning {
-    on: Securable,
-    object: String,
-    rule: String,
-    message: String,
 }
 
 impl Hearing {

@@ -21,6 +21,7 @@ mod holds;
 mod maintenance;
 mod moments;
 mod owners;
+mod publication;
 mod rules;
 
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
@@ -79,6 +80,7 @@ impl<'a> Check<'a> {
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
+            tag::LOCKS..=tag::LAYERS => self.row_of_publications(tag, key, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS => {
                 self.row_of_tasks(tag, stored, value)
@@ -140,9 +142,10 @@ impl<'a> Check<'a> {
             format!("object '{name}' belongs to no namespace")
         })?;
         let entry = self.audit.read(&OBJECT_NAMES.stored_key(&name_key(object.namespace, name)))?;
-        ensure(entry == Some(Entry { id, kind: object.kind }), || {
-            format!("the index of names lacks object '{name}'")
-        })?;
+        ensure(
+            entry == Some(Entry { id, kind: object.kind }) || self.is_being_settled(id)?,
+            || format!("the index of names lacks object '{name}'"),
+        )?;
         let definition: Option<Definition> = self.audit.read(&DEFINITIONS.stored_key(&id))?;
         ensure(definition.is_some(), || format!("object '{name}' has no definition"))?;
         self.owned(id, name)

@@ -20,6 +20,7 @@ use crate::iceberg::state::keys::{
 use crate::iceberg::state::model::{Dropped, Object, Warehouse};
 use crate::iceberg::state::moments::{HELD, Held};
 use crate::iceberg::state::owners::{Folder, Holder, Owner, Role, migration};
+use crate::iceberg::state::publication::{Lock, layer};
 use crate::iceberg::state::removal::{self, DroppedKey};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
@@ -198,8 +199,9 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let mut from = cursor;
     if from.is_none_or(|key| key < &DROPPED_TAG[..]) {
         let objects = OBJECTS.page(store, from, PAGE_ROWS);
+        let prepared = prepared_rows(store, objects.entries.iter().map(|(id, _)| *id));
         let rows = objects.entries.into_iter().filter_map(|(_, object)| live_row(store, object));
-        page.rows.extend(rows);
+        page.rows.extend(rows.chain(prepared));
         if objects.next.is_some() {
             page.next = objects.next;
             return page;
@@ -207,6 +209,7 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         from = None;
     }
     let dropped = DROPPED.page(store, from, PAGE_ROWS);
+    page.rows.extend(prepared_rows(store, dropped.entries.iter().map(|((.., id), _)| *id)));
     page.rows.extend(dropped.entries.into_iter().filter_map(|entry| dropped_row(store, entry)));
     page.next = dropped.next;
     if page.next.is_some() { page } else { held(store, None, page) }
@@ -224,7 +227,21 @@ pub(crate) fn tables_of(store: &dyn ReadStore, id: u64) -> Vec<Vec<Value>> {
     let live = OBJECTS.get(store, &id).and_then(|object| live_row(store, object));
     let last = live.or_else(|| dropped_row(store, removal::dropped(store, id)?));
     let held = HELD.scan_prefix(store, &id).filter_map(|(_, held)| held_row(store, held));
-    last.into_iter().chain(held).collect()
+    last.into_iter().chain(held).chain(prepared_rows(store, [id])).collect()
+}
+
+/// Returns the documents that publications have prepared for some ids, as dropped tables and views.
+/// One answer has them and the pointers, so a clean knows each before and after it becomes visible.
+fn prepared_rows(store: &dyn ReadStore, ids: impl IntoIterator<Item = u64>) -> Vec<Vec<Value>> {
+    let mut locks = Lock::all(store);
+    locks.retain(|lock| lock.visible.is_none());
+    let of_id = |id| {
+        let object = locks.iter().find_map(|lock| layer::prepared(store, lock, id))?;
+        let owner = OWNERS.get(store, &id)?;
+        let (name, ..) = describe_owner(store, id, &owner)?;
+        row(store, owner.warehouse, &name, "DROPPED", object)
+    };
+    ids.into_iter().filter_map(of_id).collect()
 }
 
 fn live_row(store: &dyn ReadStore, object: Object) -> Option<Vec<Value>> {

@@ -1,4 +1,6 @@
 //! The statements of a restore.
 
-mod explain;
+pub mod explain;
+pub mod large;
+pub mod relation;
 pub mod steps;

@@ -13,6 +13,7 @@ use crate::iceberg::state::model::{Kind, Object, Warehouse};
 use crate::iceberg::state::moments::{Past, table_at};
 
 pub(crate) mod batch;
+pub(crate) mod large;
 
 /// The warning for a table that gets the history which it had before a registration.
 const REPLACED: &str = "it was registered again since. Its earlier files are gone if an engine has \

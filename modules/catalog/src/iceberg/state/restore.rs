@@ -7,7 +7,8 @@
 //! 3. The last command makes the plan again, and runs it as the commands that a client would send
 //!    one by one. So privileges, commit rules, events and undo rows are theirs.
 //!
-//! [`ending`] removes the drafts and tags of a restore.
+//! [`ending`] removes the drafts and tags of a restore. One that does not fit into a command is
+//! [`large`]: a publication of the same [`edits`].
 
 use quorate_guest::{Context, ReadStore};
 
@@ -20,14 +21,16 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 
 pub mod answer;
 mod changed;
+pub mod edits;
 pub mod ending;
+pub mod large;
 pub mod model;
 pub mod plan;
 
-/// The number of tables, views and databases that one restore changes. A command can have 1024
-/// events, and an object takes up to two.
+/// The number of tables, views and databases that one command restores. It can have 1024 events,
+/// and an object takes up to two.
 pub const CHANGED_MAX: usize = 500;
-/// The number of objects that one restore compares. The last command reads each of them.
+/// The number of objects that a restore in one command compares. The command reads each of them.
 const COMPARED_MAX: usize = 2000;
 
 /// Returns the refusal for a restore in which more than `limit` objects do `what`.

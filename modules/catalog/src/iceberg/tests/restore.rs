@@ -2,6 +2,7 @@
 
 mod content;
 mod format;
+mod large;
 mod later;
 mod names;
 mod random;

@@ -2,28 +2,41 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Evaluation, ReadStore, Reply, Value};
+use quorate_guest::{
+    Codec, Evaluation, Failure, Listing, ReadStore, RelationName, RelationPage, Reply, Value,
+};
 use quorate_sql::ObjectPrivilege;
 
 use crate::iceberg::format::metadata::Column;
 use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::keys::{DEFINITIONS, HISTORY, SNAPSHOTS};
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
-use crate::iceberg::state::moments::Past;
+use crate::iceberg::state::moments::{self, Past};
+use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::restore::answer::with_warnings;
-use crate::iceberg::state::restore::model::{End, Restore, Step};
+use crate::iceberg::state::restore::model::{End, Reach, Restore, Step};
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
 use crate::iceberg::state::restore::plan::{Database, Item, Plan};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::model::Stamp;
+use crate::shared::refusal::invalid;
 use crate::shared::sql::answer::Columns;
+use crate::shared::sql::list::SHOW;
 
 /// The number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
+/// The number of rows in a page of a long list.
+const PAGE_ROWS: usize = 256;
+/// The beginning of the name of such a list. Warehouse, LSN and levels follow as JSON.
+pub const LIST: &str = "restore ";
 
 /// Answers with a row for each table, view and database that would change and that the caller sees.
 /// Reads the documents of one batch. If these are all, a warning tells why the restore would fail.
+/// Reads none if the objects are too many for one call: the host then gets them from [`scan`].
 ///
 /// # Errors
 /// Fails if there is no plan.
@@ -32,20 +45,29 @@ pub fn evaluate(
     warehouse: &Warehouse,
     restore: Restore,
 ) -> Result<Evaluation<Command>, Refusal> {
-    let mut plan = Plan::of(scope.store, &restore)?;
+    if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
+        return Err(lock.refusal());
+    }
+    let columns = Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details"]);
+    let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
+    let mut plan = match Plan::of(scope.store, &restore) {
+        Err(why) if why.reason == Reason::TooLarge => {
+            let wanted = serde_json::json!([warehouse.id, restore.at.lsn, restore.reach.levels()]);
+            let name = RelationName::new(SHOW, &format!("{LIST}{wanted}"));
+            return Ok(Evaluation::Listing(Listing::new(name, columns)));
+        }
+        plan => plan?,
+    };
     let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
     let mut refusal = plan.check(&scope.access()).err();
+    let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
     let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
     let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
         Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
         Batch::Made(made) => made,
     };
     let made: BTreeMap<_, _> = pending.iter().map(|item| item.id()).zip(made).collect();
-    let past = Past::new(scope.store, warehouse.id, restore.at.lsn);
-    let databases = plan.databases.iter().filter(|database| database.differs()).map(database_row);
-    let objects =
-        plan.items.iter().filter_map(|item| row(scope, &past, item, made.get(&item.id())));
-    let rows = databases.chain(objects).collect();
+    let rows = rows(scope, &plan, restore.at.lsn, &made);
 
     let (is_whole, mut drafts) = (made.len() == pending.len(), BTreeMap::new());
     for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
@@ -55,7 +77,7 @@ pub fn evaluate(
         }
     }
     let mut warnings = plan.warnings(&drafts);
-    if !is_whole {
+    if !is_whole || is_large {
         let (read, all) = (made.len(), pending.len());
         warnings.insert(0, format!(
             "Only {read} of {all} metadata files were read. Privileges and rules were not checked"
@@ -66,9 +88,49 @@ pub fn evaluate(
         refusal = scope.log(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
     }
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
-    let columns = Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details"]);
-    let reply = Reply::rows(columns.integers(&["RowsNow", "RowsThen"]).0, rows);
-    Ok(Evaluation::Reply(with_warnings(reply, warnings)))
+    Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))
+}
+
+/// Returns one page of a long list. `wanted` is its name after [`LIST`].
+///
+/// # Errors
+/// Fails if the name or the cursor is not one of this file.
+pub fn scan(
+    access: &Access<'_>,
+    wanted: &str,
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let Access { store, context, .. } = *access;
+    let wanted = serde_json::from_str::<(u64, u64, Vec<String>)>(wanted).ok();
+    let wanted = wanted.filter(|(warehouse, lsn, _)| {
+        access.sees(Securable::catalog(*warehouse)) && moments::is_kept(store, *warehouse, *lsn)
+    });
+    let cursor = cursor.map_or(Ok(Cursor::default()), Cursor::unpack).ok();
+    let ((warehouse, lsn, levels), cursor) =
+        wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
+    let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
+    let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
+    let (mut plan, mut next) = Plan::part(store, &restore, cursor, PAGE_ROWS);
+    plan.hide(access);
+    // The survey has listed the objects of these passes.
+    while matches!(next.pass, Pass::InPlace | Pass::Arrivals) {
+        next = next.next_pass();
+    }
+    let rows = rows(&Scope { context, store, documents: &[] }, &plan, lsn, &BTreeMap::new());
+    Ok(RelationPage { rows, next: (next.pass != Pass::End).then(|| next.pack()) })
+}
+
+fn rows(
+    scope: &Scope<'_>,
+    plan: &Plan,
+    lsn: u64,
+    made: &BTreeMap<u64, Result<Ready, Refusal>>,
+) -> Vec<Vec<Value>> {
+    let past = Past::new(scope.store, plan.warehouse, lsn);
+    let databases = plan.databases.iter().filter(|database| database.differs()).map(database_row);
+    let objects =
+        plan.items.iter().filter_map(|item| row(scope, &past, item, made.get(&item.id())));
+    databases.chain(objects).collect()
 }
 
 fn database_row(Database { levels, now, wanted, .. }: &Database) -> Vec<Value> {

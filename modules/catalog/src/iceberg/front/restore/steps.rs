@@ -56,7 +56,7 @@ pub fn evaluate(
 }
 
 /// Resolves the names and the moment of a statement.
-fn begin(
+pub(super) fn begin(
     scope: &Scope<'_>,
     target: &RestoreTarget,
     moment: &str,
@@ -113,7 +113,7 @@ pub fn draft(
 }
 
 /// Prepares the next documents. If they are the last ones, the command also ends the restore.
-fn step(
+pub(super) fn step(
     scope: &prepare::Scope<'_>,
     warehouse: &Warehouse,
     number: u64,

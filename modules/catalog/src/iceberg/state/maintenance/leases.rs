@@ -18,6 +18,7 @@ use super::{SECOND_US, due};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{HISTORY, WAREHOUSES};
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
+use crate::iceberg::state::publication::Lock;
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
 
@@ -115,8 +116,11 @@ fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)
     if control(store).is_paused {
         return None;
     }
+    let locks = Lock::all(store);
     let is_wanted = |(warehouse, work): &(u64, u8)| {
-        !claim.skip.contains(warehouse) && claim.kinds.iter().any(|kind| *kind as u8 == *work)
+        locks.iter().all(|lock| lock.warehouse != *warehouse)
+            && !claim.skip.contains(warehouse)
+            && claim.kinds.iter().any(|kind| *kind as u8 == *work)
     };
     let firsts =
         TALLIES.iter(store).filter(|(key, _)| is_wanted(key)).filter_map(|(key, tally)| {

@@ -8,6 +8,7 @@ use quorate_guest::{Codec, Deletion, Job, Key, Page, ReadStore, WriteStore};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, TAG_ORDER, UNDO, UNDO_ORDER, Undo, prune};
 use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
 use crate::iceberg::state::model::{Namespace, Object};
+use crate::iceberg::state::publication::layer;
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
 
@@ -56,7 +57,10 @@ pub(super) fn near(
         true => store.scan(&all, &after, true, rows),
         false => store.scan(&after, &prefix_end(&all), false, rows),
     };
-    page.pairs.iter().filter_map(|(key, value)| Some((split(key)?.1, decoded(value)))).collect()
+    let rows = page.pairs.iter().filter_map(|(key, value)| Some((split(key)?.1, decoded(value))));
+    // The row of a layer comes after all others, also for a moment that has its change.
+    let rows = rows.map(|(at, undo)| (layer::position(store, at), undo));
+    rows.filter(|(at, _)| reverse || *at > lsn).collect()
 }
 
 /// Returns the first undo row of a key after a moment.

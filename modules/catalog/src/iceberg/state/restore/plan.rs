@@ -19,6 +19,8 @@ use crate::iceberg::state::removal;
 use crate::shared::digest::digest;
 use crate::shared::grants::{Access, Securable};
 
+pub(crate) mod parts;
+
 /// The number of erased tables among which those are sought that a warning names.
 const ERASED_MAX: usize = 256;
 /// The reason why a dropped table or view cannot come back.
@@ -127,8 +129,29 @@ impl Item {
 
     /// Returns the refusal of the whole restore because of this object.
     pub fn refusal(&self, reason: Reason, why: &str) -> Refusal {
-        let (kind, name) = (self.now.object.kind.name(), self.name());
-        Refusal::new(reason, format!("Cannot restore {kind} {name}: {why}"))
+        Refusal::new(reason, format!("{}: {why}", self.heading()))
+    }
+
+    /// Returns the words before the reason in a refusal.
+    pub(super) fn heading(&self) -> String {
+        format!("Cannot restore {} {}", self.now.object.kind.name(), self.name())
+    }
+
+    /// Returns the item if it is or was in or below the namespace with the levels `top`.
+    fn below(mut self, top: &[String]) -> Option<Self> {
+        let is_inside = !self.is_dropped && self.now.levels.starts_with(top);
+        let way = match self.then.as_ref().map(|then| then.levels.starts_with(top)) {
+            Some(false) | None if !is_inside => return None,
+            Some(true) if !is_inside && !self.is_dropped => "out of",
+            Some(false) => "into",
+            _ => return Some(self),
+        };
+        self.obstacle = Some(format!(
+            "it has moved {way} {} and is {} now. Restore that table first, or the catalog",
+            dotted(top, None),
+            self.now.name()
+        ));
+        Some(self)
     }
 }
 
@@ -144,7 +167,7 @@ impl Plan {
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         let past = Past::new(store, warehouse, restore.at.lsn);
-        let (Reach::Table { levels, .. } | Reach::Below(levels)) = &restore.reach;
+        let levels = restore.reach.levels();
         let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
         let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
         if places.any(|(_, place)| overlaps(&place.levels)) {
@@ -168,10 +191,7 @@ impl Plan {
         names.append(&mut around);
         let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
         let is_below = matches!(restore.reach, Reach::Below(_));
-        let erased = ERASED.scan_prefix(store, &warehouse).take(ERASED_MAX);
-        let erased = erased.filter(|(_, lsn)| is_below && restore.at.lsn < *lsn);
-        let erased = erased.filter_map(|((_, id), _)| Placed::live(store, warehouse, id));
-        let erased = erased.filter(|table| table.levels.starts_with(levels)).collect();
+        let erased = if is_below { sides.erased(levels) } else { Vec::new() };
         Ok(Self { warehouse, databases, items, erased })
     }
 
@@ -208,7 +228,7 @@ impl Plan {
     }
 
     /// Removes what the caller may not see. Returns whether any of it would change.
-    fn hide(&mut self, access: &Access<'_>) -> bool {
+    pub(crate) fn hide(&mut self, access: &Access<'_>) -> bool {
         let warehouse = self.warehouse;
         self.erased.retain(|table| access.sees(table.object.securable(warehouse)));
         // Another database may have the name now.
@@ -234,13 +254,17 @@ impl Plan {
                            privilege. Restore single tables, or ask an administrator";
             return Err(Refusal::new(Reason::Denied, message));
         }
+        if let Some((item, why)) =
+            self.items.iter().find_map(|it| Some((it, it.obstacle.as_ref()?)))
+        {
+            return Err(item.refusal(Reason::Argument, why));
+        }
         let databases = self.databases.iter().filter(|database| database.differs()).count();
         if databases + self.items.iter().filter(|item| item.surely_changes()).count() > CHANGED_MAX
         {
             return Err(too_large(CHANGED_MAX, "have changed"));
         }
-        let mut obstacles = self.items.iter().filter_map(|one| Some((one, one.obstacle.as_ref()?)));
-        obstacles.next().map_or(Ok(()), |(item, why)| Err(item.refusal(Reason::Argument, why)))
+        Ok(())
     }
 }
 
@@ -252,6 +276,14 @@ struct Sides<'a> {
 }
 
 impl Sides<'_> {
+    /// Returns the tables in or below a namespace that were erased from the moment.
+    fn erased(&self, top: &[String]) -> Vec<Placed> {
+        let erased = ERASED.scan_prefix(self.now, &self.warehouse).take(ERASED_MAX);
+        let erased = erased.filter(|(_, lsn)| self.past.lsn < *lsn);
+        let erased = erased.filter_map(|((_, id), _)| Placed::live(self.now, self.warehouse, id));
+        erased.filter(|table| table.levels.starts_with(top)).collect()
+    }
+
     fn then_database(&self, levels: &[String]) -> Option<Namespace> {
         keys::namespace(self.past, self.warehouse, levels)
     }
@@ -328,7 +360,7 @@ impl Sides<'_> {
         let ids = ids.ok_or_else(|| too_large(COMPARED_MAX, "may have changed"))?;
         let (mut items, mut names) = (BTreeMap::new(), BTreeSet::new());
         for id in ids {
-            let Some(mut item) = self.item(id) else {
+            let Some(item) = self.item(id) else {
                 let records =
                     [self.now, self.past as &dyn ReadStore].map(|store| NAMESPACES.get(store, &id));
                 let records = records.into_iter().flatten();
@@ -337,22 +369,7 @@ impl Sides<'_> {
                 names.extend(levels.filter(|levels| levels.starts_with(top)));
                 continue;
             };
-            let is_inside = !item.is_dropped && item.now.levels.starts_with(top);
-            let was_inside = item.then.as_ref().map(|then| then.levels.starts_with(top));
-            let moved = match was_inside {
-                Some(false) | None if !is_inside => continue,
-                Some(true) if !is_inside && !item.is_dropped => Some("out of"),
-                Some(false) => Some("into"),
-                _ => None,
-            };
-            if let Some(way) = moved {
-                item.obstacle = Some(format!(
-                    "it has moved {way} {} and is {} now. Restore that table first, or the catalog",
-                    dotted(top, None),
-                    item.now.name()
-                ));
-            }
-            items.insert(id, item);
+            items.extend(item.below(top).map(|item| (id, item)));
         }
         Ok((items.into_values().collect(), names))
     }

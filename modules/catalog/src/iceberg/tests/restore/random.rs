@@ -10,7 +10,11 @@ use crate::iceberg::tests::views::view;
 const DATABASES: [&str; 3] = ["shop", "shop.eu", "attic"];
 
 /// Tries a change. Many of them are refused, because their object does not exist.
-fn try_change(client: &mut Client, number: usize, (kind, one, other): (u8, usize, usize)) {
+pub(super) fn try_change(
+    client: &mut Client,
+    number: usize,
+    (kind, one, other): (u8, usize, usize),
+) {
     let place = |at: usize| (DATABASES[at / 2 % 3], ["orders", "t"][at % 2]);
     let ((database, own), to) = (place(one), place(other));
     let (name, table) = (format!("{database}.{own}"), format!("lake.`{database}`.{own}"));

@@ -18,10 +18,10 @@ use crate::iceberg::state::restore::model::{DRAFTS, RESTORES};
 use crate::iceberg::tests::client::{Client, JACK, Logged, ORDERS, set};
 use crate::shared::model::Stamp;
 
-const MINUTE_US: u64 = 60_000_000;
+pub(super) const MINUTE_US: u64 = 60_000_000;
 
 /// Returns a client with tables that have got rows since the tag `m`.
-fn many(tables: usize) -> Client {
+pub(super) fn many(tables: usize) -> Client {
     let mut client = Client::with_table();
     (0..tables).for_each(|number| _ = client.create(&format!("t{number}")));
     client.sql("CREATE TAG m ON CATALOG lake");
@@ -38,7 +38,7 @@ impl Client {
     }
 
     /// Runs one step, and returns the statement for the next one.
-    fn step(&mut self, statement: &str) -> String {
+    pub(super) fn step(&mut self, statement: &str) -> String {
         self.harness.text(statement).unwrap();
         self.harness.follow_up().unwrap()
     }
@@ -49,7 +49,7 @@ impl Client {
         Context { lsn, time_us, caller: self.harness.caller.clone(), ..Context::default() }
     }
 
-    fn has_restore_rows(&self) -> bool {
+    pub(super) fn has_restore_rows(&self) -> bool {
         let store = &self.harness.store;
         RESTORES.iter(store).next().is_some() || DRAFTS.iter(store).next().is_some()
     }
@@ -228,7 +228,7 @@ impl WriteStore for Metered {
 
 /// Each table is brought back and gets other rows, which takes the most events, jobs and fuel.
 #[test]
-fn the_largest_restore_fits_into_a_command() {
+fn the_largest_small_restore_and_each_step_of_a_larger_one_fit_into_a_command() {
     let mut client = many(CHANGED_MAX);
     client.sql("ALTER CATALOG lake SET ('maintenance' = 'on', 'history.retention' = '1d')");
     client.harness.run_jobs().unwrap();
@@ -250,15 +250,24 @@ fn the_largest_restore_fits_into_a_command() {
     assert!(store.1.get() as u64 <= WholeCatalog::describe().limits.fuel / 3, "{}", store.1.get());
 
     client.create("young");
-    assert!(client.sql_refused(CATALOG).contains("restore databases or tables one by one"));
-}
-
-#[test]
-fn a_restore_of_too_many_rows_is_refused_before_its_first_step() {
-    let mut client = many(CHANGED_MAX + 1);
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
-    assert!(format!("{explained:?}").contains("RESTORE would fail. Cannot restore at once"));
-    assert!(client.sql_refused(CATALOG).contains("more than 500"));
-    assert!(!client.has_restore_rows());
-    assert_eq!(texts(&client.sql("SHOW TAGS FROM lake")).len(), 1);
+    assert_eq!(texts(&explained).len(), CHANGED_MAX + 1);
+    assert!(!format!("{explained:?}").contains("RESTORE would fail"));
+    let reply = loop {
+        let command = match client.harness.evaluate(Request::Text(&statement)).unwrap() {
+            Evaluation::Reply(reply) => break reply,
+            Evaluation::Command(command)
+            | Evaluation::Write(Writing { then: Then::Command(command), .. }) => command,
+            other => panic!("{other:?}"),
+        };
+        let mut store = Metered(client.harness.store.clone(), Cell::new(0));
+        client.harness.apply(&command).unwrap();
+        WholeCatalog::apply(&client.context(), &mut store, command).unwrap();
+        assert!(
+            store.1.get() as u64 <= WholeCatalog::describe().limits.fuel / 8,
+            "{}",
+            store.1.get()
+        );
+    };
+    assert_eq!(texts(&reply)[0][0], (CHANGED_MAX + 1).to_string());
 }

@@ -1,0 +1,237 @@
+//! The life of a [publication](crate::iceberg::state::publication).
+
+use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
+use quorate_guest::{Context, Failure, Job, Key, Reply, WriteStore};
+
+use self::edits::Mode;
+use super::Change;
+use super::rules::WARNINGS_MAX;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::keys::DROPPED_PLACES;
+use crate::iceberg::state::moments::Recorder;
+use crate::iceberg::state::owners::migration;
+use crate::iceberg::state::publication::layer::{
+    self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN,
+};
+use crate::iceberg::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
+use crate::shared::changes;
+use crate::shared::draft::Draft;
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, tag};
+use crate::shared::model::Stamp;
+
+pub(super) mod edits;
+pub mod gate;
+
+const MINUTE_US: u64 = 60_000_000;
+/// The time without a step after which a publication is given up, so that writers can go on.
+const IDLE_US: u64 = 15 * MINUTE_US;
+/// The longest preparation. Engines take its documents for orphans after a day at the earliest.
+const PREPARED_US_MAX: u64 = 12 * 60 * MINUTE_US;
+/// The time after which jobs settle the batches if the statement does not.
+const TAKE_UP_US: u64 = MINUTE_US / 60;
+/// The time for which the result of a publication is known.
+const KEPT_US: u64 = 24 * 60 * MINUTE_US;
+/// The number of locks in all catalogs. Each request reads them.
+const LOCKS_MAX: usize = 16;
+/// The estimated fuel of a batch with several objects. The rest of a command's is left to rules.
+const WORK_MAX: usize = 400_000_000;
+/// The number of edits that one object takes.
+const OBJECT_EDITS_MAX: usize = 2;
+/// The size of the events of a batch, and the number of its events and jobs. The rest of the host's
+/// limits is left to warnings, and to the beginning and end of the publication.
+const EVENT_BYTES_MAX: usize = 500_000;
+const NOTICES_MAX: usize = JOB_CHANGES_MAX - 2 * WARNINGS_MAX;
+/// The number of batches and of rows of a layer that one job removes.
+const REMOVED_BATCHES: u32 = 16;
+const REMOVED_ROWS: u32 = 2048;
+
+impl Change<'_> {
+    /// Begins a publication for the caller. It owns `tag` from now on.
+    pub(super) fn lock(&mut self, lock: Lock, tag: String, work: Vec<u8>) -> Result<(), Refusal> {
+        let busy = |why: &str| Err(Refusal::new(Reason::Busy, format!("{why}. Try again soon")));
+        gate::check_unlocked(self.store, lock.warehouse)?;
+        if Lock::all(self.store).len() >= LOCKS_MAX {
+            return busy(&format!("{LOCKS_MAX} catalogs are being changed in steps"));
+        }
+        migration::finish(self.store)?;
+        if DROPPED_PLACES.iter(self.store).any(|(_, place)| place.warehouse == lock.warehouse) {
+            return busy("The tables of a dropped database are still being dropped one by one");
+        }
+        let (caller, began_us) = (self.context.caller.clone(), self.stamp.time_us);
+        let user = (caller.id, caller.name, caller.roles);
+        let (tried, settled, warnings, refusal) = Default::default();
+        let new = Publication { user, began_us, tag, tried, settled, warnings, refusal, work };
+        self.save_publication(lock.number, &new, began_us + IDLE_US);
+        Lock::save(self.store, lock.number, Some(lock));
+        Ok(())
+    }
+
+    /// Tries changes after those of the earlier steps, and stores them with the publication.
+    /// Refuses with [`Reason::TooLarge`] if they must be split.
+    pub(super) fn try_batch(
+        &mut self,
+        lock: &Lock,
+        mut publication: Publication,
+        edits: Vec<Edit>,
+    ) -> Result<(), Refusal> {
+        if !edits.is_empty() {
+            let batch = self.fill_layer(lock, &publication, edits)?;
+            publication.warnings.extend(batch.warnings.iter().map(|one| one.message.clone()));
+            publication.warnings.truncate(WARNINGS_MAX);
+            BATCHES.put(self.store, &(lock.number, publication.tried), &batch);
+            publication.tried += 1;
+        }
+        let due_us = (self.stamp.time_us + IDLE_US).min(publication.began_us + PREPARED_US_MAX);
+        self.save_publication(lock.number, &publication, due_us);
+        Ok(())
+    }
+
+    fn fill_layer(
+        &mut self,
+        lock: &Lock,
+        publication: &Publication,
+        edits: Vec<Edit>,
+    ) -> Result<Batch, Refusal> {
+        let context = Context { caller: publication.caller(), ..self.context.clone() };
+        let layered = Layered::new(self.store, vec![lock.number]);
+        let mut draft = Draft::new(&layered);
+        let pending = Stamp { lsn: PENDING_LSN + lock.number, ..self.stamp };
+        let recorder = &mut Recorder::new(&mut draft, pending);
+        let mut change = Change::new(&context, recorder, self.seen);
+        change.edit(lock.warehouse, edits.clone(), Mode::Trial)?;
+        let warnings = change.hearing.take().warnings;
+
+        let next_id = NEXT_ID.get(&draft, &ID_COUNTER).unwrap_or(FIRST_ID);
+        let ((notices, event_bytes), writes) = (draft.notices(), draft.into_writes());
+        let sizes = writes.values().map(|value| value.as_ref().map_or(0, Vec::len));
+        let work = sizes.map(|bytes| CALL_WORK + bytes * BYTE_WORK);
+        let work = work.fold(layered.work(), usize::saturating_add);
+        let is_costly = work > WORK_MAX && edits.len() > OBJECT_EDITS_MAX;
+        if is_costly || notices > NOTICES_MAX || event_bytes > EVENT_BYTES_MAX {
+            let message = format!("{}: the change is too large for one step", edits[0].heading);
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        writes.into_iter().try_for_each(|row| layer::write(self.store, lock.number, row))?;
+        Ok(Batch { edits, first_id: self.swap_next_id(next_id), warnings })
+    }
+
+    fn swap_next_id(&mut self, next: u64) -> u64 {
+        let old = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
+        NEXT_ID.put(self.store, &ID_COUNTER, &next);
+        old
+    }
+
+    /// Makes all tried changes visible. It settles the first batch at once, so that the times of
+    /// moments find this position.
+    pub(super) fn publish(&mut self, lock: Lock, publication: Publication) -> Result<(), Refusal> {
+        let lock = Lock { visible: Some(self.stamp), ..lock };
+        Lock::save(self.store, lock.number, Some(lock.clone()));
+        self.settle_batch(&lock, publication, TAKE_UP_US)
+    }
+
+    /// Settles the next batch of a visible publication, if there is one.
+    pub(super) fn settle(&mut self, number: u64) -> Result<(), Refusal> {
+        match Lock::of(self.store, number).filter(|lock| lock.visible.is_some()) {
+            Some(lock) => self.settle_batch(&lock, lock.publication(self.store), TAKE_UP_US),
+            None => Ok(()),
+        }
+    }
+
+    /// Runs a batch as of the position of its publication. A job goes on after `pause_us`. The
+    /// [`gate`] has kept out all that could refuse the batch now.
+    fn settle_batch(
+        &mut self,
+        lock: &Lock,
+        mut publication: Publication,
+        pause_us: u64,
+    ) -> Result<(), Refusal> {
+        let key = (lock.number, publication.settled);
+        if let Some(Batch { edits, first_id, warnings }) = BATCHES.get(self.store, &key) {
+            let at @ Stamp { lsn, time_us } = lock.visible.expect("the publication is visible");
+            let caller = publication.caller();
+            let context = Context { lsn, time_us, caller, ..self.context.clone() };
+            let next_id = self.swap_next_id(first_id);
+            changes::listed_at(self.store, self.stamp, |store| {
+                let recorder = &mut Recorder::new(store, at);
+                let mut change = Change::new(&context, recorder, self.seen);
+                change.edit(lock.warehouse, edits, Mode::Tried)?;
+                change.hearing.get_mut().warnings = warnings;
+                Ok::<_, Refusal>(change.warned(Reply::done(), false))
+            })?;
+            self.swap_next_id(next_id);
+            BATCHES.delete(self.store, &key);
+            publication.settled += 1;
+        }
+        if publication.settled == publication.tried {
+            return self.unlock(lock, &publication);
+        }
+        self.save_publication(lock.number, &publication, self.stamp.time_us + pause_us);
+        Ok(())
+    }
+
+    /// Ends a publication without any change. Fails if it is visible.
+    pub(super) fn give_up(&mut self, lock: &Lock, why: Refusal) -> Result<(), Refusal> {
+        if lock.visible.is_some() {
+            return Err(lock.refusal());
+        }
+        self.unlock(lock, &Publication { refusal: Some(why), ..lock.publication(self.store) })
+    }
+
+    fn unlock(&mut self, lock: &Lock, publication: &Publication) -> Result<(), Refusal> {
+        Lock::save(self.store, lock.number, None);
+        self.save_publication(lock.number, publication, self.stamp.time_us);
+        self.drop_tag(lock.warehouse, publication.tag.clone())
+    }
+
+    /// Stores a publication, and sets the time of its job.
+    fn save_publication(&mut self, number: u64, publication: &Publication, due_us: u64) {
+        PUBLICATIONS.put(self.store, &number, publication);
+        plan(self.store, number, due_us);
+    }
+}
+
+/// Returns the refusal of a publication that has ended for a reason outside of its changes.
+pub(super) fn given_up(why: &str) -> Refusal {
+    Refusal::new(Reason::Argument, format!("Given up without any change, because {why}"))
+}
+
+fn plan(store: &mut dyn WriteStore, number: u64, due_us: u64) {
+    store.put_job(&Job { key: PUBLICATIONS.stored_key(&number), due_us, payload: Vec::new() });
+}
+
+/// Runs the job of a publication. Returns `None` for any other job.
+pub fn run_job(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    key: &[u8],
+) -> Option<Result<(), Failure>> {
+    let mut rest = key.strip_prefix(&[tag::PUBLICATIONS])?;
+    let number = u64::decode_key(&mut rest).ok().filter(|_| rest.is_empty())?;
+    let publication = PUBLICATIONS.get(store, &number)?;
+    let Some(lock) = Lock::of(store, number) else {
+        remove(store, number, (context.time_us, publication.began_us + KEPT_US));
+        return Some(Ok(()));
+    };
+    let nothing = Observed::default();
+    let mut change = Change::new(context, store, &nothing);
+    let result = match lock.visible {
+        Some(_) => change.settle_batch(&lock, publication, 0),
+        None => change.give_up(&lock, given_up("it had no step for 15 minutes, or took 12 hours")),
+    };
+    Some(result.map_err(Failure::from))
+}
+
+/// Removes some rows of a publication that has ended. Its record stays until `end_us`.
+fn remove(store: &mut dyn WriteStore, number: u64, (now_us, end_us): (u64, u64)) {
+    let parts =
+        [(BATCHES.prefix(&number), REMOVED_BATCHES), (LAYERS.prefix(&number), REMOVED_ROWS)];
+    let left = parts.map(|(low, rows)| store.delete_some(&low, &prefix_end(&low), rows).next);
+    if left.iter().any(Option::is_some) {
+        plan(store, number, now_us);
+    } else if now_us < end_us {
+        plan(store, number, end_us);
+    } else {
+        PUBLICATIONS.delete(store, &number);
+    }
+}

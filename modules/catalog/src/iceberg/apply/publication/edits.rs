@@ -1,0 +1,81 @@
+//! Runs changes that take effect together, as the commands that a client would send one by one.
+
+use crate::iceberg::apply::Change;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Action, Target};
+use crate::iceberg::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
+use crate::iceberg::state::model::Place;
+use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::removal::content;
+
+/// The occasion on which edits run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    /// One command has all of them.
+    Whole,
+    /// A publication tries them.
+    Trial,
+    /// A publication settles them. Privileges and rules have allowed them.
+    Tried,
+}
+
+impl Change<'_> {
+    /// Runs edits in a warehouse. The caller knows that nothing else has changed their objects.
+    pub(in crate::iceberg::apply) fn edit(
+        &mut self,
+        warehouse: u64,
+        edits: Vec<Edit>,
+        mode: Mode,
+    ) -> Result<(), Refusal> {
+        let hearing = self.hearing.get_mut();
+        (hearing.is_restore, hearing.is_exempt) = (true, mode == Mode::Tried);
+        edits.into_iter().try_for_each(|Edit { heading, deed }| {
+            self.run_deed(warehouse, deed, mode)
+                .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
+        })
+    }
+
+    fn run_deed(&mut self, warehouse: u64, deed: Deed, mode: Mode) -> Result<(), Refusal> {
+        let action = match deed {
+            Deed::Run(action) => action,
+            Deed::Commit(mut swap) => {
+                if let Target::Existing { id, version } | Target::Replaced { id, version } =
+                    &mut swap.target
+                {
+                    *version = OBJECTS.get(self.store, id).map_or(*version, |now| now.version);
+                }
+                Action::Commit(swap)
+            }
+            Deed::Vacate(object) => {
+                OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
+                return Ok(());
+            }
+            Deed::Enter { levels, mut action } => {
+                if let Action::Rename { namespace, .. }
+                | Action::Recover { to: (namespace, _), .. } = &mut action
+                {
+                    let found = keys::namespace_id(self.store, warehouse, &levels);
+                    *namespace = found.ok_or_else(|| Refusal::no_namespace(&levels))?;
+                }
+                action
+            }
+        };
+        if mode != Mode::Tried {
+            self.check_privileges(&action)?;
+        }
+        match action {
+            Action::DropNamespace { namespace } if mode != Mode::Whole => self.detach(namespace),
+            action => self.run(action, false).map(drop),
+        }
+    }
+
+    /// Drops a namespace that the evaluation has found empty: the fuel of a command cannot pass all
+    /// names that a layer hides. Unlike an ordinary drop, it leaves other dropped places to jobs.
+    fn detach(&mut self, id: u64) -> Result<(), Refusal> {
+        let Place { warehouse, namespace } = self.place(id)?;
+        let dropped = self.dropped(warehouse, namespace.levels);
+        content::detach(self.store, self.stamp, id, &dropped);
+        DROPPED_PLACES.delete(self.store, &id);
+        Ok(())
+    }
+}

@@ -1,0 +1,133 @@
+//! The commands of a restore that is a publication, and the cancelling of any restore.
+
+use quorate_guest::{Codec, Context, WriteStore};
+use quorate_sql::ObjectPrivilege;
+
+use crate::iceberg::apply::publication::given_up;
+use crate::iceberg::apply::{Change, Event};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::keys;
+use crate::iceberg::state::moments::Past;
+use crate::iceberg::state::publication::{Lock, Publication};
+use crate::iceberg::state::restore::ending::Ending;
+use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own};
+use crate::iceberg::state::restore::model::{RESTORES, Restore};
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::iceberg::state::restore::{running, unknown};
+use crate::shared::grants::{ALL, Securable};
+
+/// Runs a command.
+///
+/// # Errors
+/// Returns the reason if the state does not allow it.
+pub fn run(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    LargeStep { number, stage }: LargeStep,
+) -> Result<(), Refusal> {
+    let nothing = Observed::default();
+    let mut change = Change::new(context, store, &nothing);
+    match stage {
+        Stage::Begin(restore) => change.begin_large(number, restore),
+        Stage::Prepare { from, to, edits, tally } => {
+            let (lock, publication, mut large) = change.large_at(number, from)?;
+            large.cursor = to;
+            large.tally.add(tally);
+            change.try_batch(&lock, Publication { work: large.pack(), ..publication }, edits)
+        }
+        Stage::Publish { generation } => change.publish_large(number, generation),
+        Stage::Settle => change.settle(number),
+        Stage::Cancel(refusal) => change.cancel_restore(number, refusal),
+    }
+}
+
+impl Change<'_> {
+    fn begin_large(&mut self, number: u64, first: Option<Restore>) -> Result<(), Refusal> {
+        let restore = match first {
+            Some(restore) => self.check_room(number).map(|()| restore)?,
+            None => running(self.context, self.store, number)?,
+        };
+        let (warehouse, levels) = (restore.warehouse, restore.reach.levels().to_vec());
+        self.check_kept(warehouse, restore.at)?;
+        if !self.retains_undo(warehouse) {
+            self.check_undo_room(warehouse)?;
+        }
+        let past = Past::new(self.store, warehouse, restore.at.lsn);
+        let database = keys::namespace_id(self.store, warehouse, &levels)
+            .or_else(|| keys::namespace_id(&past, warehouse, &levels));
+        let on = match levels.is_empty() {
+            true => Securable::catalog(warehouse),
+            false => Securable::database(warehouse, database.unwrap_or(ALL)),
+        };
+        if !self.may_alter(on) {
+            let message = "Access denied; a restore of so many objects stops other writers, so you \
+                           need ALTER on the catalog or the restored database. Ask an \
+                           administrator, or restore databases or tables one by one";
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        let ending = Ending::Restore { number };
+        self.store.delete_job(&ending.key());
+        let tag = match ending.finish(self.store) {
+            Some((_, tag)) => tag,
+            None => self.put_own_tag(warehouse, &ending, restore.at)?,
+        };
+        let (cursor, tally, before) = Default::default();
+        let large = Large { restore, on, cursor, tally, before };
+        self.lock(Lock { number, warehouse, levels, visible: None }, tag, large.pack())
+    }
+
+    fn may_alter(&self, on: Securable) -> bool {
+        let may = |on| self.access().may(ObjectPrivilege::Alter, on);
+        may(on) || may(Securable::catalog(on.catalog))
+    }
+
+    /// Returns a restore of the caller whose next part is still the one that the evaluation saw.
+    fn large_at(&self, number: u64, at: Cursor) -> Result<(Lock, Publication, Large), Refusal> {
+        let publication = own(self.context, self.store, number)?;
+        let large = Large::of(&publication);
+        match Lock::of(self.store, number) {
+            Some(lock) if lock.visible.is_none() && large.cursor == at => {
+                Ok((lock, publication, large))
+            }
+            _ => Err(Refusal::new(Reason::Conflict, "the restore has gone on meanwhile")),
+        }
+    }
+
+    fn publish_large(&mut self, number: u64, generation: u64) -> Result<(), Refusal> {
+        let end = Cursor { pass: Pass::End, after: None };
+        let (lock, publication, mut large) = self.large_at(number, end)?;
+        if publication.tried > 0 {
+            let (warehouse, levels) = (self.warehouse(lock.warehouse)?, &lock.levels);
+            let tag = self.keep_before(warehouse.id)?;
+            let [moment, before] =
+                [large.restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{generation}:{lsn}"));
+            let action = if levels.is_empty() { "restore catalog" } else { "restore database" };
+            let event = Event { action, restored: Some([&moment, &before]), ..Event::default() };
+            self.tell(large.on, &warehouse, levels, None, &event);
+            large.before = Some((before, tag));
+        }
+        self.publish(lock, Publication { work: large.pack(), ..publication })
+    }
+
+    fn cancel_restore(&mut self, number: u64, why: Option<Refusal>) -> Result<(), Refusal> {
+        let (lock, caller) = (Lock::of(self.store, number), &self.context.caller);
+        let restore = match &lock {
+            Some(lock) => Some(Large::of(&lock.publication(self.store)).restore),
+            None => RESTORES.get(self.store, &number),
+        };
+        let may_cancel =
+            |it: &Restore| it.user == caller.id || self.may_alter(Securable::catalog(it.warehouse));
+        restore.filter(may_cancel).ok_or_else(|| unknown(number))?;
+        let Some(lock) = lock else { return self.forget_restore(number) };
+        if lock.visible.is_some() {
+            let message = format!(
+                "Restore {number} is visible already. Wait for its end, and undo it: \
+                 quorate.restores has the position before it"
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        let why = why.unwrap_or_else(|| given_up(&format!("{} has cancelled it", caller.name)));
+        self.give_up(&lock, why)
+    }
+}

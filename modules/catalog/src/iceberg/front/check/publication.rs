@@ -1,0 +1,58 @@
+//! Checks the rows of publications against each other.
+
+use super::Check;
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::moments::{TAGS, Tag};
+use crate::iceberg::state::publication::layer::{LAYERS, is_layered};
+use crate::iceberg::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
+use crate::iceberg::state::restore::large::Large;
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::{Tail, tag};
+
+impl Check<'_> {
+    /// Checks a row about publications. `key` lacks the tag.
+    pub(super) fn row_of_publications(&self, tag: u8, key: &[u8], value: &[u8]) -> Verdict {
+        match tag {
+            tag::LOCKS => decoded::<Vec<Lock>>(value)?.iter().try_for_each(|lock| self.lock(lock)),
+            tag::PUBLICATIONS => {
+                decoded_key::<u64>(key)?;
+                decoded::<Large>(&decoded::<Publication>(value)?.work).map(drop)
+            }
+            tag::BATCHES => {
+                let ((number, index), _): ((u64, u64), Batch) =
+                    (decoded_key(key)?, decoded(value)?);
+                let Publication { settled, tried, .. } = self.publication(number)?;
+                let is_open = (settled..tried).contains(&index);
+                ensure(is_open, || format!("publication {number} does not know batch {index}"))
+            }
+            _ => {
+                let (number, Tail(row)): (u64, Tail) = decoded_key(key)?;
+                decoded::<Option<Vec<u8>>>(value).and(self.publication(number))?;
+                ensure(is_layered(&row), || format!("layer {number} has a row that none can have"))
+            }
+        }
+    }
+
+    /// Returns whether a visible layer has the record of an object. The state itself may lack its
+    /// name between two batches.
+    pub(super) fn is_being_settled(&self, id: u64) -> Result<bool, String> {
+        let locks: Vec<Lock> = self.audit.read(&LOCKS.stored_key(&0))?.unwrap_or_default();
+        locks.iter().filter(|lock| lock.visible.is_some()).try_fold(false, |found, lock| {
+            let key = LAYERS.stored_key(&(lock.number, Tail(OBJECTS.stored_key(&id))));
+            Ok(found || self.audit.read::<Option<Vec<u8>>>(&key)?.flatten().is_some())
+        })
+    }
+
+    fn lock(&self, &Lock { number, warehouse, .. }: &Lock) -> Verdict {
+        let Publication { tag, settled, tried, .. } = self.publication(number)?;
+        let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(warehouse, tag)))?;
+        let next: Option<Batch> = self.audit.read(&BATCHES.stored_key(&(number, settled)))?;
+        let is_whole = tag.is_some() && next.is_some() == (settled < tried);
+        ensure(is_whole, || format!("publication {number} lacks its tag or its next batch"))
+    }
+
+    fn publication(&self, number: u64) -> Result<Publication, String> {
+        let found = self.audit.read(&PUBLICATIONS.stored_key(&number))?;
+        found.ok_or_else(|| format!("a row of publication {number}, which does not exist"))
+    }
+}

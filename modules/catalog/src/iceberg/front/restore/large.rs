@@ -1,0 +1,125 @@
+//! Chooses between a restore in one command and one that is a publication, and leads the latter
+//! from step to step.
+
+use quorate_guest::requests::continue_with;
+use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
+use quorate_sql::{CatalogStatement, RestoreStatement, catalog_statement_in};
+
+use super::steps;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::restore::large::{next, tried};
+use crate::iceberg::state::command::Command;
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::publication::{Lock, PUBLICATIONS};
+use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own, step_size};
+use crate::iceberg::state::restore::model::{Reach, Restore};
+use crate::iceberg::state::restore::plan::Plan;
+use crate::iceberg::state::restore::{answer, unknown};
+use crate::shared::sql;
+
+/// The form of the statement that only this file knows, for the description of the module.
+pub const CANCEL: &str = "CANCEL RESTORE number";
+
+/// The evaluation of a step.
+pub enum Way {
+    Small(Box<Evaluation<Command>>),
+    Large(Box<Evaluation<LargeStep>>),
+}
+
+/// Evaluates `RESTORE`, `RESUME RESTORE` or `CANCEL RESTORE`. Returns `None` for any other text.
+///
+/// # Errors
+/// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
+pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failure> {
+    let (prepare, mut tokens) = (&Scope::of(scope), Tokens::new(text));
+    if tokens.accept("CANCEL RESTORE") {
+        // Without a number, it is the statement of StarRocks about its backups.
+        let Ok(number) = tokens.number() else { return Ok(None) };
+        tokens.end()?;
+        let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
+        return Ok(Some(Way::Large(Evaluation::Write(writing).into())));
+    }
+    let is_restore = tokens.accept("RESTORE") || tokens.accept("RESUME RESTORE");
+    let parsed = is_restore.then(|| catalog_statement_in(scope.current().catalog_name(), text));
+    let Some(Ok(CatalogStatement::Restore(statement))) = parsed else { return Ok(None) };
+    Ok(Some(match statement {
+        RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
+            Way::Large(resume(prepare, number)?.into())
+        }
+        RestoreStatement::Resume(number) => {
+            let restore = steps::running(prepare, number)?;
+            choose(prepare, &warehouse(prepare, number, &restore)?, number, restore, false)?
+        }
+        RestoreStatement::Begin { target, moment, .. } => {
+            let (warehouse, restore) = steps::begin(scope, &target, &moment)?;
+            choose(prepare, &warehouse, scope.context.lsn, restore, true)?
+        }
+    }))
+}
+
+fn warehouse(scope: &Scope<'_>, number: u64, restore: &Restore) -> Result<Warehouse, Refusal> {
+    WAREHOUSES.get(scope.store, &restore.warehouse).ok_or_else(|| unknown(number))
+}
+
+/// Takes the next step of a small restore, or begins a publication if it is too large for that.
+fn choose(
+    scope: &Scope<'_>,
+    warehouse: &Warehouse,
+    number: u64,
+    restore: Restore,
+    is_first: bool,
+) -> Result<Way, Refusal> {
+    if let Some(lock) = Lock::within(scope.store, warehouse.id) {
+        // A client that has lost its connection knows no number, and sends its statement again.
+        let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
+        return match is_first
+            && (user, reach, at.lsn) == (restore.user, restore.reach, restore.at.lsn)
+        {
+            true => resume(scope, lock.number).map(Box::new).map(Way::Large),
+            false => Err(lock.refusal()),
+        };
+    }
+    let can_grow = matches!(restore.reach, Reach::Below(_));
+    let exceeds = |size| Plan::of(scope.store, &restore).is_ok_and(|plan| plan.len() > size);
+    if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
+        match steps::step(scope, warehouse, number, &restore, is_first) {
+            Err(why) if can_grow && why.reason == Reason::TooLarge => {}
+            result => return result.map(Box::new).map(Way::Small),
+        }
+    }
+    let stage = Stage::Begin(is_first.then_some(restore));
+    let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
+    continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
+    Ok(Way::Large(Evaluation::Write(writing).into()))
+}
+
+/// Takes the next step, or answers with the result. A refused step first gives the restore up, so
+/// that writers go on.
+fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refusal> {
+    let publication = own(scope.context, scope.store, number)?;
+    let large = Large::of(&publication);
+    let warehouse = warehouse(scope, number, &large.restore)?;
+    let evaluation = match Lock::of(scope.store, number).map(|lock| lock.visible) {
+        None => {
+            publication.refusal.map_or(Ok(()), Err)?;
+            let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
+            let reply = answer::of_large(&warehouse.name, large);
+            return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));
+        }
+        Some(Some(_)) => Evaluation::Command(LargeStep { number, stage: Stage::Settle }),
+        Some(None) => match next(scope, &warehouse, number, &large) {
+            Ok(unread @ Evaluation::Read(_)) => return Ok(unread),
+            Ok(evaluation) => evaluation,
+            // A clean that has begun before the lock must end first.
+            Err(why) if why.reason == Reason::Busy => Evaluation::Reply(Reply::done()),
+            Err(why) => {
+                let stage = Stage::Cancel(Some(why));
+                Evaluation::Write(tried(scope, None, LargeStep { number, stage })?)
+            }
+        },
+    };
+    continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
+    Ok(evaluation)
+}

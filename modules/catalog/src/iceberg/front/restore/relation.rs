@@ -1,0 +1,74 @@
+//! The relation `quorate.restores`: the progress and the results of large restores.
+
+use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::publication::{Lock, PUBLICATIONS, Publication};
+use crate::iceberg::state::restore::large::Large;
+use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::grants::{Access, Securable};
+
+/// The name of the relation.
+pub const NAME: &str = "restores";
+/// The number of restores that are visited for one page.
+const PAGE_ROWS: u32 = 100;
+
+/// Returns the description for the host.
+pub fn describe() -> Relation {
+    let columns = [
+        ("Restore", ColumnType::Int),
+        ("Catalog", ColumnType::Text),
+        ("Database", ColumnType::Text),
+        ("User", ColumnType::Text),
+        ("State", ColumnType::Text),
+        ("Objects", ColumnType::Int),
+        ("Prepared", ColumnType::Int),
+        ("StepsToSettle", ColumnType::Int),
+        ("Before", ColumnType::Text),
+        ("StartTime", ColumnType::Timestamp),
+        ("Message", ColumnType::Text),
+    ];
+    let columns = columns.map(|(name, kind)| RelationColumn::new(name, kind)).into();
+    Relation { name: RelationName::new(DATABASE, NAME), columns }
+}
+
+/// Returns one page, with the restores in the catalogs that the caller sees.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let page = PUBLICATIONS.page(access.store, cursor, PAGE_ROWS);
+    let rows = page.entries.into_iter().filter_map(|(number, one)| row(access, number, one));
+    RelationPage { rows: rows.collect(), next: page.next }
+}
+
+fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec<Value>> {
+    let Large { restore, on, cursor, tally, before } = Large::of(&publication);
+    let warehouse = WAREHOUSES.get(access.store, &restore.warehouse);
+    let warehouse = warehouse.filter(|found| access.sees(Securable::catalog(found.id)))?;
+    let lock = Lock::of(access.store, number);
+    let state = match &lock {
+        Some(lock) if lock.visible.is_some() => "VISIBLE",
+        Some(_) if cursor.pass == Pass::Survey => "COMPARING",
+        Some(_) => "PREPARING",
+        None if publication.refusal.is_some() => "FAILED",
+        None => "DONE",
+    };
+    // The message may name any object.
+    let is_told = access.is_full() || restore.user == access.context.caller.id;
+    let levels = Some(restore.reach.levels()).filter(|levels| !levels.is_empty());
+    let int = |number: u64| Value::Int(number.cast_signed());
+    Some(vec![
+        int(number),
+        warehouse.name.into(),
+        levels.filter(|_| is_told || access.sees(on)).map(|levels| dotted(levels, None)).into(),
+        publication.caller().name.into(),
+        state.into(),
+        int(tally.found),
+        int(tally.prepared),
+        int(lock.map_or(0, |_| publication.tried - publication.settled)),
+        before.map(|(position, _)| position).into(),
+        timestamp_text(publication.began_us).into(),
+        publication.refusal.filter(|_| is_told).map(|refusal| refusal.message).into(),
+    ])
+}

@@ -1,0 +1,127 @@
+//! Prepares the next command of a restore that is a publication.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::requests::generation;
+use quorate_guest::{Codec, Evaluation, Then, Writing};
+
+use super::batch::{self, Batch, Ready};
+use crate::iceberg::apply::restore::large::run;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::{COMMAND_BYTES_MAX, Scope};
+use crate::iceberg::state::keys::OBJECT_NAMES;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::publication::layer::Layered;
+use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
+use crate::iceberg::state::restore::plan::Plan;
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::iceberg::state::restore::{CHANGED_MAX, answer, edits};
+use crate::shared::draft::Draft;
+
+/// The number of objects that one step changes.
+const STEP_OBJECTS_MAX: usize = 128;
+
+/// Tries a command on a draft, and returns it without documents. The cluster must own `warehouse`.
+///
+/// # Errors
+/// Fails if `apply` would refuse the command, or if it is too large.
+pub fn tried(
+    scope: &Scope<'_>,
+    warehouse: Option<&Warehouse>,
+    step: LargeStep,
+) -> Result<Writing<LargeStep>, Refusal> {
+    let mut draft = Draft::new(scope.store);
+    run(scope.context, &mut draft, step.clone())?;
+    if step.pack().len().max(draft.largest()) > COMMAND_BYTES_MAX {
+        let message =
+            format!("Cannot restore: an object takes more than {COMMAND_BYTES_MAX} bytes");
+        return Err(Refusal::new(Reason::TooLarge, message));
+    }
+    let owned = warehouse.iter().map(|warehouse| warehouse.location.clone()).collect();
+    Ok(Writing { claims: Vec::new(), owned, documents: Vec::new(), then: Then::Command(step) })
+}
+
+/// Prepares the next part of the plan or, after the last one, the publication.
+///
+/// # Errors
+/// Fails if the restore is impossible.
+pub fn next(
+    scope: &Scope<'_>,
+    warehouse: &Warehouse,
+    number: u64,
+    Large { restore, cursor: from, .. }: &Large,
+) -> Result<Evaluation<LargeStep>, Refusal> {
+    let attempt = |stage| tried(scope, Some(warehouse), LargeStep { number, stage });
+    let size = match from.pass {
+        Pass::End => {
+            let generation = generation(scope.store);
+            return attempt(Stage::Publish { generation }).map(Evaluation::Write);
+        }
+        Pass::Survey => CHANGED_MAX,
+        _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
+    };
+    let (mut plan, mut to) = Plan::part(scope.store, restore, *from, size);
+    plan.check(&scope.access())?;
+    check_emptied(scope, number, &plan)?;
+    let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != Pass::Survey);
+    let (pending, mut made) = (Vec::from_iter(pending), BTreeMap::new());
+    let results = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        Batch::Made(results) => results,
+    };
+    for (item, ready) in pending.iter().zip(results) {
+        made.insert(item.id(), ready.map_err(|why| item.refusal(why.reason, &why.message))?);
+    }
+    if let Some(left) = pending.get(made.len()).map(|item| item.id()) {
+        to = plan.shorten(from.pass, plan.items.partition_point(|item| item.id() < left));
+    }
+    let mut writing = loop {
+        match attempt(stage(&plan, &made, [*from, to])) {
+            Err(why) if why.reason == Reason::TooLarge && plan.len() > 1 => {
+                to = plan.shorten(from.pass, plan.len() / 2);
+            }
+            result => break result?,
+        }
+    };
+    writing.documents.extend(plan.items.iter().filter_map(|it| made.remove(&it.id())?.document));
+    scope.hand_over(&mut writing.documents);
+    Ok(Evaluation::Write(writing))
+}
+
+/// Checks that the earlier steps have left no table in the databases that go. Those nested in them
+/// go first.
+fn check_emptied(scope: &Scope<'_>, number: u64, plan: &Plan) -> Result<(), Refusal> {
+    let store = Layered::new(scope.store, vec![number]);
+    let mut gone = plan.databases.iter().filter(|database| database.wanted.is_none());
+    let full = gone.find(|it| OBJECT_NAMES.scan_prefix(&store, &it.on.database).next().is_some());
+    let Some(name) = full.map(|database| dotted(&database.levels, None)) else { return Ok(()) };
+    let message = format!(
+        "Cannot restore database {name}: Namespace {name} is not empty. It contains tables or views"
+    );
+    Err(Refusal::new(Reason::NotEmpty, message))
+}
+
+/// Returns the command for a part. `made` has the documents of its objects.
+fn stage(plan: &Plan, made: &BTreeMap<u64, Ready>, [from, to]: [Cursor; 2]) -> Stage {
+    let mut drafts = made.iter().map(|(id, ready)| (*id, ready.rewound.clone())).collect();
+    let mut tally = Tally { warnings: plan.warnings(&drafts), ..Tally::default() };
+    tally.left_out = answer::cut(&mut tally.warnings);
+    let databases = plan.databases.iter().filter_map(|it| edits::of_database(plan.warehouse, it));
+    let mut edits: Vec<_> = databases.collect();
+    tally.changed = edits.len() as u64;
+    for item in &plan.items {
+        let swap = drafts.remove(&item.id()).and_then(|rewound| rewound.swap);
+        // A renamed object is in two passes, and counts in the second.
+        let (own, counts) = match from.pass {
+            Pass::InPlace => (edits::in_place(item, swap), !item.is_renamed()),
+            Pass::Arrivals => (edits::arrival(plan.warehouse, item, swap), true),
+            _ => (Vec::new(), false),
+        };
+        tally.found += u64::from(from.pass == Pass::Survey);
+        tally.prepared += u64::from(counts);
+        tally.changed += u64::from(counts && !own.is_empty());
+        edits.extend(own);
+    }
+    Stage::Prepare { from, to, edits, tally }
+}

@@ -1,0 +1,163 @@
+//! A *publication* makes more changes than fit into a command visible at one position of the log.
+//!
+//! 1. A [`Lock`] stops the other writers of a catalog or database.
+//! 2. Each step tries a [`Batch`] of changes, with privileges and rules. The rows that they would
+//!    write go into the [`layer`], which only later steps read.
+//! 3. One command makes the layer visible to all readers.
+//! 4. The batches are *settled*: they run on the state itself, as of the position of that command.
+//!    Readers notice nothing, because the layer has the result. Then lock and layer go.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 140 | `0` | all [`Lock`]s, so that a request finds them with one read |
+//! | 141 | number | [`Publication`] |
+//! | 142 | number, index | [`Batch`] |
+//! | 143 | number, key of a row | its value in the layer, or none if it is deleted |
+
+use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
+
+use super::command::{Action, Named, Swap};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::shared::grants::Securable;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+
+pub mod layer;
+
+/// The locks, under the key 0.
+pub const LOCKS: Table<u8, Vec<Lock>> = Table::new(tag::LOCKS);
+/// The publications by number, also for some time after their end.
+pub const PUBLICATIONS: Table<u64, Publication> = Table::new(tag::PUBLICATIONS);
+/// The batches that are not settled, by the number of their publication and their index.
+pub const BATCHES: Table<(u64, u64), Batch> = Table::new(tag::BATCHES);
+
+/// The part of a catalog that only a publication changes. A catalog has at most one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lock {
+    /// The number of the publication.
+    pub number: u64,
+    pub warehouse: u64,
+    /// The levels of the database; none for the whole catalog.
+    pub levels: Vec<String>,
+    /// The position from which readers see the layer.
+    pub visible: Option<Stamp>,
+}
+versioned!(struct Lock { 1 = { number, warehouse, levels, visible } });
+
+/// The progress of a publication. It has ended if it has no lock.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Publication {
+    /// The number, name and roles of the user who makes the changes.
+    pub user: (u64, String, Vec<u64>),
+    pub began_us: u64,
+    /// The tag that keeps what the changes need. It goes with the lock.
+    pub tag: String,
+    /// The number of batches that were tried, and of those that are settled.
+    pub tried: u64,
+    pub settled: u64,
+    /// The first warnings of commit rules.
+    pub warnings: Vec<String>,
+    /// The reason for which it was given up.
+    pub refusal: Option<Refusal>,
+    /// The record of the feature that makes the changes.
+    pub work: Vec<u8>,
+}
+versioned!(struct Publication {
+    1 = { user, began_us, tag, tried, settled, warnings, refusal, work }
+});
+
+/// The changes of one step, which fit into one command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Batch {
+    pub edits: Vec<Edit>,
+    /// The first of the ids that the step has reserved for them.
+    pub first_id: u64,
+    pub warnings: Vec<Warning>,
+}
+versioned!(struct Batch { 1 = { edits, first_id, warnings } });
+
+/// The objection of a commit rule that only warns.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Warning {
+    pub on: Securable,
+    pub object: String,
+    pub rule: String,
+    pub message: String,
+}
+codec!(struct Warning { on, object, rule, message });
+
+/// One of several changes that take effect together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edit {
+    /// The words before the reason if it is refused.
+    pub heading: String,
+    pub deed: Deed,
+}
+codec!(struct Edit { heading, deed });
+
+/// A change that does not depend on the ids and versions which those before it assign.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Deed {
+    /// Runs a command as it is.
+    Run(Action),
+    /// Commits a document to the present version of its table or view.
+    Commit(Box<Swap>),
+    /// Frees the name of an object that is renamed later, so that objects can swap their names.
+    Vacate(Named),
+    /// Renames or recovers an object into the namespace that has these levels by then.
+    Enter { levels: Vec<String>, action: Action },
+}
+codec!(enum Deed {
+    0 = Run(action),
+    1 = Commit(swap),
+    2 = Vacate(object),
+    3 = Enter { levels, action },
+});
+
+impl Lock {
+    /// Returns all locks.
+    pub fn all(store: &dyn ReadStore) -> Vec<Self> {
+        LOCKS.get(store, &0).unwrap_or_default()
+    }
+
+    /// Returns the lock of a publication that has not ended.
+    pub fn of(store: &dyn ReadStore, number: u64) -> Option<Self> {
+        Self::all(store).into_iter().find(|lock| lock.number == number)
+    }
+
+    /// Returns the lock in a warehouse.
+    pub fn within(store: &dyn ReadStore, warehouse: u64) -> Option<Self> {
+        Self::all(store).into_iter().find(|lock| lock.warehouse == warehouse)
+    }
+
+    /// Stores or removes the lock of a publication.
+    pub fn save(store: &mut dyn WriteStore, number: u64, lock: Option<Self>) {
+        let mut all = Self::all(store);
+        all.retain(|other| other.number != number);
+        all.extend(lock);
+        if all.is_empty() { LOCKS.delete(store, &0) } else { LOCKS.put(store, &0, &all) }
+    }
+
+    /// Returns its publication.
+    pub fn publication(&self, store: &dyn ReadStore) -> Publication {
+        PUBLICATIONS.get(store, &self.number).expect("a publication outlasts its lock")
+    }
+
+    /// Returns the refusal for a change that must wait.
+    pub fn refusal(&self) -> Refusal {
+        let message = format!(
+            "Restore {} is changing this catalog, so nothing was changed. Try again when it has \
+             ended: see quorate.restores",
+            self.number
+        );
+        Refusal::new(Reason::Busy, message)
+    }
+}
+
+impl Publication {
+    /// Returns the user who makes the changes.
+    pub fn caller(&self) -> Caller {
+        let (id, name, roles) = self.user.clone();
+        Caller { id, name, roles }
+    }
+}

@@ -1,0 +1,248 @@
+//! The rows that a publication will write, as a store above the state.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use quorate_guest::store::{KEY_BYTES_MAX, PAGE_ROWS_MAX};
+use quorate_guest::{Codec, Page, ReadStore, Table, WriteStore};
+
+use super::Lock;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::model::Object;
+use crate::shared::keys::{Tail, tag};
+
+/// The rows by the number of the publication and their key. `None` hides a row of the state.
+pub const LAYERS: Table<(u64, Tail), Option<Vec<u8>>> = Table::new(tag::LAYERS);
+/// The undo rows in a layer have this LSN plus the number of the publication, because they are
+/// written before its position is known.
+pub const PENDING_LSN: u64 = 1 << 62;
+/// The length of the tag and the number before the key of a row.
+const PREFIX_BYTES: usize = 9;
+/// The length of a key in a layer.
+const LAYERED_BYTES_MAX: usize = KEY_BYTES_MAX - PREFIX_BYTES - 1;
+/// An estimate of the fuel for a read or write, and for each of its bytes.
+pub const CALL_WORK: usize = 20_000;
+pub const BYTE_WORK: usize = 40;
+
+/// Returns whether a layer has such rows: those about one database, table or view that readers or
+/// later changes need. Rows that writers outside of the lock change too must not be among them,
+/// such as counters, tasks and the last changes.
+pub fn is_layered(key: &[u8]) -> bool {
+    matches!(
+        key.first().copied().unwrap_or_default(),
+        tag::NAMESPACES..=tag::SNAPSHOTS
+            | tag::DROPPED
+            | tag::GRANTS
+            | tag::GRANTS_OF
+            | tag::OWNERS..=tag::RECENT
+            | tag::UNDO
+            | tag::HELD
+            | tag::SWITCHES
+            | tag::BINDINGS..=tag::GUARDS
+            | tag::TENURES..=tag::RETIRED
+    )
+}
+
+/// Calls a function with the state as readers see it. Commands and jobs get the state itself.
+pub fn read<T>(store: &dyn ReadStore, read: impl FnOnce(&dyn ReadStore) -> T) -> T {
+    let visible = Lock::all(store).into_iter().filter(|lock| lock.visible.is_some());
+    let layered = Layered::new(store, visible.map(|lock| lock.number).collect());
+    read(if layered.numbers.is_empty() { store } else { &layered })
+}
+
+/// Returns the position of the change that an undo row with this LSN records.
+pub fn position(store: &dyn ReadStore, lsn: u64) -> u64 {
+    let lock = lsn.checked_sub(PENDING_LSN).and_then(|number| Lock::of(store, number));
+    lock.and_then(|lock| lock.visible).map_or(lsn, |at| at.lsn)
+}
+
+/// Returns the record that a publication has prepared for a table or view.
+pub fn prepared(store: &dyn ReadStore, lock: &Lock, id: u64) -> Option<Object> {
+    let record = LAYERS.get(store, &(lock.number, Tail(OBJECTS.stored_key(&id))))??;
+    Some(Object::unpack(&record).expect("stored values decode"))
+}
+
+/// Adds a written or deleted row to a layer, if that has such rows.
+///
+/// # Errors
+/// Fails if the key is too long.
+pub fn write(
+    store: &mut dyn WriteStore,
+    number: u64,
+    (mut key, value): (Vec<u8>, Option<Vec<u8>>),
+) -> Result<(), Refusal> {
+    if !is_layered(&key) {
+        return Ok(());
+    }
+    if key.len() > LAYERED_BYTES_MAX {
+        let message = "A name or folder is too long for a change in steps. Change its table alone";
+        return Err(Refusal::new(Reason::TooLarge, message));
+    }
+    let is_undo = key[0] == tag::UNDO;
+    if let Some(lsn) = key.last_chunk_mut().filter(|_| is_undo) {
+        *lsn = (PENDING_LSN + number).to_be_bytes();
+    }
+    let key = (number, Tail(key));
+    if !is_undo || !LAYERS.contains(store, &key) {
+        LAYERS.put(store, &key, &value);
+    }
+    Ok(())
+}
+
+/// The state with the layers of some publications. They are of different catalogs, so no two have
+/// the same key.
+pub struct Layered<'a> {
+    base: &'a dyn ReadStore,
+    numbers: Vec<u64>,
+    work: Cell<usize>,
+}
+
+impl<'a> Layered<'a> {
+    /// Puts layers on a store.
+    pub fn new(base: &'a dyn ReadStore, numbers: Vec<u64>) -> Self {
+        Self { base, numbers, work: Cell::new(0) }
+    }
+
+    /// Returns an estimate of the fuel for all reads so far.
+    pub fn work(&self) -> usize {
+        self.work.get()
+    }
+
+    fn count(&self, bytes: usize) {
+        self.work.set(self.work.get().saturating_add(CALL_WORK + bytes * BYTE_WORK));
+    }
+
+    fn page(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let page = self.base.scan(low, high, reverse, max_rows);
+        self.count(page.pairs.iter().map(|(key, value)| key.len() + value.len()).sum());
+        page
+    }
+
+    /// Merges a page of the state with one of each layer, as far as all of them reach.
+    fn merged(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let page = self.page(low, high, reverse, max_rows);
+        let (mut rows, mut ends) = (BTreeMap::from_iter(page.pairs), Vec::from_iter(page.next));
+        for number in &self.numbers {
+            let [low, high] = [low, high].map(|end| {
+                let end = &end[..end.len().min(LAYERED_BYTES_MAX + 1)];
+                LAYERS.stored_key(&(*number, Tail(end.to_vec())))
+            });
+            let page = self.page(&low, &high, reverse, max_rows);
+            ends.extend(page.next.map(|next| next[PREFIX_BYTES..].to_vec()));
+            for (key, value) in page.pairs {
+                match Codec::unpack(&value).expect("stored values decode") {
+                    Some(value) => rows.insert(key[PREFIX_BYTES..].to_vec(), value),
+                    None => rows.remove(&key[PREFIX_BYTES..]),
+                };
+            }
+        }
+        let next = if reverse { ends.into_iter().max() } else { ends.into_iter().min() };
+        let mut pairs = Vec::from_iter(rows);
+        pairs.retain(|(key, _)| next.as_ref().is_none_or(|next| (key < next) != reverse));
+        if reverse {
+            pairs.reverse();
+        }
+        Page { pairs, next }
+    }
+}
+
+impl ReadStore for Layered<'_> {
+    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let may_have = is_layered(key) && key.len() <= LAYERED_BYTES_MAX;
+        let mut numbers = self.numbers.iter().filter(|_| may_have);
+        let own = numbers.find_map(|number| LAYERS.get(self.base, &(*number, Tail(key.to_vec()))));
+        let value = own.unwrap_or_else(|| self.base.get(key));
+        self.count(value.as_ref().map_or(0, Vec::len));
+        value
+    }
+
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        keys.iter().map(|key| self.get(key)).collect()
+    }
+
+    /// Returns at most `max_rows` rows, and none only at the end of the range.
+    fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        if !is_layered(low) {
+            return self.page(low, high, reverse, max_rows);
+        }
+        let (mut page, mut rows) = (self.merged(low, high, reverse, max_rows), max_rows);
+        while let Some(next) = page.next.as_deref().filter(|_| page.pairs.is_empty()) {
+            rows = PAGE_ROWS_MAX.min(2 * rows);
+            let (low, high) = if reverse { (low, next) } else { (next, high) };
+            page = self.merged(low, high, reverse, rows);
+        }
+        let kept = max_rows as usize;
+        if page.pairs.len() > kept {
+            page.next = Some(page.pairs[kept - usize::from(reverse)].0.clone());
+            page.pairs.truncate(kept);
+        }
+        page
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_delete_after_command(&self, location: &str) {
+        self.base.native_delete_after_command(location);
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_judge(
+        &self,
+        rule: &str,
+        change: &str,
+        settings: &[(String, String)],
+    ) -> quorate_guest::rules::Verdict {
+        self.base.native_judge(rule, change, settings)
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_round(&self) -> &quorate_guest::testing::Round<'_> {
+        self.base.native_round()
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_continue_with(&self, statement: &str) {
+        self.base.native_continue_with(statement);
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_history(&self) -> &quorate_guest::testing::History {
+        self.base.native_history()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_guest::testing::MemoryStore;
+
+    use super::*;
+
+    #[test]
+    fn layers_read_as_if_they_had_been_written() {
+        let (mut base, key) = (MemoryStore::default(), |at: u8| vec![tag::LAKE_OBJECTS, at]);
+        (0..100).step_by(2).for_each(|at| base.put(&key(at), b"old"));
+        let mut written = base.clone();
+        for at in (0..110).filter(|at| at % 3 == 0 || (20..70).contains(at)) {
+            let value = (!(20..70).contains(&at)).then(|| vec![at]);
+            match &value {
+                Some(value) => written.put(&key(at), value),
+                None => written.delete(&key(at)),
+            }
+            write(&mut base, u64::from(at % 5 == 0), (key(at), value)).unwrap();
+        }
+        let layered = Layered::new(&base, vec![0, 1]);
+        (0..120).for_each(|at| assert_eq!(layered.get(&key(at)), written.get(&key(at))));
+        for (reverse, rows) in [(false, 1), (true, 1), (false, 7), (true, 7)] {
+            let (mut ends, mut pairs) = ([key(1), key(105)], Vec::new());
+            loop {
+                let page = layered.scan(&ends[0], &ends[1], reverse, rows);
+                let least = usize::from(page.next.is_some());
+                assert!((least..=rows as usize).contains(&page.pairs.len()));
+                pairs.extend(page.pairs);
+                let Some(next) = page.next else { break };
+                ends[usize::from(reverse)] = next;
+            }
+            assert_eq!(pairs, written.scan(&key(1), &key(105), reverse, 1000).pairs);
+        }
+    }
+}

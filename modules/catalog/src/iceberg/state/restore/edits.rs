@@ -1,0 +1,72 @@
+//! Turns the differences of a plan into changes.
+
+use std::collections::BTreeMap;
+
+use super::plan::{Database, Item, Placed, Plan};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::command::{Action, Named, Swap};
+use crate::iceberg::state::publication::{Deed, Edit};
+
+/// Returns all changes, in an order in which each finds its name and its folder free.
+pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<Edit> {
+    let (kept, gone): (Vec<_>, Vec<_>) = plan.databases.iter().partition(|it| it.wanted.is_some());
+    let of_database = |database| of_database(plan.warehouse, database);
+    let mut edits: Vec<_> = kept.into_iter().filter_map(of_database).collect();
+    for item in plan.items.iter().filter(|item| !item.is_dropped) {
+        edits.extend(in_place(item, swaps.remove(&item.id())));
+    }
+    for item in &plan.items {
+        edits.extend(arrival(plan.warehouse, item, swaps.remove(&item.id())));
+    }
+    edits.extend(gone.into_iter().rev().filter_map(of_database));
+    edits
+}
+
+/// Returns the change of a database, if it differs.
+pub fn of_database(warehouse: u64, database: &Database) -> Option<Edit> {
+    let levels = database.levels.clone();
+    let heading = format!("Cannot restore database {}", dotted(&levels, None));
+    let action = match (&database.now, database.wanted.clone()) {
+        (None, wanted) => Action::CreateNamespace { warehouse, levels, properties: wanted? },
+        (Some(now), None) => Action::DropNamespace { namespace: now.id },
+        (Some(now), Some(mut set)) => {
+            let gone = now.properties.keys().filter(|name| !set.contains_key(*name));
+            let remove = gone.cloned().collect();
+            set.retain(|name, value| now.properties.get(name) != Some(value));
+            Action::SetProperties { namespace: now.id, set, remove }
+        }
+    };
+    database.differs().then_some(Edit { heading, deed: Deed::Run(action) })
+}
+
+/// Returns the changes of an object under its present name, which it gives up if it must.
+pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<Edit> {
+    let leaves = match item.then {
+        None => Some(Deed::Run(Action::Drop { object: named(item), purge: false })),
+        Some(_) => item.is_renamed().then(|| Deed::Vacate(named(item))),
+    };
+    headed(item, [swap.map(Box::new).map(Deed::Commit), leaves])
+}
+
+/// Returns the changes that give an object the name of the moment, and a dropped one its content.
+pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Edit> {
+    let then = item.then.as_ref().filter(|_| item.changes_name());
+    let enters = then.map(|Placed { object, levels }| {
+        let (namespace, name) = (object.namespace, object.name.clone());
+        let from = (item.now.levels.clone(), item.now.object.name.clone());
+        let action = match item.is_dropped {
+            true => Action::Recover { id: item.id(), warehouse, from, to: (namespace, name) },
+            false => Action::Rename { object: named(item), namespace, name },
+        };
+        Deed::Enter { levels: levels.clone(), action }
+    });
+    headed(item, [enters, swap.map(Box::new).map(Deed::Commit)])
+}
+
+fn headed(item: &Item, deeds: [Option<Deed>; 2]) -> Vec<Edit> {
+    deeds.into_iter().flatten().map(|deed| Edit { heading: item.heading(), deed }).collect()
+}
+
+fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {
+    Named { id: object.id, namespace: object.namespace, name: object.name.clone() }
+}

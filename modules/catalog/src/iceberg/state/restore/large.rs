@@ -1,0 +1,122 @@
+//! The record and the commands of a restore that is a publication.
+
+use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
+
+use super::model::{Reach, Restore};
+use super::plan::parts::Cursor;
+use super::unknown;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::publication::{Edit, PUBLICATIONS, Publication};
+use crate::shared::grants::Securable;
+
+/// The property of a catalog that limits the objects which one command of a restore changes.
+const STEP_SIZE: &str = "restore.step-size";
+
+/// The [`work`](Publication::work) of a large restore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Large {
+    pub restore: Restore,
+    /// The restored catalog or database as the object of privileges.
+    pub on: Securable,
+    /// The beginning of the next part of the plan.
+    pub cursor: Cursor,
+    pub tally: Tally,
+    /// The position before the restore and the tag that keeps it, once something has changed.
+    pub before: Option<(String, Option<String>)>,
+}
+versioned!(struct Large { 1 = { restore, on, cursor, tally, before } });
+
+/// The findings of some steps.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Tally {
+    /// The number of tables and views that may differ, and of those that are prepared.
+    pub found: u64,
+    pub prepared: u64,
+    /// The number of tables, views and databases that change.
+    pub changed: u64,
+    /// The first warnings, and the number of the others.
+    pub warnings: Vec<String>,
+    pub left_out: u64,
+}
+codec!(struct Tally { found, prepared, changed, warnings, left_out });
+
+/// A command of a large restore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LargeStep {
+    /// The number of the restore.
+    pub number: u64,
+    pub stage: Stage,
+}
+codec!(struct LargeStep { number, stage });
+
+/// The work of a command. Never change or reuse a tag.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Stage {
+    /// Locks the restored part. Without a restore, that is the one which has begun as a small one.
+    Begin(Option<Restore>),
+    /// Tries the changes for a part of the plan.
+    Prepare { from: Cursor, to: Cursor, edits: Vec<Edit>, tally: Tally },
+    /// Makes all changes visible. The generation of the cluster is for the positions.
+    Publish { generation: u64 },
+    /// Settles a batch.
+    Settle,
+    /// Gives the restore up, because of a refused step or else on request.
+    Cancel(Option<Refusal>),
+}
+codec!(enum Stage {
+    0 = Begin(restore),
+    1 = Prepare { from, to, edits, tally },
+    2 = Publish { generation },
+    3 = Settle,
+    4 = Cancel(refusal),
+});
+
+impl Large {
+    /// Returns the record in a publication.
+    pub fn of(publication: &Publication) -> Self {
+        Self::unpack(&publication.work).expect("stored values decode")
+    }
+}
+
+impl Tally {
+    /// Adds the findings of a step.
+    pub fn add(&mut self, other: Self) {
+        self.found += other.found;
+        self.prepared += other.prepared;
+        self.changed += other.changed;
+        self.warnings.extend(other.warnings);
+        self.left_out += other.left_out + super::answer::cut(&mut self.warnings);
+    }
+}
+
+impl Reach {
+    /// Returns the levels of the database, or of that of the table.
+    pub(crate) fn levels(&self) -> &[String] {
+        let (Self::Table { levels, .. } | Self::Below(levels)) = self;
+        levels
+    }
+}
+
+/// Returns the step size of a catalog. Any other value than a positive number is the user's own.
+pub fn step_size(warehouse: &Warehouse) -> Option<usize> {
+    let size: u32 = warehouse.properties.get(STEP_SIZE)?.parse().ok()?;
+    (size > 0).then_some(size as usize)
+}
+
+/// Returns a publication that the caller can resume.
+///
+/// # Errors
+/// Fails if it is another user's, or if the caller lacks a role with which it has begun.
+pub fn own(context: &Context, store: &dyn ReadStore, number: u64) -> Result<Publication, Refusal> {
+    let found = PUBLICATIONS.get(store, &number).filter(|it| it.caller().id == context.caller.id);
+    let publication = found.ok_or_else(|| unknown(number))?;
+    if publication.caller().roles.iter().all(|role| context.caller.roles.contains(role)) {
+        return Ok(publication);
+    }
+    let message = format!(
+        "Access denied; restore {number} has begun with a role that is not active. Activate it \
+         with SET ROLE, or run CANCEL RESTORE {number}"
+    );
+    Err(Refusal::new(Reason::Denied, message))
+}

@@ -1,0 +1,147 @@
+//! The plan of a catalog or database of any size, part by part.
+
+use quorate_guest::{ReadStore, codec};
+
+use super::{Database, Item, Plan, Sides};
+use crate::iceberg::format::metadata::columns;
+use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES};
+use crate::iceberg::state::moments::{Past, UNDO, undo};
+use crate::iceberg::state::restore::model::Restore;
+use crate::shared::keys::{Tail, tag};
+
+/// The number of ids that one part looks at.
+const VISITED_MAX: usize = 1024;
+/// The size of the columns and properties after which a part ends, in bytes.
+const DEFINED_BYTES_MAX: usize = 1 << 20;
+
+/// A walk through the ids that have undo rows. The passes have the order of the changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Pass {
+    /// All tables and views that may differ.
+    #[default]
+    Survey,
+    /// The databases of the moment. A parent has a lower id than those in it.
+    Databases,
+    /// The tables and views that exist.
+    InPlace,
+    /// The tables and views that come back or get another name.
+    Arrivals,
+    /// The databases that the moment lacks, from the highest id down.
+    Drops,
+    End,
+}
+codec!(enum Pass { 0 = Survey, 1 = Databases, 2 = InPlace, 3 = Arrivals, 4 = Drops, 5 = End });
+
+/// The beginning of a part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Cursor {
+    pub pass: Pass,
+    /// The last id that the pass has done.
+    pub after: Option<u64>,
+}
+codec!(struct Cursor { pass, after });
+
+impl Cursor {
+    /// Returns the beginning of the next pass.
+    pub fn next_pass(self) -> Self {
+        let pass = match self.pass {
+            Pass::Survey => Pass::Databases,
+            Pass::Databases => Pass::InPlace,
+            Pass::InPlace => Pass::Arrivals,
+            Pass::Arrivals => Pass::Drops,
+            Pass::Drops | Pass::End => Pass::End,
+        };
+        Self { pass, after: None }
+    }
+
+    /// Returns the next id of the pass. It may be one of another catalog.
+    fn next_id(self, store: &dyn ReadStore) -> Option<u64> {
+        let tag = match self.pass {
+            Pass::Survey | Pass::InPlace | Pass::Arrivals => tag::LAKE_OBJECTS,
+            Pass::Databases | Pass::Drops => tag::NAMESPACES,
+            Pass::End => return None,
+        };
+        let reverse = self.pass == Pass::Drops;
+        let ends = match reverse {
+            true => [0, self.after.unwrap_or(u64::MAX)],
+            false => [self.after.map_or(0, |id| id.saturating_add(1)), u64::MAX],
+        };
+        let [low, high] = ends.map(|id| UNDO.prefix(&(Tail(vec![tag]), id)));
+        let (stored, _) = store.scan(&low, &high, reverse, 1).pairs.pop()?;
+        Some(undo::id_in(&stored[1..]))
+    }
+}
+
+impl Plan {
+    /// Returns at most `size` differences of one pass, and the cursor after them. The moment must
+    /// be kept, and the restored part must be the same for all parts.
+    pub(crate) fn part(
+        store: &dyn ReadStore,
+        restore: &Restore,
+        mut cursor: Cursor,
+        size: usize,
+    ) -> (Self, Cursor) {
+        let (warehouse, top) = (restore.warehouse, restore.reach.levels());
+        let past = Past::new(store, warehouse, restore.at.lsn);
+        let sides = Sides { now: store, past: &past, warehouse };
+        let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
+        let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
+        let mut bytes = 0;
+        for _ in 0..VISITED_MAX {
+            let Some(id) = cursor.next_id(store) else { return (plan, cursor.next_pass()) };
+            cursor.after = Some(id);
+            if matches!(cursor.pass, Pass::Databases | Pass::Drops) {
+                plan.databases.extend(sides.database_in(cursor.pass, top, id));
+            } else if let Some(item) = sides.item_in(cursor.pass, top, id) {
+                bytes += defined_bytes(store, id).max(defined_bytes(&past, id));
+                plan.items.push(item);
+            }
+            if plan.len() >= size || bytes > DEFINED_BYTES_MAX {
+                break;
+            }
+        }
+        (plan, cursor)
+    }
+
+    /// Returns the number of tables, views and databases.
+    pub(crate) fn len(&self) -> usize {
+        self.databases.len() + self.items.len()
+    }
+
+    /// Keeps the first `size` differences of a part, at least one. Returns the cursor after them.
+    pub(crate) fn shorten(&mut self, pass: Pass, size: usize) -> Cursor {
+        self.databases.truncate(size);
+        self.items.truncate(size);
+        let database = self.databases.last().map(|last| last.on.database);
+        Cursor { pass, after: self.items.last().map(Item::id).or(database) }
+    }
+}
+
+fn defined_bytes(store: &dyn ReadStore, id: u64) -> usize {
+    let definition = DEFINITIONS.get(store, &id).unwrap_or_default();
+    let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
+    columns::bytes(&definition.columns) + properties.sum::<usize>()
+}
+
+impl Sides<'_> {
+    fn item_in(&self, pass: Pass, top: &[String], id: u64) -> Option<Item> {
+        let item = self.item(id)?.below(top)?;
+        match pass {
+            Pass::InPlace if item.is_dropped => None,
+            Pass::Arrivals if !item.is_dropped => {
+                item.is_renamed().then_some(Item { rewinds: false, ..item })
+            }
+            _ => Some(item),
+        }
+    }
+
+    fn database_in(&self, pass: Pass, top: &[String], id: u64) -> Option<Database> {
+        let side = if pass == Pass::Drops { self.now } else { self.past };
+        let record = NAMESPACES.get(side, &id).filter(|it| it.warehouse == self.warehouse)?;
+        let found = self.database(record.levels).filter(|found| found.on.database == id)?;
+        // The databases around the restored one are brought back, but not changed.
+        let is_around = found.now.is_none() && top.starts_with(&found.levels);
+        let is_due = found.wanted.is_none() == (pass == Pass::Drops);
+        (is_due && (is_around || found.levels.starts_with(top))).then_some(found)
+    }
+}
