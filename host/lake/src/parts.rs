@@ -11,11 +11,13 @@
 //! | *strays*: other unknown tables that name files elsewhere | a list of folders, also listed |
 //!
 //! [`reach`] keeps the two lists short. [`NeedsAll`] ends a run for which they are not enough.
+//! [`suspects`] tells when the list of strays may be too old.
 
 #[cfg(test)]
 pub mod fake;
 pub mod index;
 mod reach;
+pub mod suspects;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -25,7 +27,8 @@ use anyhow::{bail, ensure};
 
 use self::index::{Index, NeedsAll, Owners, Plan, View};
 use self::reach::Examiner;
-use crate::{Place, Store};
+use self::suspects::{NeedsSearch, Suspects};
+use crate::{Listed, Place, Store};
 
 /// The number of tables that one part reads if no limit on memory is lower.
 pub const TABLES_MAX: usize = 1_000_000;
@@ -49,6 +52,8 @@ pub struct Parts<'a> {
     plan: Plan,
     /// The lowest id of the tables that are left.
     from: u64,
+    /// True once this task has searched the warehouse for strays.
+    has_searched: bool,
 }
 
 /// Some tables that are cleaned together.
@@ -62,6 +67,8 @@ pub struct Part {
     strays: BTreeSet<Place>,
     /// True after the first look, which decides on the folders to list.
     is_settled: bool,
+    /// `None` if this task has searched the warehouse for strays.
+    suspects: Option<Suspects>,
 }
 
 impl<'a> Parts<'a> {
@@ -76,10 +83,18 @@ impl<'a> Parts<'a> {
         ensure!(!view.holds.is_taken_over(warehouse), NeedsAll);
         let examiner = Examiner::new(index, store, &view.inventory.warehouses).await;
         examiner.strays(warehouse, &plan.strays).await?;
-        if !plan.is_searched || plan.visits_all() {
-            examiner.search(warehouse).await?;
+        let has_searched = plan.covered_us.is_none() || plan.visits_all();
+        if has_searched {
+            examiner.search(warehouse, None).await?;
         }
-        Ok(Self { index, warehouse, examiner, plan, from: 0 })
+        Ok(Self { index, warehouse, examiner, plan, from: 0, has_searched })
+    }
+
+    /// Searches the warehouse after [`NeedsSearch`]. The part can then be cleaned from its start.
+    pub async fn search(&mut self, part: Part) -> anyhow::Result<Part> {
+        self.examiner.search(self.warehouse, self.plan.covered_us).await?;
+        self.has_searched = true;
+        Ok(Part { is_settled: false, suspects: None, ..part })
     }
 
     /// Returns the time after which the tables that this task leaves out need a clean.
@@ -90,7 +105,7 @@ impl<'a> Parts<'a> {
     /// Returns the next part that has a folder to clean. The caller must [`end`](Self::end) it.
     pub async fn next(&mut self) -> anyhow::Result<Option<Part>> {
         while let Some(owners) = self.next_owners().await? {
-            let mut part = Part::new(self.warehouse.clone());
+            let mut part = Part::new(self.warehouse.clone(), self.has_searched);
             part.add(&owners);
             if part.folders.is_empty() {
                 self.end(&part, true).await?;
@@ -133,9 +148,10 @@ impl<'a> Parts<'a> {
 }
 
 impl Part {
-    fn new(warehouse: Place) -> Self {
+    fn new(warehouse: Place, has_searched: bool) -> Self {
         let (tables, folders, strays) = Default::default();
-        Self { warehouse, tables, folders, strays, is_settled: false }
+        let suspects = (!has_searched).then(Suspects::default);
+        Self { warehouse, tables, folders, strays, is_settled: false, suspects }
     }
 
     fn add(&mut self, owners: &Owners) {
@@ -158,6 +174,11 @@ impl Part {
     /// Returns whether a file is in a folder that the part cleans.
     pub fn covers(&self, file: &Place) -> bool {
         file.ancestors().any(|folder| self.folders.contains_key(folder))
+    }
+
+    /// Notes a file that no table names.
+    pub fn suspect(&mut self, file: &Listed, is_old: bool) {
+        self.suspects.iter_mut().for_each(|suspects| suspects.add(file, is_old));
     }
 
     /// Notes that a file may go later.
@@ -197,8 +218,11 @@ impl Part {
             let mut is_whole = found.values().all(|rows| rows.iter().any(|row| row.is_folder()));
             owners.extend(found);
             let plan = index.plan().await?;
+            if let Some(suspects) = &self.suspects {
+                ensure!(!suspects.need_search(plan.covered_us.unwrap_or(i64::MIN)), NeedsSearch);
+            }
             if !self.is_settled {
-                ensure!(plan.is_searched, NeedsAll);
+                ensure!(plan.covered_us.is_some(), NeedsAll);
                 let strays = plan.strays.iter().filter_map(|url| Place::parse(url).ok());
                 for stray in strays.filter(|stray| stray.is_in(&self.warehouse)) {
                     is_whole &= !self.strays.insert(stray);

@@ -23,6 +23,8 @@ pub struct Indexes {
     strays: BTreeSet<String>,
     /// The warehouses that were searched.
     searched: BTreeSet<Place>,
+    /// The time up to which each search covers files.
+    pub covered_us: i64,
     /// The table of an ordered task.
     pub ordered: Option<usize>,
     pub visits_all: bool,
@@ -91,7 +93,8 @@ impl Indexes {
             "PLAN" => {
                 let all = self.inventory.warehouses.iter().map(|at| format!("WAREHOUSE|0||{at}"));
                 let strays = self.strays.iter().filter(|url| at(url).is_in(warehouse));
-                let searched = self.searched.get(warehouse).map(|_| "SEARCHED|0".to_owned());
+                let searched = self.searched.get(warehouse);
+                let searched = searched.map(|_| format!("SEARCHED|0|{}", self.covered_us));
                 let visit = format!("VISIT|0|{}", if self.visits_all { 0 } else { 7000 });
                 let work = self.ordered.map_or(visit, |id| format!("ID|{id}"));
                 let all = all.chain(strays.map(|url| format!("STRAY|0|{url}")));

@@ -86,8 +86,9 @@ pub struct Plan {
     pub visit_after: Option<Duration>,
     /// The folders with documents of unknown tables that may name files anywhere.
     pub strays: Vec<String>,
-    /// True if `strays` is complete.
-    pub is_searched: bool,
+    /// The last search for strays has seen the commits of all files from before this time. `None`
+    /// if no search counts.
+    pub covered_us: Option<i64>,
 }
 
 impl Plan {
@@ -143,9 +144,9 @@ impl Index<'_> {
         let visit_ms = all("VISIT").next().map(|row| row.detail.parse()).transpose()?;
         let table = all("ID").next().map(|row| row.id);
         let strays = all("STRAY").map(|row| row.detail.clone()).collect();
-        let is_searched = all("SEARCHED").next().is_some();
+        let covered_us = all("SEARCHED").next().map(|row| row.detail.parse()).transpose()?;
         let visit_after = visit_ms.map(Duration::from_millis);
-        Ok(Plan { rows, table, visit_after, strays, is_searched })
+        Ok(Plan { rows, table, visit_after, strays, covered_us })
     }
 
     pub async fn ids(self, what: &str) -> anyhow::Result<BTreeSet<u64>> {

@@ -160,65 +160,84 @@ impl<'a> Examiner<'a> {
         is_within
     }
 
-    /// Reads the documents in some folders as those of unknown tables.
+    /// Tells the catalog which of its strays still may name files outside of their folders.
     pub async fn strays(&self, warehouse: &Place, urls: &[String]) -> anyhow::Result<()> {
-        for some in urls.chunks(ITEMS_MAX) {
-            let mut items = Vec::new();
-            for url in some {
-                let reaches = match Place::parse(url) {
-                    Ok(folder) if folder.is_in(warehouse) => self.reaches_out(&folder).await?,
-                    _ => false,
-                };
-                items.push(again(quote_string(url), reaches));
-            }
-            self.index.note_list("STRAYS", &items).await?;
+        let mut items = Vec::new();
+        for url in urls {
+            let folder = Place::parse(url).ok().filter(|folder| folder.is_in(warehouse));
+            let found = self.strays_in(folder.as_slice()).await?;
+            items.push(again(quote_string(url), found.values().any(|reaches| *reaches)));
         }
-        Ok(())
+        self.index.note_list("STRAYS", &items).await
     }
 
-    /// Returns whether the documents in a folder may name files outside of their table's folder.
-    async fn reaches_out(&self, folder: &Place) -> anyhow::Result<bool> {
-        let heads = Heads::default();
-        let survey = Survey::take(&self.reader, (folder, 0), &heads, &mut |_| Ok(())).await?;
-        for stray in survey.strays(&[], &heads, &Owners::default()) {
-            let bounds = self.bounds(std::slice::from_ref(stray.folder));
-            let mut references = References::new(true);
-            for (document, _) in stray.documents {
-                let read = (document, self.reader.metadata(document).await);
-                if !self.is_within(&mut references, &bounds, read, Use::Held).await {
-                    return Ok(true);
+    /// Returns the folders with documents that the catalog does not know, each with true if these
+    /// may name files outside of their table's folder.
+    async fn strays_in(&self, folders: &[Place]) -> anyhow::Result<BTreeMap<Place, bool>> {
+        let near = self.index.owners(self.index.near(folders).await?).await?;
+        let View { inventory, .. } = View::of(near.into_values().flatten())?;
+        let (mut heads, owners) = (Heads::default(), Owners::new(&inventory));
+        for some in inventory.tables.chunks(PARALLEL) {
+            let read = join_all(some.iter().map(|it| self.reader.metadata(&it.document))).await;
+            some.iter()
+                .zip(read)
+                .for_each(|(it, read)| heads.add(&it.document, read.as_ref().ok()));
+        }
+        let mut found = BTreeMap::new();
+        for folder in folders {
+            let survey = Survey::take(&self.reader, (folder, 0), &heads, &mut |_| Ok(())).await?;
+            let strays = survey.strays(&inventory.tables, &heads, &owners);
+            let mut reaches = !survey.unread.is_empty() || !survey.unlisted.is_empty();
+            for stray in &strays {
+                let bounds = self.bounds(std::slice::from_ref(stray.folder));
+                let mut references = References::new(true);
+                for (document, _) in &stray.documents {
+                    let read = (*document, self.reader.metadata(document).await);
+                    reaches |= !self.is_within(&mut references, &bounds, read, Use::Held).await;
                 }
             }
+            if reaches || !strays.is_empty() {
+                found.insert(folder.clone(), reaches);
+            }
         }
-        Ok(!survey.unread.is_empty() || !survey.unlisted.is_empty())
+        Ok(found)
     }
 
-    /// Lists a warehouse, and reads the documents that lie beside those of no known table.
-    pub async fn search(&self, warehouse: &Place) -> anyhow::Result<()> {
+    /// Lists a warehouse, and tells the catalog its strays. An earlier search has read the
+    /// documents from before `covered_us` that lie beside those of a known table.
+    pub async fn search(&self, warehouse: &Place, covered_us: Option<i64>) -> anyhow::Result<()> {
+        // The current documents and their folders.
         let (mut known, mut from) = (Digests::default(), 0);
         while let Some(ids) = self.index.page("ALL", &mut from).await? {
             let owners = self.index.owners(ids).await?;
             for table in owners.values().flatten().filter(|row| row.part == "TABLE") {
-                let folder = Place::parse(&table.detail)?.parent();
-                folder.inspect(|folder| known.insert(folder.as_str()));
+                Place::parse(&table.detail)?.ancestors().take(2).for_each(|it| known.insert(it));
             }
         }
-        let (mut entries, mut found) = (self.reader.store.list(warehouse), Vec::new());
-        let listing = || format!("cannot list {warehouse}");
+        let (mut entries, mut seen) = (self.reader.store.list(warehouse), Digests::default());
+        let (listing, mut found) = (|| format!("cannot list {warehouse}"), Vec::new());
         while let Some(entry) = entries.try_next().await.with_context(listing)? {
             if let Entry::File(file) = entry
                 && is_document(file.place.name())
+                && !known.contains(file.place.as_str())
                 && let Some(folder) = file.place.parent()
-                && !known.contains(folder.as_str())
+                && (Some(file.created_us) >= covered_us || !known.contains(folder.as_str()))
+                && !seen.contains(folder.as_str())
             {
-                known.insert(folder.as_str());
-                found.push(folder.to_string());
+                seen.insert(folder.as_str());
+                found.push(folder);
             }
             if found.len() == ITEMS_MAX {
-                self.strays(warehouse, &std::mem::take(&mut found)).await?;
+                self.note_strays_in(&std::mem::take(&mut found)).await?;
             }
         }
-        self.strays(warehouse, &found).await?;
+        self.note_strays_in(&found).await?;
         self.index.note("SEARCHED").await
+    }
+
+    async fn note_strays_in(&self, folders: &[Place]) -> anyhow::Result<()> {
+        let found = self.strays_in(folders).await?.into_iter();
+        let items = found.map(|(folder, reaches)| again(quote_string(folder.as_str()), reaches));
+        self.index.note_list("STRAYS", &Vec::from_iter(items)).await
     }
 }

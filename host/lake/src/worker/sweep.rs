@@ -15,6 +15,7 @@ use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
 use crate::clean::{Amount, FAILURES_MAX, Observer, Scope, Summary, Wanted, clean_within};
 use crate::parts::index::{Index, NeedsAll, View};
+use crate::parts::suspects::NeedsSearch;
 use crate::parts::{Part, Parts};
 use crate::rows::Permit;
 use crate::statements::{Reading, Statements, is_transient};
@@ -177,8 +178,15 @@ impl Sweep<'_> {
         while all.failures.len() < FAILURES_MAX
             && let Some(part) = parts.next().await?
         {
-            self.found.lock().part = Some(part);
-            let summary = self.clean(store, wanted).await?;
+            self.found.lock().part = Some(part.clone());
+            let summary = match self.clean(store, wanted).await {
+                Err(error) if error.is::<NeedsSearch>() => {
+                    let part = parts.search(part).await?;
+                    self.found.lock().part = Some(part);
+                    self.clean(store, wanted).await?
+                }
+                summary => summary?,
+            };
             let part = self.found.lock().part.take().expect("a look puts the part back");
             parts.end(&part, summary.doubts.is_empty() && summary.failures.is_empty()).await?;
             for (reason, Amount { files, .. }) in summary.kept {
@@ -295,6 +303,10 @@ impl Scope for Sweep<'_> {
             found.part.iter_mut().for_each(|part| part.postpone(file));
         }
         permit != Permit::Granted
+    }
+
+    fn suspect(&self, file: &Listed, is_old: bool) {
+        self.found.lock().part.iter_mut().for_each(|part| part.suspect(file, is_old));
     }
 
     fn listed(&self) -> Option<Vec<(Place, bool)>> {

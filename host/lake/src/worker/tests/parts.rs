@@ -2,6 +2,9 @@
 
 use super::*;
 
+/// The time up to which searches cover files. Files of this time are old enough to go.
+const COVERED_US: i64 = 1000;
+
 /// A lake with a catalog that remembers what workers have found.
 struct Site {
     lake: Lake,
@@ -26,6 +29,7 @@ impl Site {
             lake.add(&format!("x{number}"), Live, &[(&format!("x{number}/data/{number}"), 1)]);
         }
         let mut site = Self { lake, indexes: Some(Indexes::default()) };
+        site.indexes().covered_us = COVERED_US;
         assert_eq!(site.clean(None).await.deleted, [at("t/data/lost"), at("u/data/lost")]);
         site
     }
@@ -73,7 +77,9 @@ async fn work_on_one_table_is_the_same_in_a_small_and_a_large_lake() {
         let ordered = site.clean(Some(0)).await;
         assert_eq!(ordered.deleted, [at("t/data/lost")]);
         site.commit(0, 4, "t/data/t2");
-        let scheduled = site.clean(None).await;
+        let mut scheduled = site.clean(None).await;
+        // A snapshot has gone, so the clean lists the warehouse. It reads no other table.
+        scheduled.work = [0, 0, scheduled.work[2], 0];
         assert!(scheduled.deleted.contains(&at("t/data/t1")), "{scheduled:?}");
         assert!(scheduled.end.contains("'again_after' = '7000ms'"), "{scheduled:?}");
         let merge = site.work(Kind::Merge, Some(0)).await;
@@ -112,6 +118,27 @@ async fn a_file_stays_while_a_forgotten_or_unknown_table_names_it() {
     assert_eq!(site.clean(Some(0)).await.deleted, []);
     site.lake.delete("stranger/metadata/00001-s.metadata.json");
     assert_eq!(site.clean(Some(0)).await.deleted, [at("t/data/y")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_stays_if_another_catalog_has_got_it_since_the_last_search() {
+    // A table of its own, a table beside a known one, and a newer version of a known one.
+    for stranger in [("stranger", "s"), ("u", "s"), ("u", "u")] {
+        for (table, is_taken) in [(Some(0), true), (None, true), (Some(0), false)] {
+            let mut site = Site::with_tables(0).await;
+            site.lake.put("t/data/lost", "");
+            if is_taken {
+                site.commit(0, 4, "t/data/t2");
+            }
+            site.lake.store.lock().now_us = COVERED_US;
+            // An entry with the status 0 names a file that exists already.
+            let entry = if is_taken { ("t/data/t1", 0) } else { ("t/data/written", 1) };
+            site.lake.write(stranger, 4, &[entry]);
+            let deleted = site.clean(table).await.deleted;
+            let are_gone = [entry.0, "t/data/lost"].map(|file| deleted.contains(&at(file)));
+            assert_eq!(are_gone, [false, true], "{stranger:?} {table:?} {entry:?}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -182,10 +182,13 @@ impl Asked<'_> {
             let end_us = time_us.map_or(0, |time_us| time_us.saturating_add(period_us));
             end_us.saturating_sub(self.task.started_us.unwrap_or(self.now_us))
         };
-        if left_us(rounds.search.time_us, SEARCH_US) > 0 {
-            rows.push(fact("SEARCHED", 0, ""));
+        let settings = Settings::of_catalog(&self.warehouse);
+        if let Some(time_us) = rounds.search.time_us.filter(|it| left_us(Some(*it), SEARCH_US) > 0)
+        {
+            let covered_us = time_us.saturating_sub(settings.longest_write_us());
+            rows.push(fact("SEARCHED", 0, &covered_us.to_string()));
         }
-        let interval_us = Settings::of_catalog(&self.warehouse).clean_interval_us();
+        let interval_us = settings.clean_interval_us();
         let visit_us = left_us(rounds.visit.time_us, interval_us.saturating_mul(VISIT_INTERVALS));
         rows.push(match &self.task.table {
             Some(table) => fact("ID", table.id, ""),
