@@ -31,6 +31,7 @@ fn main() -> Result<()> {
     tonic_prost_build::configure()
         .btree_map(".")
         .bytes(".")
+        .codec_path("crate::proto::SmallBuffers")
         .compile_fds(compiler.file_descriptor_set())?;
     println!("cargo:rerun-if-changed={CONSOLE_FOLDER}");
     fs::write(out.join("console.rs"), format!("&[\n{}]", console_files("")?))?;

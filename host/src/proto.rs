@@ -1,4 +1,10 @@
-//! Generated code for the gRPC services, one module per package.
+//! Generated code for the gRPC services, one module per package, and its codec.
+
+use std::marker::PhantomData;
+
+use prost::Message;
+use tonic::codec::{BufferSettings, Codec};
+use tonic_prost::{ProstDecoder, ProstEncoder};
 
 /// The interface for clients.
 #[allow(missing_docs, clippy::all, clippy::pedantic, reason = "generated")]
@@ -20,3 +26,35 @@ pub mod peer {
 
 /// The descriptors of all services, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+
+/// The first size of the two buffers of a call, in bytes. Most messages fit, and the allocator has
+/// such blocks at hand for each thread. A decoded `bytes` field keeps its whole buffer in memory.
+const BUFFER_BYTES: usize = 1 << 10;
+/// The number of bytes at which a stream sends its ready messages. It is tonic's default.
+const BATCH_BYTES: usize = 32 << 10;
+
+/// The codec of tonic, with buffers that begin smaller than its 8 KiB. `build.rs` names it.
+struct SmallBuffers<T, U>(PhantomData<(T, U)>);
+
+impl<T, U> Default for SmallBuffers<T, U> {
+    fn default() -> Self {
+        Self(PhantomData)
+    }
+}
+
+impl<T: Message + Send + 'static, U: Message + Default + Send + 'static> Codec
+    for SmallBuffers<T, U>
+{
+    type Encode = T;
+    type Decode = U;
+    type Encoder = ProstEncoder<T>;
+    type Decoder = ProstDecoder<U>;
+
+    fn encoder(&mut self) -> Self::Encoder {
+        ProstEncoder::new(BufferSettings::new(BUFFER_BYTES, BATCH_BYTES))
+    }
+
+    fn decoder(&mut self) -> Self::Decoder {
+        ProstDecoder::new(BufferSettings::new(BUFFER_BYTES, BATCH_BYTES))
+    }
+}
