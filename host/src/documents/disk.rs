@@ -107,7 +107,7 @@ pub fn check_claim(claim: &Claim) -> Result<(), StoreError> {
 pub fn check_links(folder: &Location, document: &Location) -> Result<(), StoreError> {
     let (folder_path, document) = (path(folder), path(document));
     let mut below = document.ancestors().take_while(|place| *place != folder_path);
-    if !below.any(Path::is_symlink) {
+    if surely_has_no_link(document) || !below.any(Path::is_symlink) {
         return Ok(());
     }
     let real = |place| nearest_real(place).map_err(refused);
@@ -116,6 +116,22 @@ pub fn check_links(folder: &Location, document: &Location) -> Result<(), StoreEr
     }
     let reason = format!("a symbolic link leads out of {folder}");
     Err(StoreError::new(StoreErrorKind::OutsideFolder, reason))
+}
+
+/// Returns whether the kernel has found no symbolic link in a path, as far as that exists. It walks
+/// the path once. A question about each part would walk it once for each.
+#[cfg(target_os = "linux")]
+pub(super) fn surely_has_no_link(path: &Path) -> bool {
+    use rustix::fs::{CWD, ResolveFlags, openat2};
+    let flags = OFlags::PATH | OFlags::CLOEXEC;
+    let opened = openat2(CWD, path, flags, Mode::empty(), ResolveFlags::NO_SYMLINKS);
+    matches!(opened, Ok(_) | Err(Errno::NOENT))
+}
+
+/// Returns false: other systems have no such call.
+#[cfg(not(target_os = "linux"))]
+pub(super) fn surely_has_no_link(_path: &Path) -> bool {
+    false
 }
 
 /// Returns the place to which symbolic links lead from a location, as far as it exists.
@@ -142,4 +158,23 @@ fn nearest_real(path: &Path) -> io::Result<PathBuf> {
 /// may exist without being durable, and a repetition would take it for written.
 fn refused(error: io::Error) -> StoreError {
     StoreError::new(StoreErrorKind::Refused, error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_is_noticed_in_each_part_of_a_path_even_if_it_leads_nowhere() -> io::Result<()> {
+        let folder = tempfile::tempdir()?;
+        let root = folder.path().canonicalize()?;
+        std::os::unix::fs::symlink(&root, root.join("link"))?;
+        std::os::unix::fs::symlink(root.join("missing"), root.join("broken"))?;
+        for path in ["link", "link/new/file", "broken", "broken/file"] {
+            assert!(!surely_has_no_link(&root.join(path)), "{path}");
+        }
+        // An old kernel is sure of nothing.
+        assert_eq!(surely_has_no_link(&root.join("new/file")), surely_has_no_link(Path::new("/")));
+        Ok(())
+    }
 }

@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf, absolute};
 
+use super::disk::surely_has_no_link;
 use super::{Location, StoreError, StoreErrorKind};
 
 /// The places of a frontend: their names for messages, and their paths without symbolic links.
@@ -40,6 +41,9 @@ impl OwnPlaces {
 /// Returns the absolute path without symbolic links. Its end need not exist yet.
 pub(super) fn real(path: &Path) -> PathBuf {
     let path = absolute(path).unwrap_or_else(|_| path.to_owned());
+    if path.is_absolute() && path.iter().all(|part| part != "..") && surely_has_no_link(&path) {
+        return path;
+    }
     let through =
         |parent: &Path| Some(parent.canonicalize().ok()?.join(path.strip_prefix(parent).ok()?));
     let found = path.ancestors().find_map(through);
