@@ -23,6 +23,20 @@ const LEVELS_SHOWN: usize = 4;
 /// # Errors
 /// Fails if the text is no URL, or if it has a part such as `..`.
 pub fn normal(url: &str) -> Result<String, Refusal> {
+    if is_surely_normal(url) { Ok(url.to_owned()) } else { rebuilt(url) }
+}
+
+/// Recognises the usual URLs, which [`rebuilt`] returns as they are.
+fn is_surely_normal(url: &str) -> bool {
+    let path = ["s3://", "file:///"].into_iter().find_map(|start| url.strip_prefix(start));
+    let Some(path) = path.filter(|_| url.len() <= URL_BYTES_MAX) else { return false };
+    let is_plain = |byte: &u8| byte.is_ascii_graphic() && !matches!(byte, b'?' | b'#' | b'\\');
+    path.as_bytes().split(|byte| *byte == b'/').enumerate().all(|(at, part)| {
+        at < DEPTH_MAX && !matches!(part, b"" | b"." | b"..") && part.iter().all(is_plain)
+    })
+}
+
+fn rebuilt(url: &str) -> Result<String, Refusal> {
     let refused = |why: &str| {
         let shown: String = url.chars().take(200).collect();
         Refusal::new(
@@ -164,6 +178,22 @@ mod tests {
         }
         assert!(normal(&format!("s3://{}", "a/".repeat(70))).is_err());
         assert!(normal(&format!("s3://b/{}", "a".repeat(1024))).is_err());
+    }
+
+    #[test]
+    fn a_url_counts_as_normal_only_if_rebuilding_would_not_change_it() {
+        let mut parts: Vec<_> = ('\0'..='ä').map(String::from).collect();
+        parts.extend(["", "..", "...", "localhost", ":/"].map(String::from));
+        parts.extend((DEPTH_MAX - 3..=DEPTH_MAX).map(|count| "a/".repeat(count) + "a"));
+        parts.extend((URL_BYTES_MAX - 12..URL_BYTES_MAX).map(|count| "a".repeat(count)));
+        for start in ["s3://", "s3://b/", "file://", "file:///", "file:///a"] {
+            for url in
+                parts.iter().flat_map(|part| ["", "/", "/t"].map(|end| [start, part, end].concat()))
+            {
+                assert_eq!(normal(&url).ok(), rebuilt(&url).ok(), "{url:?}");
+            }
+        }
+        assert!(is_surely_normal("s3://b/lake/t-1/metadata/snap-1.avro"));
     }
 
     #[test]
