@@ -19,9 +19,11 @@ use crate::iceberg::state::command::{Action, Client, Command, Named};
 use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
+use crate::iceberg::state::lifecycle::Upkeep;
 use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
+use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 
@@ -72,8 +74,9 @@ fn observed(
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
-    let run =
-        |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
+    let run = |store: &mut dyn WriteStore| {
+        run_with(context, store, command, seen, Upkeep::Done).map_err(conflict)
+    };
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None => run(store),
@@ -89,7 +92,22 @@ pub fn run(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Refusal> {
-    run_with(context, store, command, &Observed::default())
+    run_with(context, store, command, &Observed::default(), Upkeep::Done)
+}
+
+/// Returns the result of [`run`], for a draft that nothing reads afterwards.
+pub(crate) fn rehearse(
+    context: &Context,
+    draft: &mut Draft<'_>,
+    command: Command,
+) -> Result<Reply, Refusal> {
+    let upkeep = match &command.action {
+        Action::Commit(_) => Upkeep::Skipped,
+        Action::Transaction { swaps, .. } if swaps.len() == 1 => Upkeep::Skipped,
+        // A later step of the command could read the rows.
+        _ => Upkeep::Done,
+    };
+    run_with(context, draft, command, &Observed::default(), upkeep)
 }
 
 fn run_with(
@@ -97,6 +115,7 @@ fn run_with(
     store: &mut dyn WriteStore,
     Command { action, client }: Command,
     seen: &Observed,
+    upkeep: Upkeep,
 ) -> Result<Reply, Refusal> {
     let key = match client {
         Client::Sql => None,
@@ -108,7 +127,7 @@ fn run_with(
     }
     let wants_keys = matches!(client, Client::Engine { .. });
     let store = &mut Recorder::new(store, Stamp::of(context));
-    let mut change = Change::new(context, store, seen);
+    let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.check_privileges(&action)?;
     publication::gate::check(change.store, &action)?;
     if let Action::Restore(step) = action {
@@ -142,6 +161,7 @@ struct Change<'a> {
     context: &'a Context,
     seen: &'a Observed,
     hearing: RefCell<rules::Hearing>,
+    upkeep: Upkeep,
 }
 
 /// The answer to an HTTP request, and the table or view in it.
@@ -160,7 +180,8 @@ impl From<HttpAnswer> for Done {
 
 impl<'a> Change<'a> {
     fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
-        Self { store, stamp: Stamp::of(context), context, seen, hearing: RefCell::default() }
+        let (stamp, hearing) = (Stamp::of(context), RefCell::default());
+        Self { store, stamp, context, seen, hearing, upkeep: Upkeep::Done }
     }
 
     fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {

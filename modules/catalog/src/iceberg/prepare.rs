@@ -256,7 +256,7 @@ impl<'a> Scope<'a> {
         };
         let command = Command { action, client };
         let mut draft = Draft::new(self.store);
-        let reply = apply::run(self.context, &mut draft, command.clone())?;
+        let reply = apply::rehearse(self.context, &mut draft, command.clone())?;
         // In the log, a tag of one byte precedes the command.
         let bytes = (1 + command.pack().len()).max(reply.pack().len()).max(draft.largest());
         if bytes > COMMAND_BYTES_MAX {

@@ -5,6 +5,7 @@ mod client;
 mod commits;
 mod config;
 mod delegation;
+mod drafts;
 mod filters;
 mod folders;
 mod grants;

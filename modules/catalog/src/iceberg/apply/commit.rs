@@ -40,7 +40,7 @@ impl Change<'_> {
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
         }
-        let (context, seen) = (self.context, self.seen);
+        let Self { context, seen, upkeep, .. } = *self;
         let effects = summary.effects.clone().unwrap_or_default();
         let is_registered = settings::is_registered(&summary) && !self.hearing.borrow().is_restore;
         let (format, current) = (summary.format_version, summary.current);
@@ -48,7 +48,7 @@ impl Change<'_> {
         let passage =
             Passage { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
         let (place, before) = (&place, before.as_ref());
-        let commit = AcceptedCommit { place, passage, before, after: &after, is_replaced };
+        let commit = AcceptedCommit { place, passage, before, after: &after, is_replaced, upkeep };
         let object = lifecycle::committed(context, self.store, commit, |store| {
             let Object { id, kind, ref name, ref uuid, .. } = new;
             let is_empty = summary.effects.is_some() && effects.snapshots == 0;

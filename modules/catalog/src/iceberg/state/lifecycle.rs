@@ -43,6 +43,15 @@ pub struct AcceptedCommit<'a> {
     pub after: &'a Definition,
     /// True if it begins a new history.
     pub is_replaced: bool,
+    pub upkeep: Upkeep,
+}
+
+/// The last steps of a commit, for expired snapshots and maintenance. A draft can skip them: they
+/// refuse nothing, emit no event, and write only rows whose size has a limit below that of a value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Upkeep {
+    Done,
+    Skipped,
 }
 
 /// Creates or changes a table or view, and returns its record. `take_folders` gives it its folders,
@@ -53,7 +62,7 @@ pub struct AcceptedCommit<'a> {
 pub fn committed(
     context: &Context,
     store: &mut dyn WriteStore,
-    AcceptedCommit { place, passage, before, after, is_replaced }: AcceptedCommit<'_>,
+    AcceptedCommit { place, passage, before, after, is_replaced, upkeep }: AcceptedCommit<'_>,
     take_folders: impl FnOnce(&mut dyn WriteStore) -> Result<Vec<String>, Refusal>,
 ) -> Result<Object, Refusal> {
     let Passage { old, new, summary, .. } = passage;
@@ -95,11 +104,14 @@ pub fn committed(
     let settings = around.with(id, Cow::Borrowed(&after.properties));
     let passage = Passage { new: &object, ..passage };
     let ledger = Ledger::record(store, &settings, &passage);
+    OBJECTS.put(store, &id, &object);
+    if upkeep == Upkeep::Skipped {
+        return Ok(object);
+    }
     retired::record(store, &settings, &ledger, &passage);
     let (first, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
     history::remove(store, object.history.0, first, object.history.1);
     removal::expire(store, object.history, later);
-    OBJECTS.put(store, &id, &object);
     reach::changed(store, id);
     due::committed(store, place, (&object, &after.properties), summary);
     Ok(object)
