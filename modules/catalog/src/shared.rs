@@ -8,8 +8,6 @@
 //! - [`draft`] lets a command run before it is logged. [`check`] has the tools with which each
 //!   catalog checks its rows.
 
-#[cfg(any(target_family = "wasm", test))]
-mod allocator;
 pub mod calendar;
 pub mod changes;
 pub mod check;
