@@ -84,11 +84,11 @@ pub fn run_job(
     if starrocks::empty_bin(store, context.time_us, key) {
         return Ok(());
     }
+    if let Some(result) = iceberg::apply::publication::run_job(context, store, key, payload) {
+        return result;
+    }
     if removal::run_job(store, key) || iceberg::apply::restore::run_job(context, store, payload) {
         return Ok(());
-    }
-    if let Some(result) = iceberg::apply::publication::run_job(context, store, key) {
-        return result;
     }
     match payload {
         [] => starrocks::run_schedule(context, store, key)

@@ -127,14 +127,19 @@ pub fn apply(
         access.check_grant(change.privileges, *on)?;
     }
     for (on, name) in &change.objects {
-        gate::granted(context, store, *on, change.revoke.then_some(change.grantee))?;
-        change.set(store, *on, name)?;
+        change.set(context, store, *on, name)?;
     }
     Ok(Reply::done())
 }
 
 impl Change {
-    fn set(&self, store: &mut dyn WriteStore, on: Securable, name: &str) -> Result<(), Failure> {
+    fn set(
+        &self,
+        context: &Context,
+        store: &mut dyn WriteStore,
+        on: Securable,
+        name: &str,
+    ) -> Result<(), Failure> {
         let key = (on, self.grantee);
         let old = GRANTS.get(store, &key);
         let Grant { privileges, grantable } = old.unwrap_or_default();
@@ -154,6 +159,7 @@ impl Change {
         if new == old.unwrap_or_default() {
             return Ok(());
         }
+        gate::granted(context, store, on, self.revoke.then_some(self.grantee))?;
         if new.privileges.is_empty() {
             GRANTS.delete(store, &key);
             return Ok(());

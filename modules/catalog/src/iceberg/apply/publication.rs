@@ -125,6 +125,10 @@ impl Change<'_> {
     /// Makes all tried changes visible. It settles the first batch at once, so that the times of
     /// moments find this position.
     pub(super) fn publish(&mut self, lock: Lock, publication: Publication) -> Result<(), Refusal> {
+        // After an outage, the statement may come before the job that gives the publication up.
+        if self.stamp.time_us > publication.began_us + PREPARED_US_MAX {
+            return Err(given_up("it took more than 12 hours"));
+        }
         let lock = Lock { visible: Some(self.stamp), ..lock };
         Lock::save(self.store, lock.number, Some(lock.clone()));
         self.settle_batch(&lock, publication, TAKE_UP_US)
@@ -187,7 +191,7 @@ impl Change<'_> {
     /// Stores a publication, and sets the time of its job.
     fn save_publication(&mut self, number: u64, publication: &Publication, due_us: u64) {
         PUBLICATIONS.put(self.store, &number, publication);
-        plan(self.store, number, due_us);
+        plan(self.store, number, due_us, Vec::new());
     }
 }
 
@@ -196,8 +200,8 @@ pub(super) fn given_up(why: &str) -> Refusal {
     Refusal::new(Reason::Argument, format!("Given up without any change, because {why}"))
 }
 
-fn plan(store: &mut dyn WriteStore, number: u64, due_us: u64) {
-    store.put_job(&Job { key: PUBLICATIONS.stored_key(&number), due_us, payload: Vec::new() });
+fn plan(store: &mut dyn WriteStore, number: u64, due_us: u64, payload: Vec<u8>) {
+    store.put_job(&Job { key: PUBLICATIONS.stored_key(&number), due_us, payload });
 }
 
 /// Runs the job of a publication. Returns `None` for any other job.
@@ -205,12 +209,13 @@ pub fn run_job(
     context: &Context,
     store: &mut dyn WriteStore,
     key: &[u8],
+    payload: &[u8],
 ) -> Option<Result<(), Failure>> {
     let mut rest = key.strip_prefix(&[tag::PUBLICATIONS])?;
     let number = u64::decode_key(&mut rest).ok().filter(|_| rest.is_empty())?;
     let publication = PUBLICATIONS.get(store, &number)?;
     let Some(lock) = Lock::of(store, number) else {
-        remove(store, number, (context.time_us, publication.began_us + KEPT_US));
+        remove(store, number, payload, (context.time_us, publication.began_us + KEPT_US));
         return Some(Ok(()));
     };
     let nothing = Observed::default();
@@ -223,15 +228,19 @@ pub fn run_job(
 }
 
 /// Removes some rows of a publication that has ended. Its record stays until `end_us`.
-fn remove(store: &mut dyn WriteStore, number: u64, (now_us, end_us): (u64, u64)) {
+///
+/// `from` is the key that the last job has reached. The store passes over deleted keys one by one,
+/// so the time of jobs that all begin at the first key would grow with the square of the rows.
+fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us): (u64, u64)) {
     let parts =
         [(BATCHES.prefix(&number), REMOVED_BATCHES), (LAYERS.prefix(&number), REMOVED_ROWS)];
-    let left = parts.map(|(low, rows)| store.delete_some(&low, &prefix_end(&low), rows).next);
-    if left.iter().any(Option::is_some) {
-        plan(store, number, now_us);
-    } else if now_us < end_us {
-        plan(store, number, end_us);
-    } else {
-        PUBLICATIONS.delete(store, &number);
+    let next = parts.into_iter().find_map(|(prefix, rows)| {
+        let (low, high) = (from.max(&prefix), prefix_end(&prefix));
+        (low < &high[..]).then(|| store.delete_some(low, &high, rows).next)?
+    });
+    match next {
+        Some(next) => plan(store, number, now_us, next),
+        None if now_us < end_us => plan(store, number, end_us, prefix_end(&LAYERS.prefix(&number))),
+        None => PUBLICATIONS.delete(store, &number),
     }
 }

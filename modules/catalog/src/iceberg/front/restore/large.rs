@@ -112,8 +112,6 @@ fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refus
         Some(None) => match next(scope, &warehouse, number, &large) {
             Ok(unread @ Evaluation::Read(_)) => return Ok(unread),
             Ok(evaluation) => evaluation,
-            // A clean that has begun before the lock must end first.
-            Err(why) if why.reason == Reason::Busy => Evaluation::Reply(Reply::done()),
             Err(why) => {
                 let stage = Stage::Cancel(Some(why));
                 Evaluation::Write(tried(scope, None, LargeStep { number, stage })?)

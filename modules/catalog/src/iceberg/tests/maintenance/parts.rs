@@ -8,6 +8,7 @@ use quorate_guest::{Context, Evaluation};
 use super::*;
 use crate::iceberg::format::names::encode_levels;
 use crate::iceberg::front::maintenance::parts;
+use crate::iceberg::state::publication::layer;
 use crate::iceberg::tests::client::{JACK, NAMESPACES, new_table, placed, set};
 use crate::shared::sql::Scope;
 use crate::shared::testing::Counting;
@@ -41,8 +42,10 @@ impl Cleaner {
         let native_accounts = NativeAccounts(Some(Arc::new(harness.accounts.clone())));
         let context = &Context { time_us, caller, native_accounts, ..Context::default() };
         let store = &Counting::new(&harness.store);
-        let scope = Scope { session: &harness.session, context, store, documents: &[] };
-        let answer = parts::evaluate(&scope, &format!("READ {} {what}", self.lease)).unwrap();
+        let answer = layer::read(store, |store| {
+            let scope = Scope { session: &harness.session, context, store, documents: &[] };
+            parts::evaluate(&scope, &format!("READ {} {what}", self.lease)).unwrap()
+        });
         let Some(Evaluation::Reply(reply)) = answer else { panic!("{what} is no read") };
         let Body::Rows(found) = reply.body else { panic!("{what} has no rows") };
         let mut rows: Vec<_> = found.rows.iter().map(|row| cell_texts(row)).collect();
@@ -239,4 +242,28 @@ fn only_a_worker_with_a_running_attempt_reads_and_notes() {
     it.client.sql("RESUME MAINTENANCE");
     it.wait(DAY);
     refused(&mut it.client, "has ended");
+}
+
+#[test]
+fn a_running_clean_knows_the_files_of_a_large_restore_which_leaves_its_tables_unconfined() {
+    let mut it = Cleaner::new();
+    it.create("other");
+    it.client.sql("ALTER CATALOG lake SET ('restore.step-size' = '1')");
+    it.client.sql("CREATE TAG m ON CATALOG lake");
+    for table in ["orders", "other"] {
+        it.client.append(table, None, 1);
+    }
+    let owners = format!("OWNERS {}", it.ids("ALL FROM 0").join(", "));
+    let (proof, old) = (it.proof(), it.client.harness.documents.clone());
+    let mut next = Some("RESTORE CATALOG lake TO 'm'".to_owned());
+    while let Some(statement) = next {
+        it.client.sql(&statement);
+        next = it.client.harness.follow_up();
+        it.note(&proof);
+        let mut known = it.cells(&owners, "TABLE", 5);
+        known.extend(old.iter().map(|(url, _)| url.to_owned()));
+        assert!(it.client.harness.documents.iter().all(|(url, _)| known.contains(&url.into())));
+    }
+    assert_eq!(it.client.shown("restores", &[4, 6]), ["DONE 2"]);
+    assert_eq!(it.tables("UNCONFINED FROM 0"), ["orders", "other"]);
 }

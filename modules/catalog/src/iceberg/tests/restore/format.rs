@@ -1,10 +1,23 @@
 //! The bytes of the command, the rows and the jobs. They must never change.
 
+use quorate_guest::Codec;
 use quorate_guest::testing::assert_golden;
 
-use crate::iceberg::state::command::Action;
+use crate::AnyCommand;
+use crate::iceberg::format::metadata::Summary;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Action, Named, Swap, Target};
+use crate::iceberg::state::model::Pointer;
+use crate::iceberg::state::publication::layer::{self, LAYERS};
+use crate::iceberg::state::publication::{
+    BATCHES, Batch, Deed, Edit, LOCKS, Lock, PUBLICATIONS, Publication, Warning,
+};
 use crate::iceberg::state::restore::ending::Ending;
+use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
 use crate::iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::shared::grants::Securable;
+use crate::shared::keys::Tail;
 use crate::shared::model::Stamp;
 
 #[test]
@@ -25,4 +38,76 @@ fn a_restore_is_logged_and_stored_in_these_bytes() {
     assert_golden(&Action::Restore(Box::new(step)), &bytes.concat());
     assert_golden(&Ending::Restore { number: 4 }, b"\x0a\x04");
     assert_golden(&Ending::Undo { warehouse: 5, lsn: 6 }, b"\x0b\x05\x06");
+}
+
+#[test]
+fn a_publication_is_stored_in_these_bytes() {
+    let visible = Some(Stamp { lsn: 6, time_us: 7 });
+    let lock = Lock { number: 4, warehouse: 5, levels: vec!["d".into()], visible };
+    assert_golden(&vec![lock], b"\x01\x01\x04\x05\x01\x01d\x01\x06\x07");
+    let publication = Publication {
+        user: (2, "u".into(), vec![3]),
+        began_us: 4,
+        tag: "t".into(),
+        tried: 6,
+        settled: 5,
+        warnings: vec!["w".into()],
+        refusal: None,
+        work: vec![200],
+    };
+    assert_golden(&publication, b"\x01\x02\x01u\x01\x03\x04\x01t\x06\x05\x01\x01w\x00\x01\xc8");
+
+    let action = Action::DropNamespace { namespace: 6 };
+    let edits = vec![Edit { heading: "h".into(), deed: Deed::Run(action.clone()) }];
+    let (on, [object, rule, message]) = (Securable::catalog(5), ["o", "r", "m"].map(String::from));
+    let batch = Batch { edits, first_id: 7, warnings: vec![Warning { on, object, rule, message }] };
+    let bytes = [&b"\x01\x01\x01h\x00\x04\x06\x07\x01"[..], &on.pack(), b"\x01o\x01r\x01m"];
+    assert_golden(&batch, &bytes.concat());
+    let swap = Swap {
+        target: Target::Existing { id: 2, version: 3 },
+        metadata: Pointer { location: "m".into(), digest: [7; 16] },
+        uuid: "u".into(),
+        location: "l".into(),
+        summary: Summary::default(),
+    };
+    assert_golden(&Deed::Commit(swap.clone().into()), &[vec![1], swap.pack()].concat());
+    let named = Named { id: 3, namespace: 4, name: "t".into() };
+    assert_golden(&Deed::Vacate(named), b"\x02\x03\x04\x01t");
+    assert_golden(&Deed::Enter { levels: vec!["d".into()], action }, b"\x03\x01\x01d\x04\x06");
+
+    assert_eq!(LOCKS.stored_key(&0), b"\x8c\0");
+    assert_eq!(PUBLICATIONS.stored_key(&4), b"\x8d\0\0\0\0\0\0\0\x04");
+    assert_eq!(BATCHES.stored_key(&(4, 5)), b"\x8e\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0\x05");
+    assert_eq!(LAYERS.stored_key(&(4, Tail(b"k".into()))), b"\x8f\0\0\0\0\0\0\0\x04k");
+    assert_eq!(layer::PENDING_LSN, 0x4000_0000_0000_0000);
+}
+
+#[test]
+fn a_large_restore_is_logged_and_stored_in_these_bytes() {
+    use Pass::{Arrivals, Databases, Drops, InPlace, Survey};
+    let passes = vec![Survey, Databases, InPlace, Arrivals, Drops, Pass::End];
+    assert_golden(&passes, b"\x06\x00\x01\x02\x03\x04\x05");
+    let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
+    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
+    let (from, to) = (Cursor::default(), Cursor { pass: InPlace, after: Some(9) });
+    let tally =
+        Tally { found: 5, prepared: 4, changed: 3, warnings: vec!["w".into()], left_out: 2 };
+    let (counts, refusal) = (b"\x05\x04\x03\x01\x01w\x02", Refusal::new(Reason::Busy, "b"));
+    let prepare = Stage::Prepare { from, to, edits: Vec::new(), tally: tally.clone() };
+    for (stage, bytes) in [
+        (Stage::Begin(Some(restore.clone())), [&b"\x00\x01"[..], &restore.pack()]),
+        (prepare, [b"\x01\x00\x00\x02\x01\x09\x00", counts]),
+        (Stage::Publish { generation: 7 }, [b"\x02", b"\x07"]),
+        (Stage::Settle, [b"\x03", b""]),
+        (Stage::Cancel(Some(refusal.clone())), [b"\x04\x01", &refusal.pack()]),
+    ] {
+        let logged = [&b"\x8c\x0b"[..], &bytes.concat()].concat();
+        assert_golden(&LargeStep { number: 11, stage }, &logged[1..]);
+        assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
+    }
+    let (on, before) = (Securable::catalog(5), Some(("p".into(), Some("t".into()))));
+    let bytes =
+        [&b"\x01"[..], &restore.pack(), &on.pack(), b"\x02\x01\x09", counts, b"\x01\x01p\x01\x01t"]
+            .concat();
+    assert_golden(&Large { restore, on, cursor: to, tally, before }, &bytes);
 }

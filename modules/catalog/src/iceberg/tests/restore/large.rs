@@ -1,14 +1,19 @@
 //! Restores that are publications. A small step size makes few tables take that way.
 
-use quorate_guest::errors;
+use std::collections::BTreeSet;
+
+use quorate_guest::roles::DB_ADMIN;
+use quorate_guest::{Machine, ReadStore, errors, store};
 
 use super::random::try_change;
 use super::steps::{MINUTE_US, many};
 use super::{CATALOG, DAY_US, path, texts, warnings};
+use crate::WholeCatalog;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::state::keys::CHANGES;
-use crate::iceberg::tests::client::{Client, LAKE, append, cell_texts, request};
-use crate::shared::keys::tag;
+use crate::iceberg::state::publication::layer::{self, LAYERS};
+use crate::iceberg::tests::client::{Client, JACK, LAKE, append, cell_texts, request};
+use crate::shared::keys::{Tail, tag};
 
 const SINGLY: &str = "ALTER CATALOG lake SET ('restore.step-size' = '1')";
 const DATABASE: &str = "RESTORE DATABASE lake.shop TO 'm'";
@@ -51,8 +56,7 @@ impl Client {
 
     fn assert_nothing_is_left(&mut self) {
         self.pass(DAY_US);
-        let left =
-            quorate_guest::store::range(&self.harness.store, &[tag::LOCKS], &[tag::LAYERS + 1]);
+        let left = store::range(&self.harness.store, &[tag::LOCKS], &[tag::LAYERS + 1]);
         assert_eq!(left.count(), 0);
         assert!(!format!("{:?}", self.sql("SHOW TAGS FROM lake")).contains("running_restore"));
         assert!(CHANGES.iter(&self.harness.store).is_sorted_by_key(|(_, change)| change.at.lsn));
@@ -255,6 +259,8 @@ fn a_large_restore_needs_alter_and_the_privileges_of_its_changes_until_it_is_vis
 
     client.run_for_jack(&[&grant("t2")]);
     let resume = client.run_until(DATABASE, "PREPARING 3 3");
+    client.run_for_jack(&[&revoke.replace("UPDATE", "DROP")]);
+    assert_eq!(client.progress(), "PREPARING 3 3");
     client.run_for_jack(&[revoke]);
     assert!(client.sql_refused(&resume).contains("has lost a privilege"));
 
@@ -310,4 +316,79 @@ fn more_objects_than_a_command_compares_are_explained_and_restored() {
     client.run_as_root(&[]);
     assert_eq!(texts(&client.sql(CATALOG))[0][0], "2002");
     assert_eq!(client.content("lake"), client.content("lake@m"));
+}
+
+#[test]
+fn old_files_are_not_published_by_a_statement_that_comes_before_the_job() {
+    let mut client = damaged();
+    let (before, resume) = (client.content("lake"), client.run_until(CATALOG, "PREPARING 3 3"));
+    client.harness.time_us += DAY_US;
+    assert!(client.harness.text_to_end(&resume).unwrap_err().message.contains("12 hours"));
+    assert_eq!((client.progress(), client.content("lake")), ("FAILED 3 3".into(), before));
+    client.assert_nothing_is_left();
+}
+
+#[test]
+fn the_removal_of_a_layer_passes_no_key_twice() {
+    let mut client = damaged();
+    client.sql(CATALOG);
+    let number = client.listed("restores")[0][0].parse().unwrap();
+    let (context, store) = (client.context(), &mut client.harness.store);
+    let key = |at: u16| (number, Tail([&[tag::UNDO][..], &at.to_be_bytes()].concat()));
+    (0..5000).for_each(|at| LAYERS.put(store, &key(at), &None));
+    for round in 0..3 {
+        let job = store.jobs().find(|job| job.key[0] == tag::PUBLICATIONS).unwrap().clone();
+        WholeCatalog::run_job(&context, store, &job.key, &job.payload).unwrap();
+        LAYERS.put(store, &key(round), &None);
+    }
+    assert_eq!(Vec::from_iter(LAYERS.iter(store).map(|row| row.0)), [0, 1, 2].map(key));
+}
+
+/// Fails for a new kind of row that is missing in `is_layered`.
+#[test]
+fn settling_adds_and_removes_no_row_that_readers_need() {
+    let keys = |store: &dyn ReadStore| {
+        let keys = store::range(store, &[tag::WAREHOUSES], &[u8::MAX]).map(|row| row.0[0]);
+        let kinds = BTreeSet::from_iter(keys).into_iter().filter(|kind| {
+            !matches!(*kind, tag::CHANGES | tag::TAGS..=tag::UNDO_ORDER | tag::RESTORE_TAGS
+                | tag::PLANS..=tag::ROUNDS | tag::LOCKS..=tag::LAYERS)
+        });
+        let rows = kinds.flat_map(|kind| store::prefix(store, &[kind]));
+        BTreeSet::from_iter(rows.map(|row| row.0))
+    };
+    let mut client = damaged();
+    let first = client.pointer();
+    client.write_rows("shop.orders");
+    client.run_as_root(&[
+        "ALTER CATALOG lake SET ('maintenance' = 'on')",
+        "CREATE DATABASE lake.first",
+        "CREATE DATABASE lake.second",
+        "CREATE TAG n ON CATALOG lake",
+        "DROP DATABASE lake.first",
+        "DROP DATABASE lake.second",
+        "CREATE DATABASE lake.attic",
+        "CREATE TABLE lake.attic.new (a INT)",
+        "GRANT SELECT ON TABLE lake.shop.t0 TO jack",
+        "ALTER TABLE lake.shop.t1 ADD COLUMN a INT",
+        "DROP TABLE lake.shop.t2 FORCE",
+    ]);
+    assert_eq!(client.rename("shop.t0", "attic.t0"), 204);
+    client.overwrite(&first);
+    let resume = client.run_until("RESTORE CATALOG lake TO 'n'", "VISIBLE");
+    let seen = layer::read(&client.harness.store, keys);
+    assert_eq!(texts(&client.sql(&resume))[0][0], "8");
+    assert_eq!(Vec::from_iter(&seen ^ &keys(&client.harness.store)), [[0; 0]; 0]);
+    assert_eq!(client.content("lake"), client.content("lake@n"));
+    client.assert_nothing_is_left();
+}
+
+#[test]
+fn a_restore_does_not_go_on_with_a_role_that_its_user_has_lost() {
+    let mut client = damaged();
+    client.harness.caller = client.harness.accounts.caller(JACK, &[DB_ADMIN]);
+    let resume = client.run_until(CATALOG, "PREPARING 3 3");
+    client.log_in(JACK);
+    assert!(client.sql_refused(&resume).contains("a role that is not active"));
+    client.run_as_root(&[]);
+    assert!(client.sql_refused(&resume).starts_with("You have no restore"));
 }

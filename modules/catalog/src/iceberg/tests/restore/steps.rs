@@ -44,7 +44,7 @@ impl Client {
     }
 
     /// Returns the context of the last entry.
-    fn context(&self) -> Context {
+    pub(super) fn context(&self) -> Context {
         let (lsn, time_us) = (self.harness.lsn, self.harness.time_us);
         Context { lsn, time_us, caller: self.harness.caller.clone(), ..Context::default() }
     }
