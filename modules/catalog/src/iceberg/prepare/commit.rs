@@ -30,6 +30,8 @@ use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::appends::Appended;
 use crate::iceberg::state::command::Action;
+use crate::iceberg::state::holds::former::pinned;
+use crate::iceberg::state::holds::list::Hold;
 use crate::iceberg::state::keys::RECENT;
 use crate::iceberg::state::maintenance::settings::{self, SWITCH};
 use crate::iceberg::state::model::{Kind, Object, Properties, Warehouse};
@@ -162,7 +164,9 @@ impl Scope<'_> {
         let mut own = owners::own_paths(self.store, object.id, &warehouse.location);
         own.push(object.location.clone());
         let mut obsolete = obsolete_documents((old, &object.metadata.location), new, &own);
-        let holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
+        let mut holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
+        // A registered log may have them in another spelling.
+        holds.extend(pinned(self.store, warehouse, object).into_iter().map(Hold::Document));
         obsolete.retain(|url| !holds.iter().any(|hold| hold.keeps(url)));
         assert!(!obsolete.contains(&object.metadata.normal()), "the replaced document stays");
         obsolete.iter().take(count).for_each(|url| delete_after_command(self.store, url));
@@ -345,7 +349,7 @@ impl<'r> Committing<'r> {
             return Err(CommitStop::Cold);
         }
         let earlier = moments::keep(store, table, old, new)?;
-        new.keep_documents(old, || holds::list::saved(store, self.warehouse, self.object.id));
+        new.keep_documents(old, || pinned(store, self.warehouse, self.object));
         Ok(earlier)
     }
 

@@ -14,8 +14,8 @@ use crate::iceberg::format::metadata::{
     Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
 use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::holds::ledger::Ledger;
-use crate::iceberg::state::holds::list::saved;
 use crate::iceberg::state::maintenance::model::{Order, Round};
 use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::Object;
@@ -85,7 +85,7 @@ impl Scope<'_> {
             return Ok(Some((Round { is_partial: false, ..round }, Vec::new())));
         }
         new.forget_documents(now_ms.saturating_sub(kept_ms));
-        new.keep_documents(&old, || saved(self.store, warehouse, object.id));
+        new.keep_documents(&old, || pinned(self.store, warehouse, object));
         self.delete_obsolete(warehouse, object, &old, &new, DELETIONS_MAX);
 
         let (metadata, new) = (&Metadata::Table(old.clone()), Metadata::Table(new));

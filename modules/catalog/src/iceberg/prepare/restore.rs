@@ -8,7 +8,7 @@ use crate::iceberg::format::metadata::{Earlier, Effects, Need, Restored, Table, 
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::command::{Swap, Target};
-use crate::iceberg::state::holds::list::saved;
+use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
 use crate::iceberg::state::moments::{Past, table_at};
 
@@ -67,7 +67,7 @@ impl<'a> Scope<'a> {
         }
         let then = table_at(past, then, old.clone())?;
         old.restored(&then, &now.metadata.location, now_ms)?.try_map(|mut new, needs: &[Need]| {
-            new.keep_documents(&old, || saved(self.store, warehouse, id));
+            new.keep_documents(&old, || pinned(self.store, warehouse, now));
             // The document loses nothing, so no later tag can make it wrong.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;

@@ -22,10 +22,10 @@ use super::command::Command;
 use super::maintenance::model::Lease;
 use super::maintenance::reach::Note;
 use super::model::Dropped;
-use super::moments::records_at;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
+pub mod former;
 pub mod ledger;
 pub mod list;
 pub mod retired;
@@ -108,17 +108,20 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
     let all = both.chain([last]).collect();
     retired::save(store, id, all);
-    let earlier = Ledger::with_forks(store, warehouse, object);
-    let mut former_ids = earlier.former_ids.clone();
-    let mut ledger = LEDGERS.get(store, &id).unwrap_or(earlier);
-    former_ids.append(&mut ledger.former_ids);
-    former_ids.sort_unstable();
-    former_ids.dedup();
-    let backups = || BACKUPS.iter(store).map(|(lsn, _)| lsn);
-    former_ids.retain(|id| !records_at(store, warehouse, *id, backups()).is_empty());
-    former_ids.push(object.id);
-    ledger.former_ids = former_ids;
+    let earlier = || Ledger::with_forks(store, warehouse, object);
+    let mut ledger = LEDGERS.get(store, &id).unwrap_or_else(earlier);
+    ledger.former.add(store, warehouse, dropped, id);
     LEDGERS.put(store, &id, &ledger);
+}
+
+/// Takes in that a dropped table or view comes back under its id.
+pub fn recovered(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped) {
+    let (old, id) = (Ledger::of(store, &dropped.object), dropped.object.id);
+    let mut ledger = old.clone();
+    ledger.former.add(store, warehouse, dropped, id);
+    if ledger != old {
+        LEDGERS.put(store, &id, &ledger);
+    }
 }
 
 /// Removes the rows of a table or view that the catalog forgets.

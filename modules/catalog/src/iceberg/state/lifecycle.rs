@@ -217,6 +217,9 @@ pub fn recovered(
     definition: &Definition,
 ) {
     owners::set_holder(store, old.id, Holder::Live);
+    if let Some(dropped) = DROPPED.get(store, key) {
+        holds::recovered(store, key.0, &dropped);
+    }
     DROPPED.delete(store, key);
     removal::cancel(store, old.id);
     arrive(store, to, new, definition);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 
+use super::former::Former;
 use super::{ESTATES, Observed};
 use crate::iceberg::format::metadata::{Summary, snapshots_of};
 use crate::iceberg::state::history::{self, USED};
@@ -36,11 +37,10 @@ pub struct Ledger {
     pub writers: Vec<StreamingWriter>,
     /// The places at which the histories of two clusters may part, by the LSNs of the take-overs.
     pub forks: BTreeMap<u64, Fork>,
-    /// The ids that the table had before it was dropped and registered again: the last one, and at
-    /// most one for each backup.
-    pub(super) former_ids: Vec<u64>,
+    /// The facts from before the table was last dropped.
+    pub(super) former: Former,
 }
-versioned!(struct Ledger { 1 = { since_us, refs, writers, forks, former_ids } });
+versioned!(struct Ledger { 1 = { since_us, refs, writers, forks, former } });
 
 /// A job of Flink, a sink of Kafka Connect or a streaming query of Spark.
 #[derive(Debug, Clone, PartialEq, Eq)]

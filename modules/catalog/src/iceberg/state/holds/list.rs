@@ -2,7 +2,8 @@
 
 use quorate_guest::ReadStore;
 
-use super::ledger::{LEDGERS, Ledger};
+use super::former::saved;
+use super::ledger::Ledger;
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
@@ -11,7 +12,7 @@ use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
 use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::moments::{HELD, JOURNALS, TAG_ORDER, records_at};
+use crate::iceberg::state::moments::{HELD, JOURNALS, TAG_ORDER};
 use crate::iceberg::state::removal;
 use crate::shared::keys::tag;
 
@@ -108,23 +109,6 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
 
 fn pause(now_us: u64, settings: &Settings<'_>) -> Hold {
     Hold::Pause { since_us: now_us.saturating_sub(settings.pause_us()) }
-}
-
-/// Returns the earlier documents of a table or view that backups name. They stay in the metadata
-/// log, because PyIceberg and the removal of orphans by engines delete what has left it.
-pub fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
-    let backups: Vec<_> = BACKUPS
-        .iter(store)
-        .map(|(lsn, _)| lsn)
-        .filter(|lsn| *lsn >= warehouse.created.lsn)
-        .collect();
-    if backups.is_empty() {
-        return Vec::new();
-    }
-    let ids = LEDGERS.get(store, &id).unwrap_or_default().former_ids.into_iter().chain([id]);
-    ids.flat_map(|id| records_at(store, warehouse.id, id, backups.iter().copied()))
-        .map(|it| it.metadata.location)
-        .collect()
 }
 
 /// Returns the holds of a table or view.

@@ -78,6 +78,85 @@ fn a_backup_keeps_its_metadata_file_after_the_table_was_dropped_and_registered()
     client.check();
 }
 
+/// Returns a client whose table deletes its old metadata files.
+fn tidy() -> Client {
+    let mut client = maintained();
+    let tidy = json!({ "write.metadata.delete-after-commit.enabled": "true",
+        "write.metadata.previous-versions-max": "4" });
+    client.done("POST", ORDERS, &set(tidy));
+    client.commit(json!({}));
+    client
+}
+
+/// Returns whether a metadata file is in the log, and in the store, after an expiry and more
+/// commits than the log has room for.
+fn outlasts(client: &mut Client, file: &str) -> [bool; 2] {
+    client.commit(json!({}));
+    client.pass(9 * DAY);
+    let oldest = client.snapshots()[0];
+    client.done(
+        "POST",
+        ORDERS,
+        &update(json!({ "action": "remove-snapshots", "snapshot-ids": [oldest] })),
+    );
+    (0..5).for_each(|_| client.commit(json!({})));
+    let log = client.get(ORDERS).body["metadata"]["metadata-log"].to_string();
+    client.check();
+    [log.contains(file), client.harness.documents.get(file).is_some()]
+}
+
+#[test]
+fn a_backup_keeps_the_metadata_file_of_a_table_that_comes_back_from_its_recycle_bin() {
+    for (is_registered, end) in [
+        (true, "RELEASE BACKUPS BEFORE 1000"),
+        (false, "ERASE TABLE lake.shop.orders FROM HISTORY"),
+    ] {
+        let mut client = tidy();
+        let saved = client.pointer();
+        for is_first in [true, false] {
+            let last = client.pointer();
+            client.sql("DROP TABLE lake.shop.orders");
+            if is_first {
+                client.sql("HOLD BACKUP");
+            }
+            match is_registered {
+                true => drop(client.register("orders", &last)),
+                false => drop(client.sql("RECOVER TABLE lake.shop.orders")),
+            }
+            assert_eq!(outlasts(&mut client, &saved), [true; 2], "{is_registered}");
+            assert_eq!(for_clean(&client, "DOCUMENT", 3), [&*saved]);
+        }
+        client.sql(end);
+        assert_eq!(outlasts(&mut client, &saved), [false; 2], "{end}");
+    }
+}
+
+#[test]
+fn a_tag_keeps_its_metadata_file_however_the_table_is_registered_again() {
+    for way in ["dropped", "replaced", "created again"] {
+        let mut client = tidy();
+        client.sql("CREATE TAG t ON CATALOG lake");
+        client.commit(json!({}));
+        let (file, table) = (client.pointer(), client.get(ORDERS));
+        for is_first in [true, false] {
+            let last = client.pointer();
+            if way != "replaced" {
+                client.sql("DROP TABLE lake.shop.orders");
+            }
+            if way == "created again" && is_first {
+                client.done("POST", TABLES, &placed("orders", table.text("/metadata/location")));
+            }
+            let body = json!({ "name": "orders", "metadata-location": last, "overwrite": true });
+            client.done("POST", REGISTER, &body);
+            assert_eq!(outlasts(&mut client, &file), [true; 2], "{way}");
+        }
+        let then = client.get("/v1/lake@t/namespaces/shop/tables/orders");
+        assert_eq!(then.body["metadata"]["current-snapshot-id"], 1, "{way}");
+        client.sql("DROP TAG t ON CATALOG lake");
+        assert_eq!(outlasts(&mut client, &file), [false; 2], "{way}");
+    }
+}
+
 #[test]
 fn a_backup_delays_a_purge_and_one_with_a_time_outlasts_the_schedule() {
     let mut client = maintained();

@@ -1,0 +1,97 @@
+//! The earlier documents of a table that backups and moments read.
+//!
+//! They stay in the metadata log, because `write.metadata.delete-after-commit.enabled` and the
+//! removal of orphans by engines delete what has left it. A registered document brings its log
+//! along, and so names documents that the catalog knows under another id or history.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{ReadStore, codec};
+
+use super::BACKUPS;
+use super::ledger::LEDGERS;
+use crate::iceberg::state::keys::DEFINITIONS;
+use crate::iceberg::state::model::{Dropped, Object, Warehouse};
+use crate::iceberg::state::moments::{ERASED, HELD, JOURNALS, records_at};
+use crate::iceberg::state::owners::{self, Part};
+use crate::shared::keys::tag;
+
+/// The number of former ids of a table, one for each possible backup. The oldest are forgotten.
+const IDS_MAX: usize = 2000;
+
+/// The facts that the drops of a table leave when it comes back.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Former {
+    /// The ids under which moments and backups have it.
+    ids: BTreeSet<u64>,
+    /// Its documents in the recycle bin, by the LSNs of the first and last backup of that time.
+    binned: BTreeMap<(u64, u64), String>,
+}
+codec!(struct Former { ids, binned });
+
+/// Returns the LSNs of the held backups from one on.
+fn backups(store: &dyn ReadStore, from: u64) -> impl Iterator<Item = u64> {
+    BACKUPS.scan_from(store, &from, &[tag::BACKUPS]).map(|(lsn, _)| lsn)
+}
+
+fn has_backup(store: &dyn ReadStore, (first, last): (u64, u64)) -> bool {
+    backups(store, first).next().is_some_and(|lsn| lsn <= last)
+}
+
+impl Former {
+    /// Takes in that a dropped table comes back as the table `id`. Forgets what nothing needs.
+    pub(super) fn add(
+        &mut self,
+        store: &dyn ReadStore,
+        warehouse: u64,
+        dropped: &Dropped,
+        id: u64,
+    ) {
+        let Dropped { object, at, .. } = dropped;
+        let Self { ids, mut binned } = LEDGERS.get(store, &object.id).unwrap_or_default().former;
+        let during: Vec<_> = backups(store, at.lsn).collect();
+        if let Some((first, last)) = during.first().zip(during.last()) {
+            binned.insert((*first, *last), object.metadata.location.clone());
+        }
+        let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
+        self.binned.extend(binned.into_iter().filter(|((first, _), _)| *first >= erased));
+        self.binned.retain(|lsns, _| has_backup(store, *lsns));
+        self.ids.extend(ids.into_iter().chain([object.id]));
+        self.ids.retain(|one| *one != id && HELD.scan_prefix(store, one).next().is_some());
+        self.ids = self.ids.iter().rev().take(IDS_MAX).copied().collect();
+    }
+}
+
+/// Returns the earlier documents of a table or view that backups name.
+pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
+    let lsns: Vec<_> = backups(store, warehouse.created.lsn).collect();
+    if lsns.is_empty() {
+        return Vec::new();
+    }
+    let Former { ids, mut binned } = LEDGERS.get(store, &id).unwrap_or_default().former;
+    // A backup does not delay the purge of a table that it has in the recycle bin.
+    binned.retain(|&(first, last), _| {
+        let erased = ERASED.get(store, &(warehouse.id, id)).unwrap_or(0);
+        has_backup(store, (first.max(erased), last)) && DEFINITIONS.contains(store, &id)
+    });
+    let records = |id| records_at(store, warehouse.id, id, lsns.iter().copied());
+    let records = ids.into_iter().chain([id]).flat_map(records);
+    records.map(|it| it.metadata.location).chain(binned.into_values()).collect()
+}
+
+/// Returns the documents that must stay in the metadata log of a table.
+pub fn pinned(store: &dyn ReadStore, warehouse: &Warehouse, table: &Object) -> Vec<String> {
+    let mut documents = Vec::new();
+    if !JOURNALS.contains(store, &warehouse.id) {
+        return documents;
+    }
+    // A dropped table shares its folder with one that was created in its place.
+    let owners = owners::at(store, Part::Locations, &table.location).chain([table.id]);
+    for id in BTreeSet::from_iter(owners) {
+        let ids = LEDGERS.get(store, &id).unwrap_or_default().former.ids.into_iter().chain([id]);
+        let held = ids.flat_map(|id| HELD.scan_prefix(store, &id));
+        documents.extend(held.map(|(_, held)| held.object.metadata.location));
+        documents.extend(saved(store, warehouse, id));
+    }
+    documents
+}
