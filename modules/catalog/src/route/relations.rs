@@ -82,7 +82,7 @@ pub fn scan(
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
         (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),
         (DATABASE, holds::FOR_PEOPLE) => holds::filtered(access, constraints, cursor),
-        (DATABASE, name @ holds::FOR_CLEAN) => holds::scan(access, name, constraints, cursor),
+        (DATABASE, holds::FOR_CLEAN) => holds::named(access, constraints, cursor),
         (DATABASE, name) => maintenance::filtered::scan(access, name, constraints, cursor)
             .unwrap_or_else(|| inventory::filtered::scan(access, name, constraints, cursor)),
         _ => starrocks::scan(access, name, constraints, cursor),

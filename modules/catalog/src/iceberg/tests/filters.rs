@@ -158,9 +158,15 @@ fn compare(client: &Client) {
     for catalog in ["LAKE", "default_catalog", "more1"] {
         filters.extend([[catalog, "*", "*", "*"], [catalog, "shop", "orders", "*"]]);
     }
-    for other in
-        ["NAME", "catalog", "table", "LAKE.shop.orders", "lake.shop.eu", "lake.shop.eu.a.b é"]
-    {
+    for other in [
+        "NAME",
+        "Lake",
+        "catalog",
+        "table",
+        "LAKE.shop.orders",
+        "lake.shop.eu",
+        "lake.shop.eu.a.b é",
+    ] {
         filters.extend([["*", "*", "*", other], ["lake", "shop", "*", other]]);
     }
     for relation in relations(client) {
@@ -253,6 +259,7 @@ fn a_search_for_a_table_or_a_column_reads_at_most_one_row_for_each_table() {
     let mut client = Client::with_table();
     let searches = [
         ("quorate.table_health", ["*", "*", "orders", "*"]),
+        ("quorate.warehouse_holds", ["*", "*", "*", "lake.shop.orders"]),
         ("quorate.table_names", ["*"; 4]),
         ("lake.information_schema.columns", ["*", "*", "*", "absent"]),
     ];
@@ -264,7 +271,7 @@ fn a_search_for_a_table_or_a_column_reads_at_most_one_row_for_each_table() {
             select(&client, &relation, &constraints(&relation, filter)).1
         })
     });
-    assert_eq!([0, 1, 2].map(|at| large[at] - small[at]), [0, 30, 30]);
+    assert_eq!([0, 1, 2, 3].map(|at| large[at] - small[at]), [0, 0, 30, 30]);
 }
 
 #[test]

@@ -8,15 +8,18 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::front::inventory::filtered::{OWNERS_SCHEMA, owners};
 use crate::iceberg::front::maintenance::statements::check_worker;
 use crate::iceberg::front::search::Search;
 use crate::iceberg::state::holds::list::{self, Hold, Holding};
 use crate::iceberg::state::holds::sharing::Sharing;
+use crate::iceberg::state::moments::HELD;
 use crate::iceberg::state::owners::migration;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::{DATABASE, lower_bound};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
+use crate::shared::names::Name;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 
@@ -24,6 +27,8 @@ use crate::shared::sql::filter::{self, Wanted, narrowed};
 pub const FOR_PEOPLE: &str = "holds";
 /// The name of the relation for a clean.
 pub const FOR_CLEAN: &str = "warehouse_holds";
+/// The position of the column `Name` in it.
+const NAME_AT: usize = 2;
 /// The position of the column `Scope`, and its values.
 const SCOPE_AT: usize = 8;
 const OF_CATALOG: &str = "CATALOG";
@@ -49,6 +54,7 @@ pub fn describe() -> [Relation; 2] {
     let mut for_clean =
         relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]);
     for_clean.columns[0].constrainable = true;
+    for_clean.columns[NAME_AT].constrainable = true;
     [for_people, for_clean]
 }
 
@@ -113,6 +119,29 @@ pub(crate) fn filtered(
         },
         |id| list::of(store, access.time_us(), *id).map_or(Vec::new(), |it| shown(access, it)),
         |cursor| scan(access, FOR_PEOPLE, &[], cursor),
+    )
+}
+
+/// Returns one page of the relation for a clean, for the name in the constraints.
+pub(crate) fn named(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    check_worker(access)?;
+    let (store, name) = (access.store, filter::text(constraints, Some(NAME_AT)));
+    let is_narrowed = name != Name::Any && access.context.schema >= OWNERS_SCHEMA;
+    narrowed(
+        (is_narrowed.then(Wanted::default), cursor),
+        |wanted, budget| {
+            let search = Search { store, wanted, budget };
+            // No name leads to the tables that only moments need.
+            let held = budget.all(HELD.iter(store).map(|((id, _), _)| id))?;
+            let owners = search.in_catalogs(|catalog| owners(&search, catalog, &name))?;
+            Some([search.catalogs()?, held, owners].concat())
+        },
+        |&id| list::of(store, access.time_us(), id).map_or(Vec::new(), |it| for_clean(id, it)),
+        |cursor| scan(access, FOR_CLEAN, constraints, cursor),
     )
 }
 

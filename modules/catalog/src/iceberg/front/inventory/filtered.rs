@@ -16,7 +16,7 @@ const CATALOG_AT: usize = 0;
 const NAME_AT: usize = 1;
 const STATE_AT: usize = 3;
 /// The first schema in which each table has its row of [`OWNERS`].
-const OWNERS_SCHEMA: u32 = 2;
+pub(crate) const OWNERS_SCHEMA: u32 = 2;
 
 /// Returns whether a filter on the column at a position narrows a relation.
 pub(super) fn narrows(relation: &str, at: usize) -> bool {
@@ -61,7 +61,7 @@ pub(crate) fn scan(
 }
 
 /// Returns the ids of the databases, and of the live and dropped objects, that may have a name.
-fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Option<Vec<u64>> {
+pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Option<Vec<u64>> {
     let mut ids = Vec::new();
     let mut add = |database, table| {
         let search = Search { wanted: &Wanted { database, table, ..Wanted::default() }, ..*search };
