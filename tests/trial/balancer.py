@@ -29,25 +29,38 @@ class Relay(BaseHTTPRequestHandler):
                 return connection
         raise ConnectionRefusedError
 
+    def exchange(self, body):
+        with closing(self.connect()) as server:
+            server.request(self.command, self.path, body or None, passed_on(self.headers))
+            answer = server.getresponse()
+            return answer.status, answer.headers, answer.read()
+
     def relay(self):
-        with suppress(OSError, HTTPException), closing(self.connect()) as frontend:
+        with suppress(OSError, HTTPException):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            frontend.request(self.command, self.path, body or None, passed_on(self.headers))
-            answer = frontend.getresponse()
-            body = answer.read()
-            self.send_response_only(answer.status)
-            own = {"Content-Length": len(body), "Connection": "close"}
-            for name, value in (passed_on(answer.headers) | own).items():
+            status, headers, body = self.exchange(body)
+            self.send_response_only(status)
+            length = headers.get("Content-Length", len(body))
+            own = {"Content-Length": length, "Connection": "close"}
+            for name, value in (passed_on(headers) | own).items():
                 self.send_header(name, value)
             self.end_headers()
             self.wfile.write(body)
 
-    do_GET = do_HEAD = do_POST = do_DELETE = relay
+    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = relay
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 512
+
+
+def balancer():
+    return serving(port(BALANCER, "rest_port"), Relay)
 
 
 @contextmanager
-def balancer():
-    with ThreadingHTTPServer(("127.0.0.1", port(BALANCER, "rest_port")), Relay) as server:
+def serving(port, relay):
+    with Server(("127.0.0.1", port), relay) as server:
         server.turns = itertools.count()
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:

@@ -4,11 +4,12 @@ import signal
 import time
 
 from engines import DuckDb, PyIceberg
-from files import Unreadable, below, local
+from files import Unreadable
 from history import STEP_SECONDS_MAX
 from model import Finding
 from rest import remove_ref
 from servers import ATTEMPTS, PATIENCE_SECONDS, insist, persist
+from stores import below, local
 from tools import applied_lsn
 
 SHOWN_FILES = 5

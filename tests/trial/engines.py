@@ -7,10 +7,15 @@ import pyarrow as pa
 import spark
 import trino
 from clients import URIS, duck, pyiceberg
-from files import local, pairs
+from files import pairs
 from pyiceberg.expressions import In
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.types import LongType, StringType
+from stores import (
+    PROPERTIES,
+    bucket,
+    local,
+)
 
 # `p` is for partitions. `v` begins narrow and required, so that it can be widened.
 COLUMNS = "id BIGINT, p INT, v INT NOT NULL"
@@ -57,7 +62,8 @@ class NotingIO(PyArrowFileIO):
 class PyIceberg(Engine):
     @functools.cached_property
     def lake(self):
-        return pyiceberg(self.frontend, self.warehouse, **{"py-io-impl": "engines.NotingIO"})
+        properties = PROPERTIES | {"py-io-impl": "engines.NotingIO"}
+        return pyiceberg(self.frontend, self.warehouse, **properties)
 
     def load(self, name):
         return self.lake.load_table(f"db.{name}")
@@ -163,7 +169,10 @@ class DuckDb(Sql):
     @functools.cached_property
     def connection(self):
         # Without the option, DuckDB deletes the files of a commit whose answer is lost.
-        connection = duck(self.frontend, self.warehouse, ["REMOVE_FILES_ON_DELETE false"])
+        options = ["REMOVE_FILES_ON_DELETE false"]
+        # By default, it only reads what it attaches by the URL of a bucket.
+        options += ["READ_ONLY false"] if self.warehouse.startswith("s3:") else []
+        connection = duck(self.frontend, self.warehouse, options)
         return connection.execute("SET http_timeout = 300; USE lake.db")
 
     def run(self, statement):
@@ -180,7 +189,7 @@ class Java(Sql):
 
 class Spark(Java):
     formats = (2, 3)
-    catalog = staticmethod(functools.cache(spark.Spark))
+    catalog = staticmethod(functools.cache(functools.partial(spark.Spark, **PROPERTIES)))
 
     @staticmethod
     def start():
@@ -214,7 +223,8 @@ class Spark(Java):
         java = session._jvm.org.apache.iceberg.spark
         catalog = self.catalog(URIS[self.frontend], self.warehouse).name
         table = java.Spark3Util.loadIcebergTable(session._jsparkSession, f"{catalog}.db.{name}")
-        java.actions.SparkActions.get().deleteOrphanFiles(table).olderThan(before).execute()
+        action = java.actions.SparkActions.get().deleteOrphanFiles(table)
+        action.usePrefixListing(bool(bucket())).olderThan(before).execute()
 
     def compact(self, name):
         self.call("rewrite_data_files", name, "options => map('rewrite-all', 'true')")

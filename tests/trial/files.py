@@ -7,12 +7,11 @@ import threading
 import time
 from contextlib import suppress
 
-from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.manifest import read_manifest_list
 from pyiceberg.table import DataScan
 from pyiceberg.table.metadata import TableMetadataUtil
+from stores import IO, below, local
 
-IO = PyArrowFileIO()
 WATCH_SECONDS = 1
 # A clean may act on what it saw before a commit for as long as its lease holds.
 LEASE_SECONDS = 30
@@ -24,15 +23,6 @@ class Unreadable(Exception):
     def __init__(self, text, late=False):
         super().__init__(text)
         self.late = late
-
-
-def local(url):
-    return "/" + str(url).removeprefix("file:").lstrip("/")
-
-
-def below(folder):
-    """Returns the files in a folder, except for hidden ones such as Hadoop's checksums."""
-    return {f"{at}/{name}" for at, _, names in os.walk(folder) for name in names if name[0] != "."}
 
 
 class Files:

@@ -10,11 +10,12 @@ from random import Random
 
 import checks
 from engines import ENGINES, NotingIO
-from files import Files, local
+from files import Files
 from model import Excepted, Model, without
 from ports import BALANCER, MEMBERS
 from rest import Database
 from servers import PATIENCE_SECONDS, Cluster, Stuck, insist
+from stores import local, new_warehouse, url_of
 
 STEP_SECONDS_MAX = 4 * PATIENCE_SECONDS
 SKIPS_MAX = 1000
@@ -36,8 +37,8 @@ def describe(error):
 class History:
     def __init__(self, options, seed, folder):
         self.options, self.seed, self.folder, self.age = options, seed, folder, options.age
-        self.warehouse = folder / "lake"
-        self.warehouse.mkdir(parents=True)
+        folder.mkdir()
+        self.warehouse = new_warehouse(folder)
         self.cluster = Cluster(options.program, folder, "trino" in options.engines, seed)
         self.model, self.files = Model(), Files(self.warehouse, self.age)
         self.model.foreign_folders.append(self.warehouse / "exports")
@@ -64,7 +65,7 @@ class History:
             self.cluster.kill(*self.cluster.processes)
 
     def create_lake(self):
-        place = f"'type' = 'iceberg', 'iceberg.catalog.warehouse' = 'file://{self.warehouse}'"
+        place = f"'type' = 'iceberg', 'iceberg.catalog.warehouse' = '{url_of(self.warehouse)}'"
         insist(f"CREATE EXTERNAL CATALOG IF NOT EXISTS lake PROPERTIES ({place})")
         insist("CREATE DATABASE IF NOT EXISTS lake.db")
         properties = {
@@ -158,7 +159,7 @@ class History:
         able = [name for name in self.options.engines if hasattr(ENGINES[name], ability)]
         self.by = self.choose(name for name in able if format in ENGINES[name].formats)
         if warehouse is None:
-            warehouse = self.choose(["lake"] * 6 + [f"file://{self.warehouse}", ""])
+            warehouse = self.choose(["lake"] * 6 + [url_of(self.warehouse), ""])
         self.say("by", self.by, "on", repr(warehouse))
         if balanced := self.chance(0.5):
             self.say("(balanced)")

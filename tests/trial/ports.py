@@ -29,6 +29,8 @@ def reserve():
 
 
 RESERVATION, TRINO_PORT = reserve()
+# Frontends reach MinIO through a relay that can fail.
+MINIO_PORT, RELAY_PORT = TRINO_PORT + BLOCK_PORTS - 1, TRINO_PORT + BLOCK_PORTS - 2
 
 
 def port(frontend, key):

@@ -24,6 +24,7 @@ from engines import ENGINES
 from history import History
 from model import Finding
 from servers import Stuck, trino_server
+from stores import minio_server
 
 SHOWN_STEPS = 25
 
@@ -45,11 +46,14 @@ def parse():
     option("--minutes", type=float, help="go on with the next seeds for so long")
     option("--length", type=int, default=120, help="the steps of a history")
     option("--age", type=int, default=10, help="the seconds after which maintenance may delete")
+    option("--store", choices=["folder", "s3"], default="folder", help="s3 is a bucket of MinIO")
     option("--steps", **some_of(steps.KINDS))
     option("--engines", **some_of(ENGINES))
     options = parser.parse_args()
     if "trino" in options.engines and not os.environ["ENGINES_FOLDER"]:
         parser.error("Trino needs micromamba. Install it, or choose the other --engines")
+    if options.store == "s3" and not os.environ["ENGINES_FOLDER"]:
+        parser.error("MinIO needs micromamba. Install it, or choose --store folder")
     return options
 
 
@@ -94,6 +98,8 @@ def main():
     with ExitStack() as servers:
         print(f"starting {', '.join(options.engines)} in {folder}")
         servers.enter_context(balancer())
+        if options.store == "s3":
+            servers.enter_context(minio_server(folder / "minio"))
         if "trino" in options.engines:
             servers.enter_context(trino_server(folder / "trino"))
         for engine in options.engines:

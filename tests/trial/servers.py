@@ -11,7 +11,7 @@ from random import Random
 
 import requests
 from model import Finding
-from ports import KEYS, MEMBERS, TRINO_PORT, address, port
+from ports import KEYS, MEMBERS, RELAY_PORT, TRINO_PORT, address, port
 from tools import SqlError, sql
 
 # Maximum time for anything that must happen, on a machine that is badly overloaded.
@@ -55,6 +55,7 @@ class Cluster:
         return self.folder / f"frontend-{frontend}"
 
     def start(self, *frontends):
+        variables = os.environ | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{RELAY_PORT}"}
         for frontend in frontends:
             keys = {key: port(frontend, key) for key in KEYS} | {
                 "meta_dir": self.data(frontend),
@@ -69,7 +70,9 @@ class Cluster:
             command = [self.program, "start", *(f"--set={key}={keys[key]}" for key in keys)]
             with open(f"{self.data(frontend)}.log", "a") as log:
                 print(*command, file=log, flush=True)
-                started = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
+                started = subprocess.Popen(
+                    command, cwd=self.folder, env=variables, stdout=log, stderr=log
+                )
             self.processes[frontend] = started
         self.fence()
 

@@ -1,7 +1,6 @@
 """The leader is killed, backups are taken and tried, and the whole cluster is lost."""
 
 import json
-import os
 import shutil
 import time
 from contextlib import suppress
@@ -9,12 +8,13 @@ from pathlib import Path
 
 import checks
 from engines import PyIceberg
-from files import Unreadable, local
+from files import Unreadable
 from history import Skip
 from model import Backup, Finding
 from ports import COPY, MEMBERS, address
 from rest import Version
 from servers import ATTEMPTS, PATIENCE_SECONDS, Stuck, insist, persist
+from stores import IO, backdate, local, url_of
 from tools import applied_lsn, becomes_true
 
 from steps import step
@@ -138,7 +138,8 @@ def try_twin(history):
 
 
 def read_version(url):
-    return Version(url, json.loads(Path(local(url)).read_text()))
+    with IO.new_input(url).open() as file:
+        return Version(url, json.load(file))
 
 
 def named_versions(history):
@@ -227,7 +228,7 @@ def lose_cluster(history):
     if history.chance(0.5):
         history.say("(a long outage)")
         for document in history.warehouse.rglob("*.metadata.json"):
-            os.utime(document, (document.stat().st_mtime - OUTAGE_SECONDS,) * 2)
+            backdate(document, OUTAGE_SECONDS)
     cluster.restore(file, 0)
     shutil.copy(file, history.folder / "restored.qbk")
     cluster.generation += 1
@@ -249,7 +250,7 @@ def lose_cluster(history):
         bring_back(history, backup, [table for table in latest if table.uuid in backup.tables])
         latest = [table for table in latest if table.uuid not in backup.tables]
     history.say("(takes over)")
-    insist("PAUSE MAINTENANCE", f"ALTER SYSTEM TAKE OVER WAREHOUSE 'file://{history.warehouse}'")
+    insist("PAUSE MAINTENANCE", f"ALTER SYSTEM TAKE OVER WAREHOUSE '{url_of(history.warehouse)}'")
     if history.chance(0.5):
         append_too_early(history, latest)
     if history.chance(0.3):
@@ -261,5 +262,5 @@ def lose_cluster(history):
     model.adopt(model.tables)
     known = model.tables | model.dropped
     model.own_folders = {uuid: path for uuid, path in model.own_folders.items() if uuid in known}
-    cluster.once(f"RELEASE WAREHOUSE 'file://{history.warehouse}'")
+    cluster.once(f"RELEASE WAREHOUSE '{url_of(history.warehouse)}'")
     insist("RESUME MAINTENANCE")

@@ -8,11 +8,11 @@ from contextlib import contextmanager
 
 import pyarrow.parquet as parquet
 from engines import COLUMNS, SCHEMA, PyIceberg, arrow
-from files import below, local
 from history import Skip
 from model import Finding
 from rest import Database, move_main, send
 from servers import insist
+from stores import IO, backdate, below, create_file, local, url_of
 from tools import SqlError
 
 from steps import step
@@ -24,12 +24,12 @@ USER, PASSWORD = LOGIN = ("weak", "password-of-weak")
 
 def export(history, folder, rows=((0, 0),)):
     """Writes a file without field ids, and with another order of the columns."""
-    folder.mkdir(parents=True, exist_ok=True)
     file = str(folder / f"{history.fresh('part-')}.parquet")
-    parquet.write_table(arrow(rows, SCHEMA).select(["v", "p", "id"]), file)
+    with create_file(file) as out:
+        parquet.write_table(arrow(rows, SCHEMA).select(["v", "p", "id"]), out)
     if history.chance(0.5):
         history.say("(with yesterday's time)")
-        os.utime(file, (time.time() - DAY_SECONDS,) * 2)
+        backdate(file, DAY_SECONDS)
     return file
 
 
@@ -37,7 +37,7 @@ def adopt(history, table, file, rows):
     history.say("adopts", os.path.basename(file))
     engine = PyIceberg(history.frontend)
     history.write(
-        lambda: engine.load(table.name).add_files([f"file://{file}"]), table, table.rows | rows
+        lambda: engine.load(table.name).add_files([url_of(file)]), table, table.rows | rows
     )
 
 
@@ -50,7 +50,7 @@ def foreign_write(history):
     if history.chance(0.3):
         history.say("replaces its files")
         for file in below(folder) & model.foreign:
-            os.remove(file)
+            IO.delete(url_of(file))
             model.foreign.remove(file)
     model.foreign.add(export(history, folder))
 
@@ -65,7 +65,7 @@ def share_folder(history):
     model.foreign_folders.append(folder)
 
     def create():
-        engine.lake.create_table(f"db.{name}", SCHEMA, f"file://{folder}")
+        engine.lake.create_table(f"db.{name}", SCHEMA, url_of(folder))
 
     if add_table(history, name, create) and history.chance(0.6):
         adopt(history, model.named(name), file, rows)
@@ -122,10 +122,10 @@ def weak_claim(history):
         loaded = PyIceberg(history.frontend).lake.load_table(f"play.{name}")
         loaded.append(arrow({(0, 0)}, SCHEMA))
         head = {"snapshot-id": loaded.current_snapshot().snapshot_id}
-        statistics = head | {"statistics-path": f"file://{file}", "blob-metadata": []}
+        statistics = head | {"statistics-path": url_of(file), "blob-metadata": []}
         statistics |= {"file-size-in-bytes": 9, "file-footer-size-in-bytes": 1}
         for update in (
-            {"action": "set-properties", "updates": {"write.data.path": f"file://{folder}"}},
+            {"action": "set-properties", "updates": {"write.data.path": url_of(folder)}},
             {"action": "set-statistics", "statistics": statistics} | head,
             {"action": "remove-statistics"} | head,
         ):
@@ -135,10 +135,9 @@ def weak_claim(history):
     def by_register():
         metadata = db.load(name).metadata
         path = f"{metadata['location']}/metadata/00001-{uuid.uuid4()}.metadata.json"
-        with open(local(path), "w") as out:
-            json.dump(
-                metadata | {"location": f"file://{folder}", "table-uuid": str(uuid.uuid4())}, out
-            )
+        metadata |= {"location": url_of(folder), "table-uuid": str(uuid.uuid4())}
+        with create_file(local(path)) as out:
+            out.write(json.dumps(metadata).encode())
         body = {"name": f"{name}_twin", "metadata-location": path}
         send(history.frontend, "POST", "lake/namespaces/play/register", json=body, auth=LOGIN)
         return body["name"]

@@ -1,9 +1,9 @@
 """Tables come and go, and change their names, columns and properties."""
 
 from engines import COLUMNS
-from files import local
 from history import Skip
 from model import Excepted, Table, without
+from stores import local
 from tools import sql
 
 from steps import step

@@ -3,8 +3,8 @@
 import os
 import time
 
-from files import below, local
 from model import Excepted, without
+from stores import below, local
 from tools import sql
 
 from steps import step

@@ -3,15 +3,17 @@
 import os
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from pathlib import Path
+from random import Random
 
 from engines import DuckDb, PyIceberg
-from files import local
 from history import Skip
 from model import Finding, Writer
 from ports import MEMBERS
 from pyiceberg.io.pyarrow import _dataframe_to_data_files
 from rest import main_is, move_main, remove_ref
+from stores import bucket, create_file, failing, local
 
 from steps import step
 
@@ -30,7 +32,7 @@ def settle_appends(history, table, appends):
     history.settle([history.model.having(table.holding(rows)) for rows in outcomes])
 
 
-def append_together(history, table, meanwhile=lambda: None):
+def append_together(history, table, meanwhile=lambda: None, around=nullcontext):
     """Appends through each frontend at the same time."""
     jobs = []
     for frontend in MEMBERS:
@@ -41,7 +43,7 @@ def append_together(history, table, meanwhile=lambda: None):
     def append(engine, rows):
         return rows, history.succeeds(lambda: engine.append(table.name, rows))
 
-    with ThreadPoolExecutor(len(jobs)) as threads:
+    with around(), ThreadPoolExecutor(len(jobs)) as threads:
         running = [threads.submit(append, *job) for job in jobs]
         meanwhile()
     settle_appends(history, table, [one.result() for one in running])
@@ -50,6 +52,22 @@ def append_together(history, table, meanwhile=lambda: None):
 @step(3)
 def race(history):
     append_together(history, history.table())
+
+
+@step(4)
+def store_fails(history):
+    """Writers race while the bucket fails for the frontends."""
+    if not bucket():
+        raise Skip
+    table, dice = history.table(), Random(history.random.random())
+    hit = history.choose([("PUT", ".json"), ("PUT", ".avro"), ("GET", ".avro"), ("GET", ".json")])
+    fate = history.choose(["refused", "unanswered", "slow"])
+    history.say(f"({' '.join(hit)}: {fate})")
+
+    def fault(method, path):
+        return fate if (method, Path(path).suffix) == hit and dice.random() < 0.6 else None
+
+    append_together(history, table, around=lambda: failing(fault))
 
 
 @step(2)
@@ -153,7 +171,8 @@ def begin_stream(history):
         loaded, data = engine.prepare(table.name, pending)
         files = data_files(loaded, data)
         manifest = local(f"{loaded.location()}/metadata/{job}-{operator}-00000-0-2-00002.avro")
-        Path(manifest).write_bytes(b"Only the job reads this file.")
+        with create_file(manifest) as out:
+            out.write(b"Only the job reads this file.")
         held = [manifest, *(local(file.file_path) for file in files)]
         history.files.held.update(held)
         history.model.writers.append(
