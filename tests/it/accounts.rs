@@ -279,6 +279,35 @@ fn run_as_root(arguments: &[&str]) -> String {
 }
 
 #[test]
+fn a_filter_on_names_gives_the_same_privileges_as_the_whole_relation() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(&dir.path().join("fe1"), None, None);
+    frontend.start_and_wait();
+    let root = frontend.mariadb();
+    root.ok(&format!(
+        "CREATE USER jack IDENTIFIED BY '{OTHER}'; CREATE USER ann IDENTIFIED BY '{OTHER}'; \
+         CREATE DATABASE shop; CREATE TABLE shop.orders (id INT); \
+         GRANT SELECT ON shop.orders TO jack; GRANT INSERT ON shop.orders TO ann; \
+         GRANT DELETE ON ALL TABLES IN DATABASE shop TO jack"
+    ));
+    let clients = [root, frontend.mariadb().login("jack", OTHER)];
+    let many = "IN ('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'orders')";
+    for (relation, column, filter, counts) in [
+        ("sys.grants_to_users", "OBJECT_NAME", "= 'orders'", [2, 1]),
+        ("sys.grants_to_users", "OBJECT_NAME", many, [2, 1]),
+        ("sys.grants_to_users", "OBJECT_DATABASE", "= 'shop'", [3, 2]),
+        ("information_schema.table_privileges", "TABLE_NAME", "= '%'", [1, 1]),
+    ] {
+        for (client, count) in clients.iter().zip(counts) {
+            let select = format!("SELECT * FROM {relation} WHERE");
+            let found = client.ok(&format!("{select} {column} {filter}")).text;
+            assert_eq!(found, client.ok(&format!("{select} LOWER({column}) {filter}")).text);
+            assert_eq!(found.matches("shop").count(), count, "{column} {filter}: {found}");
+        }
+    }
+}
+
+#[test]
 fn passwords_and_tokens_appear_nowhere() {
     let dir = crate::folder();
     let logs = dir.path().join("logs");

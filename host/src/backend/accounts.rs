@@ -6,6 +6,7 @@
 
 mod grants;
 mod integrations;
+pub mod narrowed;
 mod properties;
 pub mod relations;
 mod show;

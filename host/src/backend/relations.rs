@@ -1,6 +1,7 @@
 //! Provides the relations (the tables that SELECT can read) from one view of the state: those of
 //! the active modules and those of the host.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -10,7 +11,8 @@ use quorate_wire::{
     Column, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, Rows, Value,
 };
 
-use super::accounts::relations::{RELATIONS, Reader};
+use super::accounts::narrowed::Narrowed;
+use super::accounts::relations::RELATIONS;
 use super::blocking;
 use super::choice::chosen;
 use super::evaluator::Evaluator;
@@ -53,6 +55,8 @@ pub struct Snapshot {
     cancel: Cancel,
     /// The relations of the host that the query may read.
     host: Vec<HostRelation>,
+    /// Those of them that get their rows from the default module, when they are scanned.
+    narrowed: BTreeMap<RelationName, Narrowed>,
     /// The relations of modules that the query names, each with its module.
     found: Mutex<Vec<(RelationName, Active)>>,
 }
@@ -74,10 +78,10 @@ impl Snapshot {
         sql: &str,
     ) -> Result<Self, Failure> {
         let view = health.cluster().machine().view();
-        let (caller, cancel) = (context.caller.clone(), context.cancel.clone());
+        let caller = context.caller.clone();
         let deadline = evaluator.system_deadline(context.deadline);
         let sql = sql.to_ascii_lowercase();
-        let mut host = Vec::new();
+        let (mut host, mut narrowed) = (Vec::new(), BTreeMap::new());
 
         let is_named = |name: &str| sql.contains(HOST_DATABASE) && sql.contains(name);
         let allowed = require(view.accounts(), &caller, &[SystemPrivilege::Operate]);
@@ -109,15 +113,13 @@ impl Snapshot {
         // The schema of these can be the current database.
         for (schema, name, read) in RELATIONS.into_iter().filter(|(_, name, _)| sql.contains(name))
         {
-            let (state, caller, cancel) = (view.clone(), caller.clone(), cancel.clone());
-            let rows = blocking(health.cluster(), move || {
-                let reader = Reader::new(&state, &caller, deadline, &cancel)?;
-                Ok(read(&reader))
-            });
-            let rows = Ok(rows.await?);
-            host.push(HostRelation { name: RelationName::new(schema, name), rows });
+            let (state, caller) = (view.clone(), caller.clone());
+            let begun = blocking(health.cluster(), move || Narrowed::begin(&state, &caller, read));
+            let ((rows, reader), name) = (begun.await?, RelationName::new(schema, name));
+            narrowed.extend(reader.map(|reader| (name.clone(), reader)));
+            host.push(HostRelation { name, rows: Ok(rows) });
         }
-        Ok(Self { host, ..Self::of_module(view, Some(evaluator), context, deadline) })
+        Ok(Self { host, narrowed, ..Self::of_module(view, Some(evaluator), context, deadline) })
     }
 
     /// Adds the relations about the session of a query.
@@ -142,6 +144,7 @@ impl Snapshot {
             deadline,
             cancel: context.cancel.clone(),
             host: Vec::new(),
+            narrowed: BTreeMap::new(),
             found: Mutex::default(),
         }
     }
@@ -187,8 +190,9 @@ impl Snapshot {
 impl Relations for Snapshot {
     fn find(&self, name: &RelationName) -> Result<Option<Relation>, Failure> {
         if let Some(found) = self.host.iter().find(|relation| relation.name.matches(name)) {
+            let is_narrowed = self.narrowed.contains_key(&found.name);
             return match &found.rows {
-                Ok(rows) => Ok(Some(relation(&found.name, rows))),
+                Ok(rows) => Ok(Some(relation(&found.name, rows, is_narrowed))),
                 Err(refusal) => Err(refusal.clone()),
             };
         }
@@ -221,6 +225,11 @@ impl Relations for Snapshot {
         constraints: &[Constraint],
         cursor: Option<&[u8]>,
     ) -> Result<Page, Failure> {
+        if let Some(reader) = self.narrowed.get(&relation.name) {
+            let Self { view, caller, deadline, cancel, .. } = self;
+            let found = reader.scan((view, caller), (relation, constraints), *deadline, cancel)?;
+            return Ok(Page { rows: found.rows, next: None });
+        }
         if let Some(found) = self.host.iter().find(|known| known.name == relation.name) {
             return Ok(Page { rows: found.rows.clone()?.rows, next: None });
         }
@@ -236,11 +245,14 @@ impl Relations for Snapshot {
     }
 }
 
-fn relation(name: &RelationName, rows: &Rows) -> Relation {
+fn relation(name: &RelationName, rows: &Rows, is_narrowed: bool) -> Relation {
     let columns = rows
         .columns
         .iter()
-        .map(|column| RelationColumn::new(&column.name, column.column_type))
+        .map(|column| RelationColumn {
+            constrainable: is_narrowed && Narrowed::narrows(&column.name),
+            ..RelationColumn::new(&column.name, column.column_type)
+        })
         .collect();
     Relation { name: name.clone(), columns }
 }

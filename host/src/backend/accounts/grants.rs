@@ -8,7 +8,7 @@ use quorate_sql::{
     Account, AccountStatement, DatabaseName, GrantObject, GrantTarget, Grantee, ObjectName,
     ObjectPrivilege, SystemPrivilege, quote_string,
 };
-use quorate_wire::{Failure, RelationName, Value, errors};
+use quorate_wire::{Constraint, Failure, Operator, RelationName, Value, errors};
 
 use crate::query::HOST_DATABASE;
 use crate::state_machine::{ALL_USERS, Accounts, MachineView, system_privileges};
@@ -36,12 +36,14 @@ pub struct Object {
 pub type ObjectGrants = BTreeMap<u64, BTreeMap<(Object, bool), Vec<String>>>;
 
 /// Reads the privileges on objects from the active module. There are none if the module does not
-/// offer them. Blocks.
+/// offer them. `wanted` has the names of a catalog, a database and an object; the result may have
+/// others too. Blocks.
 ///
 /// # Errors
 /// The error of the module, or 1104 if there are too many.
 pub fn object_grants(
     view: &MachineView,
+    wanted: [Option<&Value>; 3],
     deadline: Instant,
     cancel: &Cancel,
 ) -> Result<ObjectGrants, Failure> {
@@ -68,9 +70,14 @@ pub fn object_grants(
         "is_grantable",
     ];
     let columns = names.map(position);
+    let constraint = |(at, value): (&Option<usize>, Option<&Value>)| {
+        let column = at.filter(|at| relation.columns[*at].constrainable)? as u32;
+        Some(Constraint { column, operator: Operator::Eq, value: value?.clone() })
+    };
+    let constraints: Vec<_> = columns[1..].iter().zip(wanted).filter_map(constraint).collect();
     let (mut cursor, mut count) = (None, 0);
     loop {
-        let page = active.module.scan(new_call()?, &relation, &[], cursor.as_deref());
+        let page = active.module.scan(new_call()?, &relation, &constraints, cursor.as_deref());
         let (rows, next) = page.map_err(|error| error.failure())?;
         count += rows.len();
         if count > OBJECT_GRANTS_MAX {

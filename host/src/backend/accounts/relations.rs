@@ -6,14 +6,13 @@
 //! their own user and roles.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{Column, Failure, Rows, Value};
 
-use super::grants::{Object, ObjectGrants, impersonated, object_grants, on_system};
+use super::grants::{Object, ObjectGrants, impersonated, on_system};
 use crate::state_machine::{Accounts, MachineView, PUBLIC};
-use crate::types::{Caller, Cancel, Granted, Role, User};
+use crate::types::{Caller, Granted, Role, User};
 
 /// MySQL's name of the only catalog.
 const MYSQL_CATALOG: &str = "def";
@@ -48,20 +47,18 @@ struct Owner<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Reads the privileges from the module. Blocks.
+    /// Creates a reader that knows these privileges on objects.
     ///
     /// # Errors
-    /// 1045 if the user was dropped, or the error of the module.
+    /// 1045 if the user was dropped.
     pub fn new(
         view: &'a MachineView,
         caller: &Caller,
-        deadline: Instant,
-        cancel: &Cancel,
+        objects: ObjectGrants,
     ) -> Result<Self, Failure> {
         let accounts = &**view.accounts();
         let caller = accounts.admit(caller)?;
         let sees_all = accounts.may(&caller, SystemPrivilege::Grant);
-        let objects = object_grants(view, deadline, cancel)?;
         Ok(Self { accounts, caller, sees_all, objects })
     }
 

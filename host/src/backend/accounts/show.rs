@@ -42,7 +42,7 @@ impl Services {
                 let of = of.unwrap_or(Found::User(viewer.caller.id));
                 let (state, cancel) = (view.clone(), context.cancel.clone());
                 let deadline = self.evaluator.system_deadline(context.deadline);
-                let read = move || grants::object_grants(&state, deadline, &cancel);
+                let read = move || grants::object_grants(&state, [None; 3], deadline, &cancel);
                 let objects = blocking(&self.cluster, read).await?;
                 viewer.grants(of, &objects)
             }
