@@ -169,7 +169,7 @@ fn arrive(store: &mut dyn WriteStore, at: &Place, object: &Object, definition: &
     let key = (at.warehouse.id, &at.namespace.levels[..], object.id);
     guards::note(store, key, Some(&definition.properties));
     OBJECTS.put(store, &object.id, object);
-    due::arrived(store, object.changed.time_us, object.id);
+    due::arrived_at(store, object.changed.time_us, at, (object, &definition.properties));
 }
 
 /// Drops a table or view whose name was removed. It can be recovered for a day after the drop of
@@ -217,7 +217,9 @@ pub fn recovered(
     definition: &Definition,
 ) {
     owners::set_holder(store, old.id, Holder::Live);
-    if let Some(dropped) = DROPPED.get(store, key) {
+    if holds::BACKUPS.iter(store).next().is_some()
+        && let Some(dropped) = DROPPED.get(store, key)
+    {
         holds::recovered(store, key.0, &dropped);
     }
     DROPPED.delete(store, key);

@@ -13,7 +13,7 @@ use crate::iceberg::format::maintenance::resembled;
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::metadata::{Size, Summary};
 use crate::iceberg::state::history;
-use crate::iceberg::state::keys::{self, RECENT, WAREHOUSES, live_namespace};
+use crate::iceberg::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
 use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 
 /// The number of times that merges without a gain double the files that the next one waits for.
@@ -50,14 +50,25 @@ pub fn committed(
 pub fn arrived(store: &mut dyn WriteStore, now_us: u64, id: u64) {
     let Some((namespace, object)) = queue::live(store, id) else { return };
     let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return };
-    let around = Settings::of(store, &warehouse, &namespace);
-    let settings = around.table(store, id);
-    let key = (warehouse.id, id);
+    let properties = DEFINITIONS.get(store, &id).unwrap_or_default().properties;
+    arrived_at(store, now_us, &Place { warehouse, namespace }, (&object, &properties));
+}
+
+/// Works as [`arrived`], with rows that the caller has read already.
+pub(crate) fn arrived_at(
+    store: &mut dyn WriteStore,
+    now_us: u64,
+    Place { warehouse, namespace }: &Place,
+    (object, properties): (&Object, &Properties),
+) {
+    let around = Settings::of(store, warehouse, namespace);
+    let settings = around.with(object.id, Cow::Borrowed(properties));
+    let key = (warehouse.id, object.id);
     if SWITCHES.contains(store, &key) {
         let is_on = settings::switch(store, key, settings.own()) == Some(true);
         settings::set_switch(store, key, is_on.then_some("on"));
     }
-    review(store, now_us, &settings, &namespace, &object);
+    review(store, now_us, &settings, namespace, object);
 }
 
 /// Brings the tasks of a table or view in line with its state and settings.
