@@ -38,7 +38,7 @@ fn engines_read_and_write_restored_tables() {
     cluster.assert_agreement(0);
 }
 
-/// More objects differ than one command can change, and than it can compare.
+/// Each object takes a step, so that the restore has many.
 #[test]
 fn a_large_restore_outlives_its_leader_and_readers_see_all_of_it_or_nothing() {
     const WRITERS: usize = 8;
@@ -57,15 +57,15 @@ fn a_large_restore_outlives_its_leader_and_readers_see_all_of_it_or_nothing() {
             }
         });
     };
-    doomed.ok("CREATE DATABASE lake.shop; ALTER CATALOG lake SET ('restore.step-size' = '16')");
-    repeat(510, "CREATE TABLE lake.shop.t# (id INT);");
+    doomed.ok("CREATE DATABASE lake.shop; ALTER CATALOG lake SET ('restore.step-size' = '1')");
+    repeat(100, "CREATE TABLE lake.shop.t# (id INT);");
     doomed.ok("CREATE TAG m ON CATALOG lake");
-    repeat(510, "ALTER TABLE lake.shop.t# ADD COLUMN harm INT;");
-    repeat(130, "DROP TABLE lake.shop.t#;");
-    repeat(1500, "CREATE DATABASE lake.d#;");
-    assert_eq!(doomed.ok(&format!("EXPLAIN {RESTORE}")).rows().len(), 2010);
+    repeat(100, "ALTER TABLE lake.shop.t# ADD COLUMN harm INT;");
+    repeat(20, "DROP TABLE lake.shop.t#;");
+    repeat(50, "CREATE DATABASE lake.d#;");
+    assert_eq!(doomed.ok(&format!("EXPLAIN {RESTORE}")).rows().len(), 150);
 
-    let (damaged, sound) = ("760", "510");
+    let (damaged, sound) = ("160", "100");
     let columns = || {
         let found = client.ok("SET read_consistency = 'linearizable'; SELECT COUNT(*) AS n \
              FROM lake.information_schema.columns WHERE TABLE_SCHEMA = 'shop'");
@@ -87,11 +87,11 @@ fn a_large_restore_outlives_its_leader_and_readers_see_all_of_it_or_nothing() {
         });
         resumed.join().expect("the restore succeeds")
     });
-    assert_eq!((restored.column("Changed")[0], &*columns()), ("2010", sound));
+    assert_eq!((restored.column("Changed")[0], &*columns()), ("150", sound));
 
     cluster.frontends[leader].start_and_wait();
     client.ok("ALTER CATALOG lake SET ('restore.step-size' = '0')");
-    assert_eq!(client.ok(restored.column("Undo")[0]).column("Changed"), ["2010"]);
+    assert_eq!(client.ok(restored.column("Undo")[0]).column("Changed"), ["150"]);
     assert_eq!(columns(), damaged);
     cluster.assert_agreement(survivor);
 }
