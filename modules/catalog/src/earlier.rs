@@ -7,8 +7,7 @@ use quorate_guest::{
 
 use crate::Command;
 use crate::WholeCatalog;
-use crate::iceberg::state::publication::layer;
-use crate::route;
+use crate::route::{self, layer};
 use crate::shared::sql::Scope;
 
 /// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds

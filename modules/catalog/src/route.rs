@@ -37,6 +37,7 @@ mod views;
 pub use check::check;
 pub use command::Command;
 pub use iceberg::http::failure as http_failure;
+pub(crate) use iceberg::state::publication::layer;
 pub use sql::statements;
 
 /// Turns a request into an answer or a command. Only clients of Iceberg send HTTP requests.

@@ -1,4 +1,4 @@
-//! What an upgrade must know of the program's catalog. Asking the catalog would compile it.
+//! The facts about the program's catalog that an upgrade needs. Asking would compile it.
 
 use std::ops::Range;
 

@@ -7,11 +7,11 @@ use quorate_guest::{Constraint, Context, Machine, Operator, Relation, Value, Wri
 use serde_json::json;
 
 use super::client::{Client, DAY_US, JACK, NAMESPACES, append, new_table, snapshot};
+use crate::WholeCatalog;
 use crate::iceberg::format::names::encode_levels;
 use crate::shared::keys::tag;
 use crate::shared::sql::page::Row;
 use crate::shared::testing::Counting;
-use crate::{FIFTH_SCHEMA, SCHEMA, WholeCatalog};
 
 /// The columns with a catalog, a database, a table, and another text that narrows a scan.
 const COLUMNS: [&[&str]; 4] = [
@@ -130,7 +130,7 @@ fn select(client: &Client, relation: &Relation, all: &[Constraint]) -> (Vec<Row>
     let (lsn, time_us, caller) = (harness.lsn, harness.time_us, harness.caller.clone());
     let native_accounts = NativeAccounts(Some(Arc::new(harness.accounts.clone())));
     let context =
-        Context { lsn, time_us, caller, schema: SCHEMA, native_accounts, ..Context::default() };
+        Context { lsn, time_us, caller, schema: 6, native_accounts, ..Context::default() };
     let mut given = all.to_vec();
     given.retain(|it| relation.columns[it.column as usize].constrainable);
     let (counting, mut rows, mut cursor) = (Counting::new(&harness.store), Vec::new(), None);
@@ -280,6 +280,6 @@ fn the_migration_indexes_the_open_orders() {
     client.run_as_root(&["ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()"]);
     let mut store = client.harness.store.clone();
     assert_eq!(store.delete_range(&[tag::TASK_ORDERS], &[tag::TASK_ORDERS + 1]), 1);
-    assert_eq!(WholeCatalog::migrate(&mut store, FIFTH_SCHEMA, None), Ok(None));
+    assert_eq!(WholeCatalog::migrate(&mut store, 5, None), Ok(None));
     assert!(store.pairs().eq(client.harness.store.pairs()));
 }
