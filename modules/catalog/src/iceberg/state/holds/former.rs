@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_guest::{ReadStore, codec};
+use quorate_guest::{Key, ReadStore, codec};
 
 use super::BACKUPS;
 use super::ledger::LEDGERS;
@@ -34,6 +34,11 @@ fn backups(store: &dyn ReadStore, from: u64) -> impl Iterator<Item = u64> {
     BACKUPS.scan_from(store, &from, &[tag::BACKUPS]).map(|(lsn, _)| lsn)
 }
 
+fn last_backup(store: &dyn ReadStore) -> Option<u64> {
+    let (key, _) = store.scan(&[tag::BACKUPS], &[tag::BACKUPS + 1], true, 1).pairs.pop()?;
+    Some(u64::decode_key(&mut &key[1..]).expect("stored keys decode"))
+}
+
 fn has_backup(store: &dyn ReadStore, (first, last): (u64, u64)) -> bool {
     backups(store, first).next().is_some_and(|lsn| lsn <= last)
 }
@@ -49,9 +54,8 @@ impl Former {
     ) {
         let Dropped { object, at, .. } = dropped;
         let Self { ids, mut binned } = LEDGERS.get(store, &object.id).unwrap_or_default().former;
-        let during: Vec<_> = backups(store, at.lsn).collect();
-        if let Some((first, last)) = during.first().zip(during.last()) {
-            binned.insert((*first, *last), object.metadata.location.clone());
+        if let Some(during) = backups(store, at.lsn).next().zip(last_backup(store)) {
+            binned.insert(during, object.metadata.location.clone());
         }
         let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
         self.binned.extend(binned.into_iter().filter(|((first, _), _)| *first >= erased));
