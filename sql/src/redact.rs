@@ -58,6 +58,7 @@ const CATALOG_PROPERTIES: &[&str] = &[
     "maintenance",
     "maintenance.interval",
     "maintenance.clean-interval",
+    "maintenance.search-interval",
     "maintenance.min-file-age",
     "maintenance.min-small-files",
     "maintenance.longest-write",

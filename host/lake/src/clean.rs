@@ -98,8 +98,8 @@ pub(crate) trait Scope: Sync {
         false
     }
 
-    /// Gets each allowed file that no table names. A look at the catalog follows before any goes.
-    fn suspect(&self, _file: &Listed, _is_old: bool) {}
+    /// Gets each old file that no table names. A look at the catalog follows before any goes.
+    fn suspect(&self, _file: &Place) {}
 
     /// Gets the time of each file or snapshot that would probably be deleted if it were older.
     fn postpone(&self, _file: &Place, _time_us: i64) {}
@@ -154,9 +154,8 @@ pub(crate) async fn clean_within(
         // A document is not read yet, so it may turn out to be that of a known table.
         let may_go =
             |kept| kept == Kept::Staged || kept == Kept::Other && is_document(file.place.name());
-        let is_old = file.created_us < wanted.before_us;
-        scope.suspect(file, is_old);
-        if is_old {
+        if file.created_us < wanted.before_us {
+            scope.suspect(&file.place);
             old.push(file)?;
         } else if alive.reason_to_keep(file, false).is_none_or(may_go) {
             scope.postpone(&file.place, file.created_us);

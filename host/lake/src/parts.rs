@@ -11,24 +11,26 @@
 //! | *strays*: other unknown tables that name files elsewhere | a list of folders, also listed |
 //!
 //! [`reach`] keeps the two lists short. [`NeedsAll`] ends a run for which they are not enough.
-//! [`suspects`] tells when the list of strays may be too old.
+//!
+//! Another catalog can write a stray at any time, and only a *search* of the warehouse finds it. So
+//! a task searches before it deletes more than metadata documents, unless an operator has allowed
+//! it to trust the last search.
 
 #[cfg(test)]
 pub mod fake;
 pub mod index;
 mod reach;
-pub mod suspects;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
 
 use self::index::{Index, NeedsAll, Owners, Plan, View};
 use self::reach::Examiner;
-use self::suspects::{NeedsSearch, Suspects};
-use crate::{Listed, Place, Store};
+use crate::metadata::is_document;
+use crate::{Place, Store};
 
 /// The number of tables that one part reads if no limit on memory is lower.
 pub const TABLES_MAX: usize = 1_000_000;
@@ -43,6 +45,18 @@ const TOO_MANY: &str = "too many tables may name files of the cleaned ones; rais
 fn again(item: impl Display, stays: bool) -> String {
     format!("{item}{}", if stays { " AGAIN" } else { "" })
 }
+
+/// The error which tells that a part must begin again after a search.
+#[derive(Debug)]
+pub struct NeedsSearch;
+
+impl Display for NeedsSearch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the task must search the warehouse for unknown tables")
+    }
+}
+
+impl std::error::Error for NeedsSearch {}
 
 /// The parts of one task.
 pub struct Parts<'a> {
@@ -67,8 +81,10 @@ pub struct Part {
     strays: BTreeSet<Place>,
     /// True after the first look, which decides on the folders to list.
     is_settled: bool,
-    /// `None` if this task has searched the warehouse for strays.
-    suspects: Option<Suspects>,
+    /// True if this task has searched the warehouse for strays.
+    has_searched: bool,
+    /// True if a file may go that a stray could need for its rows.
+    has_garbage: bool,
 }
 
 impl<'a> Parts<'a> {
@@ -94,7 +110,7 @@ impl<'a> Parts<'a> {
     pub async fn search(&mut self, part: Part) -> anyhow::Result<Part> {
         self.examiner.search(self.warehouse, self.plan.covered_us).await?;
         self.has_searched = true;
-        Ok(Part { is_settled: false, suspects: None, ..part })
+        Ok(Part { is_settled: false, has_searched: true, ..part })
     }
 
     /// Returns the time after which the tables that this task leaves out need a clean.
@@ -150,8 +166,15 @@ impl<'a> Parts<'a> {
 impl Part {
     fn new(warehouse: Place, has_searched: bool) -> Self {
         let (tables, folders, strays) = Default::default();
-        let suspects = (!has_searched).then(Suspects::default);
-        Self { warehouse, tables, folders, strays, is_settled: false, suspects }
+        Self {
+            warehouse,
+            tables,
+            folders,
+            strays,
+            is_settled: false,
+            has_searched,
+            has_garbage: false,
+        }
     }
 
     fn add(&mut self, owners: &Owners) {
@@ -176,9 +199,9 @@ impl Part {
         file.ancestors().any(|folder| self.folders.contains_key(folder))
     }
 
-    /// Notes a file that no table names.
-    pub fn suspect(&mut self, file: &Listed, is_old: bool) {
-        self.suspects.iter_mut().for_each(|suspects| suspects.add(file, is_old));
+    /// Notes an old file that no table names.
+    pub fn suspect(&mut self, file: &Place) {
+        self.has_garbage |= !is_document(file.name());
     }
 
     /// Notes that a file may go later.
@@ -218,9 +241,7 @@ impl Part {
             let mut is_whole = found.values().all(|rows| rows.iter().any(|row| row.is_folder()));
             owners.extend(found);
             let plan = index.plan().await?;
-            if let Some(suspects) = &self.suspects {
-                ensure!(!suspects.need_search(plan.covered_us.unwrap_or(i64::MIN)), NeedsSearch);
-            }
+            ensure!(self.has_searched || plan.trusts_search || !self.has_garbage, NeedsSearch);
             if !self.is_settled {
                 ensure!(plan.covered_us.is_some(), NeedsAll);
                 let strays = plan.strays.iter().filter_map(|url| Place::parse(url).ok());

@@ -25,6 +25,7 @@ pub struct Indexes {
     searched: BTreeSet<Place>,
     /// The time up to which each search covers files.
     pub covered_us: i64,
+    pub trusts_search: bool,
     /// The table of an ordered task.
     pub ordered: Option<usize>,
     pub visits_all: bool,
@@ -98,7 +99,8 @@ impl Indexes {
                 let visit = format!("VISIT|0|{}", if self.visits_all { 0 } else { 7000 });
                 let work = self.ordered.map_or(visit, |id| format!("ID|{id}"));
                 let all = all.chain(strays.map(|url| format!("STRAY|0|{url}")));
-                all.chain(searched).chain([work]).collect()
+                let trusted = self.trusts_search.then(|| "TRUSTED|0".to_owned());
+                all.chain(searched).chain(trusted).chain([work]).collect()
             }
             "OWNERS" => items.iter().flat_map(|it| self.owner(it[0].parse().unwrap())).collect(),
             "NEAR" => {

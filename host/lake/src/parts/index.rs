@@ -67,7 +67,7 @@ impl View {
                     detail += if ["", "OWN"].contains(&&*sharing) { "" } else { " 0" };
                     others.push([part, name, kind, state, location, detail]);
                 }
-                "OWNER" | "ID" | "STRAY" | "SEARCHED" | "VISIT" => {}
+                "OWNER" | "ID" | "STRAY" | "SEARCHED" | "TRUSTED" | "VISIT" => {}
                 other => bail!("the catalog has the unknown row '{other}'; use a newer program"),
             }
         }
@@ -86,9 +86,11 @@ pub struct Plan {
     pub visit_after: Option<Duration>,
     /// The folders with documents of unknown tables that may name files anywhere.
     pub strays: Vec<String>,
-    /// The last search for strays has seen the commits of all files from before this time. `None`
-    /// if no search counts.
+    /// The last search for strays has seen all documents from before this time. `None` if no
+    /// search counts.
     pub covered_us: Option<i64>,
+    /// True if files may go without a new search.
+    pub trusts_search: bool,
 }
 
 impl Plan {
@@ -146,7 +148,8 @@ impl Index<'_> {
         let strays = all("STRAY").map(|row| row.detail.clone()).collect();
         let covered_us = all("SEARCHED").next().map(|row| row.detail.parse()).transpose()?;
         let visit_after = visit_ms.map(Duration::from_millis);
-        Ok(Plan { rows, table, visit_after, strays, covered_us })
+        let trusts_search = all("TRUSTED").next().is_some();
+        Ok(Plan { rows, table, visit_after, strays, covered_us, trusts_search })
     }
 
     pub async fn ids(self, what: &str) -> anyhow::Result<BTreeSet<u64>> {

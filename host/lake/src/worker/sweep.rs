@@ -15,8 +15,7 @@ use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
 use crate::clean::{Amount, FAILURES_MAX, Observer, Scope, Summary, Wanted, clean_within};
 use crate::parts::index::{Index, NeedsAll, View};
-use crate::parts::suspects::NeedsSearch;
-use crate::parts::{Part, Parts};
+use crate::parts::{NeedsSearch, Part, Parts};
 use crate::rows::Permit;
 use crate::statements::{Reading, Statements, is_transient};
 use crate::store::PRECISION_US;
@@ -305,8 +304,8 @@ impl Scope for Sweep<'_> {
         permit != Permit::Granted
     }
 
-    fn suspect(&self, file: &Listed, is_old: bool) {
-        self.found.lock().part.iter_mut().for_each(|part| part.suspect(file, is_old));
+    fn suspect(&self, file: &Place) {
+        self.found.lock().part.iter_mut().for_each(|part| part.suspect(file));
     }
 
     fn listed(&self) -> Option<Vec<(Place, bool)>> {

@@ -56,13 +56,13 @@ const WORK: [(Work, &str); 6] = [
     (Work::Column, "find a column by name"),
     (Work::Tree, "console: open a database"),
     (Work::Search, "console: search a table"),
-    (Work::Clean, "remove_orphan_files of one table"),
+    (Work::Clean, "the same with search-interval"),
 ];
 
 /// Measures a lake with each of these numbers of tables, and prints the results.
 pub async fn run(dir: &Path, sizes: &[usize], rounds: usize) -> Result<()> {
-    // The last one is for the first clean.
-    let probes = rounds * REPETITIONS_MAX + 1;
+    // The last two are for the first cleans.
+    let probes = rounds * REPETITIONS_MAX + 2;
     ensure!(sizes.iter().all(|size| *size >= probes), "each of --sizes must be {probes} or more");
     let (mut failures, mut lakes) = (Failures::default(), Vec::new());
     cost::print_header();
@@ -73,7 +73,7 @@ pub async fn run(dir: &Path, sizes: &[usize], rounds: usize) -> Result<()> {
     for (work, name) in WORK {
         if work == Work::Clean {
             for lake in &mut lakes {
-                let outcome = lake.first_clean(probes - 1).await;
+                let outcome = lake.first_cleans(probes - 2).await;
                 failures.note(&lake.label("the first clean"), outcome);
             }
         }
@@ -169,14 +169,19 @@ impl Lake {
         cost::rest(&self.cluster.frontends[0]).await
     }
 
-    /// Prints the cost of the first clean in the cluster, which reads each table once.
-    async fn first_clean(&mut self, probe: usize) -> Result<()> {
+    /// Prints the cost of the first clean in the cluster, which reads each table once, and of the
+    /// second, which lists the warehouse. Lets later cleans trust that listing.
+    async fn first_cleans(&mut self, probe: usize) -> Result<()> {
         self.set_ages(&format!("{}s", FILE_AGE.as_secs())).await?;
         tokio::time::sleep_until((self.littered + 2 * FILE_AGE).into()).await;
-        let (database, table) = names(self.probe(probe));
-        let statement =
-            format!("ALTER TABLE lake.{database}.{table} EXECUTE remove_orphan_files()");
-        self.run_long("the first remove_orphan_files", &statement, ("Files", 1))?;
+        let works = ["the first remove_orphan_files", "remove_orphan_files of one table"];
+        for (probe, work) in (probe..).zip(works) {
+            let (database, table) = names(self.probe(probe));
+            let statement =
+                format!("ALTER TABLE lake.{database}.{table} EXECUTE remove_orphan_files()");
+            self.run_long(work, &statement, ("Files", 1))?;
+        }
+        self.rows("ALTER CATALOG lake SET ('maintenance.search-interval' = '1d')").await?;
         cost::rest(&self.cluster.frontends[0]).await
     }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// The time up to which searches cover files. Files of this time are old enough to go.
+/// The time up to which searches cover files.
 const COVERED_US: i64 = 1000;
 
 /// A lake with a catalog that remembers what workers have found.
@@ -73,18 +73,18 @@ async fn work_on_one_table_is_the_same_in_a_small_and_a_large_lake() {
     let mut all = Vec::new();
     for count in [2, 100] {
         let mut site = Site::with_tables(count).await;
+        let idle = site.clean(Some(0)).await;
+        site.indexes().trusts_search = true;
         site.lake.put("t/data/lost", "");
         let ordered = site.clean(Some(0)).await;
         assert_eq!(ordered.deleted, [at("t/data/lost")]);
         site.commit(0, 4, "t/data/t2");
-        let mut scheduled = site.clean(None).await;
-        // A snapshot has gone, so the clean lists the warehouse. It reads no other table.
-        scheduled.work = [0, 0, scheduled.work[2], 0];
+        let scheduled = site.clean(None).await;
         assert!(scheduled.deleted.contains(&at("t/data/t1")), "{scheduled:?}");
         assert!(scheduled.end.contains("'again_after' = '7000ms'"), "{scheduled:?}");
         let merge = site.work(Kind::Merge, Some(0)).await;
         assert!(merge.end.contains("'done', 'message' = ''"), "{merge:?}");
-        all.push([ordered, scheduled, merge]);
+        all.push([idle, ordered, scheduled, merge]);
     }
     assert_eq!(all[0], all[1]);
 }
@@ -124,15 +124,16 @@ async fn a_file_stays_while_a_forgotten_or_unknown_table_names_it() {
 async fn a_file_stays_if_another_catalog_has_got_it_since_the_last_search() {
     // A table of its own, a table beside a known one, and a newer version of a known one.
     for stranger in [("stranger", "s"), ("u", "s"), ("u", "u")] {
-        for (table, is_taken) in [(Some(0), true), (None, true), (Some(0), false)] {
+        for (table, is_expired) in [(Some(0), true), (None, true), (Some(0), false)] {
             let mut site = Site::with_tables(0).await;
             site.lake.put("t/data/lost", "");
-            if is_taken {
+            site.lake.put("t/data/orphan", "");
+            if is_expired {
                 site.commit(0, 4, "t/data/t2");
             }
             site.lake.store.lock().now_us = COVERED_US;
             // An entry with the status 0 names a file that exists already.
-            let entry = if is_taken { ("t/data/t1", 0) } else { ("t/data/written", 1) };
+            let entry = (if is_expired { "t/data/t1" } else { "t/data/orphan" }, 0);
             site.lake.write(stranger, 4, &[entry]);
             let deleted = site.clean(table).await.deleted;
             let are_gone = [entry.0, "t/data/lost"].map(|file| deleted.contains(&at(file)));

@@ -10,6 +10,7 @@ pub const SWITCH: &str = "maintenance";
 pub const LONGEST_WRITE: &str = "maintenance.longest-write";
 pub const INTERVAL: &str = "maintenance.interval";
 pub const CLEAN_INTERVAL: &str = "maintenance.clean-interval";
+pub(crate) const SEARCH_INTERVAL: &str = "maintenance.search-interval";
 pub const FILE_AGE: &str = "maintenance.min-file-age";
 pub const SMALL_FILES: &str = "maintenance.min-small-files";
 pub const LONGEST_PAUSE: &str = "maintenance.longest-pause";
@@ -17,7 +18,7 @@ pub const SNAPSHOT_AGE: &str = "history.expire.max-snapshot-age-ms";
 pub const SNAPSHOTS_KEPT: &str = "history.expire.min-snapshots-to-keep";
 pub const REF_AGE: &str = "history.expire.max-ref-age-ms";
 /// The properties that only a catalog has, because a clean is for all of it.
-pub const OF_CATALOG: [&str; 3] = [CLEAN_INTERVAL, FILE_AGE, LONGEST_WRITE];
+pub const OF_CATALOG: [&str; 4] = [CLEAN_INTERVAL, SEARCH_INTERVAL, FILE_AGE, LONGEST_WRITE];
 /// The properties that decide which snapshots expire.
 pub const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
 /// The number of wrong letters up to which a name is taken for that of a setting.

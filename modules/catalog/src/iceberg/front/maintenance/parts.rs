@@ -183,8 +183,12 @@ impl Asked<'_> {
             end_us.saturating_sub(self.task.started_us.unwrap_or(self.now_us))
         };
         let settings = Settings::of_catalog(&self.warehouse);
-        if let Some(time_us) = rounds.search.time_us.filter(|it| left_us(Some(*it), SEARCH_US) > 0)
+        let is_within = |period_us| left_us(rounds.search.time_us, period_us) > 0;
+        let is_trusted = settings.search_interval_us().is_some_and(is_within);
+        rows.extend(is_trusted.then(|| fact("TRUSTED", 0, "")));
+        if let Some(time_us) = rounds.search.time_us.filter(|_| is_trusted || is_within(SEARCH_US))
         {
+            // An upload has the time of its beginning.
             let covered_us = time_us.saturating_sub(settings.longest_write_us());
             rows.push(fact("SEARCHED", 0, &covered_us.to_string()));
         }

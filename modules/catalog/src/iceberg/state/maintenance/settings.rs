@@ -9,8 +9,8 @@ use self::doubts::{Doubt, Spared};
 use super::SECOND_US;
 use super::model::{SWITCHES, Switch};
 use crate::iceberg::format::maintenance::{
-    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, OF_CATALOG, OF_EXPIRY, REF_AGE, SMALL_FILES,
-    SNAPSHOT_AGE, SNAPSHOTS_KEPT,
+    CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, OF_CATALOG, OF_EXPIRY, REF_AGE,
+    SEARCH_INTERVAL, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT,
 };
 pub use crate::iceberg::format::maintenance::{LONGEST_WRITE, SWITCH};
 use crate::iceberg::format::metadata::{FOREVER, Origin, Policy, Summary};
@@ -128,6 +128,11 @@ impl<'a> Settings<'a> {
     /// Returns the least time between two cleans.
     pub fn clean_interval_us(&self) -> u64 {
         self.find(CLEAN_INTERVAL, time_us).unwrap_or(DAY_US)
+    }
+
+    /// Returns the time for which cleans trust a search for the tables of other catalogs.
+    pub(crate) fn search_interval_us(&self) -> Option<u64> {
+        self.find(SEARCH_INTERVAL, time_us)
     }
 
     /// Returns the time that the slowest writer takes.

@@ -145,6 +145,18 @@ fn a_forgotten_table_is_a_stray_unless_its_files_were_in_its_location() {
 }
 
 #[test]
+fn a_search_is_trusted_only_for_the_interval_that_the_catalog_names() {
+    let mut it = Cleaner::new();
+    let is_trusted = |it: &Cleaner| !it.cells("PLAN", "TRUSTED", 0).is_empty();
+    it.note("SEARCHED");
+    assert!(!is_trusted(&it));
+    it.client.sql("ALTER CATALOG lake SET ('maintenance.search-interval' = '12h')");
+    assert!(is_trusted(&it));
+    it.wait(DAY);
+    assert!(!is_trusted(&it));
+}
+
+#[test]
 fn a_search_does_not_count_after_a_week_a_take_over_or_too_many_strays() {
     let mut it = Cleaner::new();
     let searches = |it: &Cleaner| it.cells("PLAN", "SEARCHED", 0).len();

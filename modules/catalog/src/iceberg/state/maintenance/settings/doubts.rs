@@ -8,7 +8,7 @@ use quorate_sql::limits::NEAR_CHARS_MAX;
 
 use super::{
     CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, LONGEST_WRITE, OF_CATALOG, REF_AGE,
-    SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
+    SEARCH_INTERVAL, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
 };
 use crate::iceberg::format::maintenance::{RETENTION, resembled};
 use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, check_value};
@@ -57,7 +57,7 @@ fn wanted(setting: &str, value: &str) -> Option<&'static str> {
     let (fits, wanted) = match setting {
         SWITCH => (flag(value).is_some(), "on or off"),
         SMALL_FILES => (value.parse::<i64>().is_ok_and(|n| n > 0), "a whole number above 0"),
-        INTERVAL | CLEAN_INTERVAL | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE => {
+        INTERVAL | CLEAN_INTERVAL | SEARCH_INTERVAL | FILE_AGE | LONGEST_WRITE | LONGEST_PAUSE => {
             (time_us(value).is_some(), time)
         }
         RETENTION => (duration::parse("", value).is_ok(), time),
