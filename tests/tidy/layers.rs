@@ -127,7 +127,7 @@ const EVENTS: [(&[&str], &[&str]); 7] = [
     ),
     (&["Ledger::record", "retired::record", "holds::hand_on", "history::add"], &[]),
     (&["appends::committed", "COUNTS::delete", "due::committed", "due::dropped"], &[]),
-    (&["due::arrived"], &["state/maintenance/jobs.rs"]),
+    (&["due::arrived_at"], &[]),
     (
         &["guards::note", "bindings::forget", "due::forgotten"],
         &["apply/names.rs", "state/removal/content.rs"],

@@ -98,8 +98,10 @@ pub(crate) trait Scope: Sync {
         false
     }
 
-    /// Gets each old file that no table names. A look at the catalog follows before any goes.
-    fn suspect(&self, _file: &Place) {}
+    /// Runs before other files than metadata documents go. An error ends the run.
+    fn check_deletion(&self) -> anyhow::Result<()> {
+        Ok(())
+    }
 
     /// Gets the time of each file or snapshot that would probably be deleted if it were older.
     fn postpone(&self, _file: &Place, _time_us: i64) {}
@@ -155,7 +157,6 @@ pub(crate) async fn clean_within(
         let may_go =
             |kept| kept == Kept::Staged || kept == Kept::Other && is_document(file.place.name());
         if file.created_us < wanted.before_us {
-            scope.suspect(&file.place);
             old.push(file)?;
         } else if alive.reason_to_keep(file, false).is_none_or(may_go) {
             scope.postpone(&file.place, file.created_us);
@@ -231,6 +232,10 @@ impl Sweep<'_, '_> {
         let (alive, scope, wanted) = (&*alive, *scope, *wanted);
         let may_go = |file: &Listed| !alive.contains(&file.place) && scope.allows(&file.place);
         let files: Vec<_> = files.into_iter().filter(may_go).collect();
+        let is_garbage = |file: &&Listed| alive.reason_to_keep(file, wanted.other_files).is_none();
+        if files.iter().filter(is_garbage).any(|file| !is_document(file.place.name())) {
+            scope.check_deletion()?;
+        }
         let removals = files.into_iter().map(|file: Listed| async move {
             let kept = remove(alive, scope, wanted, &file).await;
             (file, kept)

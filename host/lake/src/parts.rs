@@ -29,7 +29,6 @@ use anyhow::{bail, ensure};
 
 use self::index::{Index, NeedsAll, Owners, Plan, View};
 use self::reach::Examiner;
-use crate::metadata::is_document;
 use crate::{Place, Store};
 
 /// The number of tables that one part reads if no limit on memory is lower.
@@ -83,8 +82,8 @@ pub struct Part {
     is_settled: bool,
     /// True if this task has searched the warehouse for strays.
     has_searched: bool,
-    /// True if a file may go that a stray could need for its rows.
-    has_garbage: bool,
+    /// True if the last look has allowed the task to trust an earlier search.
+    trusts_search: bool,
 }
 
 impl<'a> Parts<'a> {
@@ -173,7 +172,7 @@ impl Part {
             strays,
             is_settled: false,
             has_searched,
-            has_garbage: false,
+            trusts_search: false,
         }
     }
 
@@ -199,9 +198,10 @@ impl Part {
         file.ancestors().any(|folder| self.folders.contains_key(folder))
     }
 
-    /// Notes an old file that no table names.
-    pub fn suspect(&mut self, file: &Place) {
-        self.has_garbage |= !is_document(file.name());
+    /// Fails with [`NeedsSearch`] if the warehouse may have a stray that the part has not read.
+    pub fn check_strays(&self) -> anyhow::Result<()> {
+        ensure!(self.has_searched || self.trusts_search, NeedsSearch);
+        Ok(())
     }
 
     /// Notes that a file may go later.
@@ -241,7 +241,7 @@ impl Part {
             let mut is_whole = found.values().all(|rows| rows.iter().any(|row| row.is_folder()));
             owners.extend(found);
             let plan = index.plan().await?;
-            ensure!(self.has_searched || plan.trusts_search || !self.has_garbage, NeedsSearch);
+            self.trusts_search = plan.trusts_search;
             if !self.is_settled {
                 ensure!(plan.covered_us.is_some(), NeedsAll);
                 let strays = plan.strays.iter().filter_map(|url| Place::parse(url).ok());

@@ -304,8 +304,8 @@ impl Scope for Sweep<'_> {
         permit != Permit::Granted
     }
 
-    fn suspect(&self, file: &Place) {
-        self.found.lock().part.iter_mut().for_each(|part| part.suspect(file));
+    fn check_deletion(&self) -> anyhow::Result<()> {
+        self.found.lock().part.as_ref().map_or(Ok(()), Part::check_strays)
     }
 
     fn listed(&self) -> Option<Vec<(Place, bool)>> {
