@@ -107,6 +107,14 @@ impl Scenario {
         match self {
             Self::ModuleChanges => swaps(plan),
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
+            // A clean needs dozens of statements within its lease. Only in a calm cluster does it
+            // often reach its deletions while writers commit and workers have their own faults.
+            Self::Maintenance if !plan.has_changes() => Plan {
+                fault_rate: FAULT_RATE / 20,
+                crash_rate: 0,
+                chaos_ms: 2 * plan.chaos_ms,
+                ..plan
+            },
             Self::HangingDisk | Self::Crowd | Self::Beside | Self::Maintenance => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },

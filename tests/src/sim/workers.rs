@@ -31,15 +31,17 @@ use super::writer::{self, Writer};
 /// The length of a lease.
 const LEASE: Duration = Duration::from_millis(1_500);
 /// Time between two faults of a worker, in milliseconds.
-const UNDISTURBED_MS: RangeInclusive<u64> = 500..=6_000;
+const UNDISTURBED_MS: RangeInclusive<u64> = 500..=15_000;
 /// Time for which a worker is frozen, in milliseconds. It is longer than its lease.
 const FROZEN_MS: RangeInclusive<u64> = 1_600..=4_000;
 /// Time between two looks at whether the faults have ended, in milliseconds.
 const LOOK_MS: u64 = 50;
 /// Probabilities in millionths: that a worker freezes at a deletion, and of each fault of a
 /// statement.
-const FREEZING_RATE: u64 = 40_000;
+const FREEZING_RATE: u64 = 100_000;
 const STATEMENT_FAULT_RATE: u64 = 40_000;
+/// The same for `READ TASK`. A clean sends ten of these for each other statement.
+const READ_FAULT_RATE: u64 = STATEMENT_FAULT_RATE / 10;
 /// Number of attempts at a call of the warehouse, and the time limit of each.
 const ATTEMPTS: usize = 4;
 const ATTEMPT: Duration = Duration::from_millis(150);
@@ -184,11 +186,13 @@ fn purge_if_dropped(row: &mut [Value]) {
 impl Statements for Station {
     fn run<'a>(&'a self, sql: &'a str, reading: Reading) -> BoxFuture<'a, anyhow::Result<Rows>> {
         let run = async move {
-            if self.suffers(STATEMENT_FAULT_RATE, "workers: statements run twice") {
+            let rate =
+                if sql.starts_with("READ TASK") { READ_FAULT_RATE } else { STATEMENT_FAULT_RATE };
+            if self.suffers(rate, "workers: statements run twice") {
                 drop(self.ask(sql, reading).await);
             }
             let answer = self.ask(sql, reading).await;
-            let is_lost = self.suffers(STATEMENT_FAULT_RATE, "workers: answers lost");
+            let is_lost = self.suffers(rate, "workers: answers lost");
             ensure!(!is_lost, "simulated: the answer is lost");
             answer
         };
