@@ -109,7 +109,7 @@ fn no_spelling_hides_an_import_from_the_check_of_layers() {
 
 /// The calls that tell of an event in the life of a table. Beside `state/lifecycle.rs`, only the
 /// listed files make them, for databases, catalogs and the review of settings.
-const EVENTS: [(&[&str], &[&str]); 7] = [
+const EVENTS: [(&[&str], &[&str]); 8] = [
     (
         &[
             "OBJECTS::put",
@@ -128,6 +128,7 @@ const EVENTS: [(&[&str], &[&str]); 7] = [
     (&["Ledger::record", "retired::record", "holds::hand_on", "history::add"], &[]),
     (&["appends::committed", "COUNTS::delete", "due::committed", "due::dropped"], &[]),
     (&["due::arrived_at"], &[]),
+    (&["due::arrived"], &["state/lifecycle.rs", "state/maintenance/jobs.rs"]),
     (
         &["guards::note", "bindings::forget", "due::forgotten"],
         &["apply/names.rs", "state/removal/content.rs"],
