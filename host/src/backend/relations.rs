@@ -55,7 +55,7 @@ pub struct Snapshot {
     cancel: Cancel,
     /// The relations of the host that the query may read.
     host: Vec<HostRelation>,
-    /// Those of them that get their rows from the default module, when they are scanned.
+    /// The relations of privileges. A scan reads their rows from the default module.
     narrowed: BTreeMap<RelationName, Narrowed>,
     /// The relations of modules that the query names, each with its module.
     found: Mutex<Vec<(RelationName, Active)>>,

@@ -40,7 +40,7 @@ const LOOK_MS: u64 = 50;
 /// statement.
 const FREEZING_RATE: u64 = 100_000;
 const STATEMENT_FAULT_RATE: u64 = 40_000;
-/// The same for `READ TASK`. A clean sends ten of these for each other statement.
+/// The probability of each fault of a `READ TASK`. One clean sends dozens of these statements.
 const READ_FAULT_RATE: u64 = STATEMENT_FAULT_RATE / 10;
 /// Number of attempts at a call of the warehouse, and the time limit of each.
 const ATTEMPTS: usize = 4;
