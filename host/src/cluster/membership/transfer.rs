@@ -17,6 +17,9 @@ use crate::types::{Frontend, NodeId};
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// Time limit for the leader, which asks the successor and waits until it leads.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum number of elections that one statement causes. openraft tells the successor once, so a
+/// successor that pauses for one election timeout misses its turn, and any voter may win.
+const TURNS_MAX: u32 = 4;
 
 /// Carries out membership changes and leadership transfers for administrators. Cheap to clone.
 #[derive(Clone)]
@@ -52,7 +55,7 @@ impl Operations {
     }
 
     /// Transfers leadership to a follower. Waits until a leader is known, and asks the new leader
-    /// if leadership moves meanwhile.
+    /// if leadership moves meanwhile. Without `force`, a follower that misses its turn gets another.
     ///
     /// # Errors
     /// The reason of a refusal, or no leader before the deadline.
@@ -63,6 +66,7 @@ impl Operations {
         deadline: Instant,
     ) -> Result<(), Failure> {
         let mut leadership = self.cluster().node().watch();
+        let mut turns = 1;
         loop {
             let known = async {
                 let known = leadership.wait_for(|known| known.leader.is_some()).await.ok()?;
@@ -77,6 +81,8 @@ impl Operations {
             } else {
                 self.ask_to_transfer(leader, to, force).await
             };
+            // Writes wait during each turn, and `force` skips the check that the follower is alive.
+            let may_repeat = !force && turns < TURNS_MAX && Instant::now() < deadline;
             match asked {
                 Ok(()) => {
                     self.see_leading(to, deadline).await;
@@ -88,6 +94,7 @@ impl Operations {
                         break;
                     }
                 }
+                Err(late) if late.code() == Code::DeadlineExceeded && may_repeat => turns += 1,
                 Err(refusal) => return Err(Failure::of(errors::OTHER, refusal.message())),
             }
         }
@@ -128,8 +135,8 @@ impl Operations {
     /// must be alive, apply entries and have free disk space, and no other transfer may be running.
     ///
     /// # Errors
-    /// `ABORTED` if this frontend does not lead, `UNAVAILABLE` with the reason for any other
-    /// refusal.
+    /// `ABORTED` if this frontend does not lead, `DEADLINE_EXCEEDED` if the voter misses its turn,
+    /// and `UNAVAILABLE` with the reason for any other refusal.
     pub(in crate::cluster) async fn transfer_from_here(
         &self,
         to: NodeId,
@@ -158,6 +165,7 @@ impl Operations {
         }
         self.cluster().node().transfer_leader(to).await.map_err(|error| match error {
             MemberError::NotLeader(_) => not_leader(),
+            MemberError::NotTakenOver(_) => Status::deadline_exceeded(error.to_string()),
             error => Status::unavailable(error.to_string()),
         })
     }
