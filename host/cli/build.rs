@@ -1,8 +1,9 @@
 //! Builds the catalog module that the program contains, collects the files that `quorate module
-//! new` writes, and finds the commit for `--version`.
+//! new` writes, finds the commit for `--version`, and links libstdc++ statically.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result};
@@ -30,6 +31,7 @@ fn main() -> Result<()> {
     template(&MODULE, &out.join("module_template.rs"))?;
     template(&RULE, &out.join("rule_template.rs"))?;
     version()?;
+    link_libstdcxx(&out.join("static"))?;
     // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
     let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
@@ -52,6 +54,23 @@ fn version() -> Result<()> {
         }
     }
     println!("cargo:rustc-env=QUORATE_VERSION={version}");
+    Ok(())
+}
+
+/// Links the C++ library of RocksDB into the program, which then runs on systems with an older
+/// libstdc++. The linker finds the archive first, in a folder without the shared library. Where the
+/// compiler has no archive, the linker takes the shared library, and `make wheel` refuses.
+fn link_libstdcxx(folder: &Path) -> Result<()> {
+    let linker = env::var("RUSTC_LINKER").unwrap_or_else(|_| "cc".to_owned());
+    let Ok(found) = Command::new(linker).arg("-print-file-name=libstdc++.a").output() else {
+        return Ok(());
+    };
+    let archive = PathBuf::from(String::from_utf8(found.stdout)?.trim());
+    if archive.is_absolute() {
+        fs::create_dir_all(folder)?;
+        fs::write(folder.join("libstdc++.a"), fs::read(archive)?)?;
+        println!("cargo:rustc-link-arg-bins=-L{}", folder.display());
+    }
     Ok(())
 }
 
