@@ -31,8 +31,8 @@ services:
 
   quorate:
     <<: *quorate
-    # Only if the image is missing.
-    build: ../..
+    # Only if the image is missing. Profile-guided optimisation would double the time.
+    build: {context: ../.., args: {PGO: "no"}}
     depends_on:
       minio: {condition: service_healthy}
     environment:
