@@ -14,7 +14,7 @@ use std::sync::Arc;
 use axum::extract::{ConnectInfo, Extension, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
+use axum::routing::{any, get};
 use axum::{Json, Router, middleware};
 use quorate_sql::ClusterStatement;
 use serde::Deserialize;
@@ -22,8 +22,8 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::config::networks::Trusted;
-use crate::session::FrontendServices;
 use crate::session::credentials::Peer;
+use crate::session::{FrontendServices, signpost};
 use crate::types::Caller;
 
 pub use entrance::{Entrance, serve, serve_entrance};
@@ -49,7 +49,10 @@ fn routes(services: Arc<dyn FrontendServices>) -> Router {
         .merge(listings)
         .layer(middleware::from_fn_with_state(Arc::clone(&services), access::check));
     // The last router decides who gets to know that a path does not exist.
-    console::routes(&services).merge(others).with_state(services)
+    console::routes(&services)
+        .route("/v1/{*path}", any(signpost::to_rest))
+        .merge(others)
+        .with_state(services)
 }
 
 /// Returns the part of a reason that a client may read. Strangers get no details, which can name

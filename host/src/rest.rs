@@ -32,7 +32,7 @@ use crate::query::Held;
 use crate::session::credentials::{Peer, challenged, log_in};
 use crate::session::front::Front;
 use crate::session::web::{self, Listener};
-use crate::session::{FrontendServices, HttpReply};
+use crate::session::{FrontendServices, HttpReply, signpost};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
@@ -64,7 +64,9 @@ async fn handle(
     let began = Instant::now();
     let sessions = services.sessions();
     let target = request.uri().clone();
-    let reply = match sessions.settings().trusted.refusal(peer.address) {
+    let is_root = target.path() == "/";
+    let hint = is_root.then(|| signpost::to_console(&*services, &peer, request.headers()));
+    let mut reply = match sessions.settings().trusted.refusal(peer.address) {
         // Strangers must not make the module work.
         Some(reason) => HttpReply::text(FORBIDDEN, &reason),
         None => match reply(&*services, &peer, request).await {
@@ -72,6 +74,9 @@ async fn handle(
             Err(failure) => sessions.http_failure_at(target.path(), failure).await,
         },
     };
+    if let Some(hint) = hint.flatten() {
+        signpost::add(&mut reply, &hint);
+    }
     sessions.http().note(reply.status, began.elapsed());
     challenged(answer::response(reply, &sessions.settings().memory))
 }

@@ -52,6 +52,7 @@ mod services;
 mod sessions;
 mod set;
 mod show;
+pub(crate) mod signpost;
 mod steps;
 mod tally;
 #[cfg(test)]

@@ -126,3 +126,16 @@ fn the_lifetime_of_login_tokens_is_a_setting() {
     let (_, answer) = cluster.frontends[0].ask("POST", "/v1/oauth/tokens", form);
     assert!(answer.contains(r#""expires_in":86400"#), "{answer}");
 }
+
+#[test]
+fn each_http_port_names_the_other_to_a_client_that_has_mixed_them_up() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    let (status, body) = frontend.ask("GET", "/", "");
+    assert!(status == 404 && body.contains(&format!(":{}/", frontend.http_port())), "{body}");
+    let body = frontend.get("/v1/config?warehouse=lake");
+    assert!(
+        body.contains("404") && body.contains(&format!(":{}\"", frontend.rest_port())),
+        "{body}"
+    );
+}
