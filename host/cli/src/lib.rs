@@ -15,6 +15,7 @@ mod daemon;
 mod dev;
 mod doctor;
 mod exit;
+mod help;
 mod interval;
 mod lake;
 pub mod load;
@@ -63,9 +64,10 @@ pub mod cli {
     pub use crate::{Appends, Conversation, Inventory, State, Table, clean_up, main, tls};
 }
 
-/// Run and operate a cluster of Quorate frontends
+/// Quorate: an Apache Iceberg REST catalog, on a replicated host for WebAssembly modules
 #[derive(Parser)]
 #[command(name = "quorate", version = env!("QUORATE_VERSION"), max_term_width = 100)]
+#[command(after_help = help::EXAMPLE)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -73,11 +75,11 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Run a frontend until it is stopped
+    /// Run a frontend (one server of a cluster) until it is stopped
     Start(start::Arguments),
     /// Stop a frontend that runs on this machine
     Stop(stop::Arguments),
-    /// Run a development cluster on this machine
+    /// Run a development cluster with an Iceberg catalog on this machine
     Dev(dev::Arguments),
     /// Measure a cluster with many clients at once
     Bench(bench::Arguments),
@@ -85,11 +87,11 @@ enum Command {
     Cert(cert::Arguments),
     /// Repair a stopped frontend
     Cluster(repair::Arguments),
-    /// Convert a data directory or a backup of release df14fc4 into a new data directory
+    /// Convert a data directory or a backup from before release 0.1.0 into a new data directory
     Convert(convert::Arguments),
     /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
     Doctor(doctor::Arguments),
-    /// Look after the files of an Iceberg catalog
+    /// Import Iceberg tables, check and clean their files, run a maintenance worker
     Lake(lake::Arguments),
     /// Write the manual pages and the completions for shells
     #[command(hide = true)]
@@ -103,7 +105,8 @@ enum Command {
     Recover(recover::Arguments),
     /// Replay one log entry of a stopped frontend and show what it did
     Replay(replay::Arguments),
-    /// Take snapshots; save, verify and restore backups
+    /// Save, verify and restore backups; take Raft snapshots
+    #[command(visible_alias = "backup")]
     Snapshot(snapshot::Arguments),
     /// Run SQL statements over gRPC
     Sql(sql::Arguments),
@@ -144,7 +147,7 @@ impl Exit {
 /// Parses the arguments, runs the command and ends the process.
 pub fn main() -> ! {
     allocator::configure();
-    let arguments = Arguments::parse();
+    let arguments = help::parse();
     let done = match arguments.command {
         Command::Start(arguments) if arguments.daemon => daemon::launch(&arguments),
         command => run(command),

@@ -29,3 +29,27 @@ fn each_listed_command_has_a_summary_and_its_own_help() {
     }
     assert!(seen > 20, "only {seen} commands are listed");
 }
+
+#[test]
+fn the_first_page_names_iceberg_and_begins_with_dev() {
+    let text = help(&[]);
+    assert!(text.lines().next().is_some_and(|title| title.contains("Iceberg")), "{text}");
+    assert!(text.contains("Commands:\n Try and use\n  dev "), "{text}");
+    assert!(text.contains("Example:\n  quorate dev --sample"), "{text}");
+}
+
+#[test]
+fn backup_is_another_name_of_snapshot() {
+    assert_eq!(help(&["backup", "restore"]), help(&["snapshot", "restore"]));
+}
+
+#[test]
+fn a_guessed_command_gets_a_hint_by_its_meaning() {
+    for (guess, hint) in [("serve", "quorate start"), ("restore", "quorate backup restore")] {
+        let ended = Command::new(env!("CARGO_BIN_EXE_quorate")).arg(guess).output();
+        let ended = ended.expect("the program starts");
+        let text = String::from_utf8_lossy(&ended.stderr);
+        assert_eq!(ended.status.code(), Some(2));
+        assert!(text.contains(hint) && !text.contains("recover"), "{text}");
+    }
+}

@@ -1,0 +1,89 @@
+//! The first page of the help, and hints for commands that people guess.
+
+use clap::error::{ContextKind, ContextValue};
+use clap::{Command, CommandFactory, FromArgMatches};
+
+use super::Arguments;
+
+pub const EXAMPLE: &str = "Example:
+  quorate dev --sample                      # a cluster on this machine, with a small shop
+  quorate sql 'SHOW TABLES FROM lake.shop'  # in another terminal
+  quorate help dev                          # the options of a command";
+
+/// The commands in the order of the help. clap has no groups of commands.
+const GROUPS: [(&str, &[&str]); 5] = [
+    ("Try and use", &["dev", "sql", "lake", "token", "subscribe"]),
+    ("Operate", &["start", "stop", "status", "doctor", "cert", "upgrade", "bench"]),
+    ("Back up and repair", &["snapshot", "recover", "cluster", "verify", "replay", "convert"]),
+    ("Extend", &["module"]),
+    ("Learn", &["help"]),
+];
+
+/// Parses the command line. Ends the process after a wrong one, or after printing help.
+pub(super) fn parse() -> Arguments {
+    let program = Arguments::command();
+    let template = template(&program);
+    let matches = program.help_template(template).try_get_matches();
+    let parsed = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
+    parsed.unwrap_or_else(|error| with_hints(error).exit())
+}
+
+fn template(program: &Command) -> String {
+    let (header, literal) = (program.get_styles().get_header(), program.get_styles().get_literal());
+    let mut list = String::new();
+    for (title, names) in GROUPS {
+        list += &format!(" {header}{title}{header:#}\n");
+        for name in names {
+            list += &format!("  {literal}{name:<10}{literal:#} {}\n", summary(program, name));
+        }
+    }
+    format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{header}Commands:{header:#}\n{list}\n\
+         {header}Options:{header:#}\n{{options}}{{after-help}}"
+    )
+}
+
+fn summary(program: &Command, name: &str) -> String {
+    // clap adds the command `help` only when it parses.
+    let Some(command) = program.find_subcommand(name) else {
+        return "Print this page, or the help of a command".to_owned();
+    };
+    let aliases = command.get_visible_aliases().map(|alias| format!(" [alias: {alias}]"));
+    command.get_about().map(ToString::to_string).into_iter().chain(aliases).collect()
+}
+
+/// Replaces clap's suggestion, which goes by spelling and would offer `recover`.
+fn with_hints(mut error: clap::Error) -> clap::Error {
+    let first = std::env::args_os().nth(1).unwrap_or_default();
+    let hints: &[&str] = match first.to_str() {
+        Some("serve" | "server" | "run" | "up") => &[
+            "to try Quorate on this machine: quorate dev",
+            "to run one server of a cluster: quorate start",
+        ],
+        Some("restore" | "rollback" | "undo") => &[
+            "to undo changes of a table: quorate sql \"RESTORE TABLE lake.shop.orders TO 'TIME'\"",
+            "to restore a cluster from a backup: quorate backup restore",
+        ],
+        _ => return error,
+    };
+    error.remove(ContextKind::SuggestedSubcommand);
+    let hints = hints.iter().map(|hint| (*hint).into()).collect();
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(hints));
+    error
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_visible_command_is_in_one_group() {
+        let program = Arguments::command();
+        let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
+        let mut visible: Vec<_> = visible.map(Command::get_name).chain(["help"]).collect();
+        let mut grouped = GROUPS.map(|(_, names)| names).concat();
+        visible.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, visible);
+    }
+}
