@@ -111,6 +111,15 @@ impl LoginArguments {
 }
 
 impl Connector {
+    /// Returns whether the login has a password or a token.
+    pub fn has_secret(&self) -> bool {
+        match &self.credentials {
+            Credentials::None => false,
+            Credentials::Password { password, .. } => !password.is_empty(),
+            Credentials::Token(_) => true,
+        }
+    }
+
     /// Connects to the frontend at `address`, given as `host:rpc_port` or `https://host:rpc_port`.
     /// Fails with the exit code for wrong usage if a password or token would be sent to another
     /// machine in clear text.

@@ -3,8 +3,12 @@
 //! Each frontend stops when its standard input is closed. Only this process holds the other ends of
 //! those pipes, so all frontends stop when it ends, even if it is killed.
 
+mod greeting;
 mod lake;
+mod sample;
 
+use std::io::IsTerminal;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -12,23 +16,31 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use indicatif::ProgressBar;
+use quorate::outside;
 use quorate::proto::client::Rows;
 use quorate_lake::statements::is_error;
 use quorate_wire::errors;
+use tokio::net::TcpSocket;
 use tokio::process::{Child, Command};
 
 use super::client::{Client, Connector, execute, rows};
 use super::login::LoginArguments;
-use super::signals::StopSignals;
+use super::signals::{StopSignals, stdin_closed};
 use super::{Exit, log, table};
 
 /// Time limit for the start. If not all frontends have joined by then, all are stopped.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// Time after which a refused login ends the start. At first, no frontend may know the users.
+/// Time after which a refused login counts, even if the frontend is not ready. At first, no
+/// frontend may know the users.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time limit for one statement during the start.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause between two checks of the frontends.
+/// Time limit for a statement that is not repeated.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum size of the answer to a probe, in bytes.
+const PROBE_BYTES_MAX: usize = 64 << 10;
+/// Shortest and longest pause between two checks of the frontends.
+const FIRST_LOOK_INTERVAL: Duration = Duration::from_millis(10);
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// Time limit for a frontend to stop. After it, the frontend is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -41,6 +53,9 @@ const BASE_PORT_MAX: u16 = u16::MAX - 2 * PORTS * EACH_KIND_MAX;
 
 #[derive(Args)]
 pub struct Arguments {
+    /// Create a small shop with rows and four weeks of history, unless lake.shop exists
+    #[arg(long, conflicts_with = "module")]
+    sample: bool,
     /// Number of frontends that vote
     #[arg(long, default_value_t = 3)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(EACH_KIND_MAX)))]
@@ -63,6 +78,15 @@ pub struct Arguments {
     #[arg(long)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(BASE_PORT_MAX)))]
     base_port: Option<u16>,
+    /// Use free ports, and a temporary directory that is deleted at the end
+    #[arg(long, conflicts_with_all = ["dir", "reset"])]
+    temporary: bool,
+    /// When the cluster is ready, print only its addresses, as one line of JSON
+    #[arg(long)]
+    json: bool,
+    /// Stop when standard input is closed
+    #[arg(long)]
+    stop_with_stdin: bool,
     #[command(flatten)]
     login: LoginArguments,
 }
@@ -72,51 +96,85 @@ struct Member {
     dir: PathBuf,
     /// The ports for frontends, gRPC, MySQL, HTTP, and HTTP requests to the module.
     ports: [u16; PORTS as usize],
+    /// The sockets that [`reserve`] the ports.
+    _reserved: Vec<TcpSocket>,
     observes: bool,
+    is_temporary: bool,
     child: Option<Child>,
 }
 
-pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+pub async fn run(mut arguments: Arguments) -> Result<(), Exit> {
     let connector = arguments.login.connector().await?;
     let mut stops = StopSignals::new()?;
+    let temporary = arguments.temporary.then(|| tempfile::TempDir::with_prefix("quorate-"));
+    let temporary = temporary.transpose().context("cannot create a temporary directory")?;
+    if let Some(folder) = &temporary {
+        folder.path().clone_into(&mut arguments.dir);
+    }
+    // The ports come first: a cluster that runs on them must be neither reset nor filled.
+    let mut members = (0..arguments.frontends + arguments.observers)
+        .map(|index| Member::new(&arguments, index))
+        .collect::<anyhow::Result<Vec<_>>>()?;
     if arguments.reset {
         reset(&arguments.dir).map_err(Exit::usage)?;
     }
-    let mut members: Vec<Member> = (0..arguments.frontends + arguments.observers)
-        .map(|index| Member::new(&arguments, index))
-        .collect();
-    let progress = ProgressBar::new_spinner().with_message("starting frontends");
-    progress.enable_steady_tick(LOOK_INTERVAL);
-    let helper = members[0].address();
-    for member in &mut members {
-        member.start(&helper, arguments.module.as_deref()).map_err(Exit::usage)?;
-    }
-    let formed = tokio::select! {
-        formed = form(&mut members, &connector, &progress) => Some(formed),
-        () = stops.next() => None,
-    };
-    progress.finish_and_clear();
-    let done = match formed {
-        Some(Ok(frontends)) => {
-            greet(&arguments, &members, &connector, &frontends).await?;
-            wait_for_stop(&mut members, &mut stops).await;
-            Ok(())
-        }
-        Some(Err(error)) => Err(error.into()),
-        None => Ok(()),
+    let done = tokio::select! {
+        failed = serve(&arguments, &mut members, connector) => failed,
+        () = stops.next() => Ok(()),
+        () = stdin_closed(), if arguments.stop_with_stdin => Ok(()),
     };
     table::print_error("stopping the frontends");
     stop_all(&mut members).await;
-    done
+    let removed = temporary.map_or(Ok(()), tempfile::TempDir::close);
+    done?;
+    Ok(removed.context("cannot remove the temporary directory")?)
 }
 
-/// Waits for a signal to stop. Until then, reports each frontend that ends.
-async fn wait_for_stop(members: &mut [Member], stops: &mut StopSignals) {
-    loop {
-        tokio::select! {
-            () = stops.next() => return,
-            () = tokio::time::sleep(LOOK_INTERVAL) => {}
+/// Starts the cluster, fills it, prints its addresses and watches it. Returns only an error.
+async fn serve(
+    arguments: &Arguments,
+    members: &mut [Member],
+    mut connector: Connector,
+) -> Result<(), Exit> {
+    let helper = members[0].address();
+    for member in members.iter_mut() {
+        member.start(&helper, arguments.module.as_deref()).map_err(Exit::usage)?;
+    }
+    let frontends = match form(members, &connector).await {
+        Err(error) if is_error(&error, errors::ACCESS_DENIED) && !connector.has_secret() => {
+            if arguments.stop_with_stdin || !std::io::stdin().is_terminal() {
+                return Err(Exit::from(anyhow!(
+                    "the cluster in {} needs a login: give the password of root in \
+                     QUORATE_PASSWORD or with --password-file, or delete all its data with --reset",
+                    arguments.dir.display()
+                )));
+            }
+            connector = arguments.login.as_root().connector().await?;
+            form(members, &connector).await?
         }
+        formed => formed?,
+    };
+    let contents = lake::prepare(arguments, &members[0], &connector).await?;
+    match arguments.json {
+        true => greeting::for_programs(&arguments.dir, &members[0], contents)?,
+        false => greeting::for_people(&arguments.dir, members, &connector, &frontends, contents)?,
+    }
+    watch(members).await
+}
+
+/// Binds a port without listening; 0 means a free port. While the socket exists, the kernel chooses
+/// the port for nobody else, but a frontend can listen on it.
+fn reserve(port: u16) -> std::io::Result<TcpSocket> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv4Addr::LOCALHOST, port).into())?;
+    Ok(socket)
+}
+
+/// Reports each frontend that ends.
+async fn watch(members: &mut [Member]) -> ! {
+    loop {
+        tokio::time::sleep(LOOK_INTERVAL).await;
         for member in members.iter_mut() {
             if let Some(how) = member.ended() {
                 table::print_error(&format!(
@@ -131,14 +189,27 @@ async fn wait_for_stop(members: &mut [Member], stops: &mut StopSignals) {
 }
 
 impl Member {
-    fn new(arguments: &Arguments, index: u16) -> Self {
-        let ports = match arguments.base_port {
+    fn new(arguments: &Arguments, index: u16) -> anyhow::Result<Self> {
+        let mut ports = match arguments.base_port {
             Some(base) => [0, 1, 2, 3, 4].map(|port| base + PORTS * index + port),
+            None if arguments.temporary => [0; PORTS as usize],
             None => [9010, 9020, 9030, 8030, 8181].map(|port| port + index),
         };
+        let mut reserved = Vec::new();
+        for port in &mut ports {
+            let socket = reserve(*port).map_err(|error| {
+                anyhow!(
+                    "cannot use port {port}: {error}; stop the program that has the port, or \
+                     choose other ports with --base-port"
+                )
+            })?;
+            *port = socket.local_addr()?.port();
+            reserved.push(socket);
+        }
         let number = index + 1;
         let dir = arguments.dir.join(format!("fe{number}"));
-        Self { number, dir, ports, observes: index >= arguments.frontends, child: None }
+        let (observes, is_temporary) = (index >= arguments.frontends, arguments.temporary);
+        Ok(Self { number, dir, ports, _reserved: reserved, observes, is_temporary, child: None })
     }
 
     fn address(&self) -> String {
@@ -150,13 +221,29 @@ impl Member {
         client.map_err(|exit| exit.error)
     }
 
+    fn console(&self) -> String {
+        format!("http://127.0.0.1:{}", self.ports[3])
+    }
+
+    fn iceberg(&self) -> String {
+        format!("http://127.0.0.1:{}", self.ports[4])
+    }
+
+    /// Asks the probe for readiness, which needs no login.
+    async fn is_ready(&self) -> bool {
+        let options = outside::Options::new(STATEMENT_TIMEOUT, "--ca-file");
+        let Ok(client) = outside::Client::new(options) else { return false };
+        let request = client.request(reqwest::Method::GET, &format!("{}/readyz", self.console()));
+        client.fetch(request, PROBE_BYTES_MAX).await.is_ok_and(|(status, _)| status.is_success())
+    }
+
     fn log(&self) -> PathBuf {
         self.dir.join("fe.log")
     }
 
-    fn settings(&self) -> [String; 7] {
+    fn settings(&self) -> Vec<String> {
         let [edit_log, rpc, query, http, rest] = self.ports;
-        [
+        let mut settings = vec![
             format!("meta_dir={}", self.dir.join("meta").display()),
             format!("edit_log_port={edit_log}"),
             format!("rpc_port={rpc}"),
@@ -164,13 +251,20 @@ impl Member {
             format!("http_port={http}"),
             format!("rest_port={rest}"),
             "development=true".to_owned(),
-        ]
+        ];
+        // Only a frontend with a folder for logs writes an audit log.
+        if ["QUORATE_SYS_LOG_DIR", "LOG_DIR"].iter().all(|name| std::env::var_os(name).is_none()) {
+            settings.push(format!("sys_log_dir={}", self.dir.display()));
+        }
+        if self.is_temporary {
+            settings.push("ballast_bytes=0".to_owned());
+        }
+        settings
     }
 
     fn command_line(&self) -> String {
         let program = std::env::current_exe().unwrap_or_else(|_| "quorate".into());
-        let settings = self.settings().map(|setting| format!(" --set {setting}")).concat();
-        format!("{} start{settings}", program.display())
+        format!("{} start --set {}", program.display(), self.settings().join(" --set "))
     }
 
     fn start(&mut self, helper: &str, module: Option<&Path>) -> anyhow::Result<()> {
@@ -214,13 +308,12 @@ impl Member {
 
 /// Registers the frontends and waits until all are alive and have joined. Returns the rows of `SHOW
 /// FRONTENDS`.
-async fn form(
-    members: &mut [Member],
-    connector: &Connector,
-    progress: &ProgressBar,
-) -> anyhow::Result<Rows> {
+async fn form(members: &mut [Member], connector: &Connector) -> anyhow::Result<Rows> {
+    let progress = ProgressBar::new_spinner().with_message("starting frontends");
+    progress.enable_steady_tick(LOOK_INTERVAL);
     let started = Instant::now();
     let mut last = anyhow!("no frontend answered");
+    let mut knows_users = false;
     while started.elapsed() < START_TIMEOUT {
         for member in members.iter_mut() {
             if let Some(how) = member.ended() {
@@ -234,14 +327,16 @@ async fn form(
                 progress.set_message(waiting);
             }
             // Only the user can help if `root` has a password.
-            Err(error)
-                if is_error(&error, errors::ACCESS_DENIED) && started.elapsed() > LOGIN_TIMEOUT =>
-            {
-                return Err(error);
+            Err(error) if is_error(&error, errors::ACCESS_DENIED) => {
+                if knows_users || started.elapsed() > LOGIN_TIMEOUT {
+                    return Err(error);
+                }
+                knows_users = members[0].is_ready().await;
             }
             Err(error) => last = error,
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        let pause = (started.elapsed() / 20).clamp(FIRST_LOOK_INTERVAL, LOOK_INTERVAL);
+        tokio::time::sleep(pause).await;
     }
     Err(last.context(format!("the cluster is not ready after {} s", START_TIMEOUT.as_secs())))
 }
@@ -297,34 +392,6 @@ fn share_modules(first: &Member, new: &Member) -> bool {
         }
     }
     true
-}
-
-async fn greet(
-    arguments: &Arguments,
-    members: &[Member],
-    connector: &Connector,
-    frontends: &Rows,
-) -> anyhow::Result<()> {
-    let shown = ["Role", "EditLogPort", "RpcPort", "QueryPort", "HttpPort", "Alive", "AppliedLsn"];
-    let rows = frontends.rows.iter();
-    let rows =
-        rows.map(|row| shown.map(|name| table::cell(frontends, row, name).unwrap_or_default()));
-    table::print_table(shown, rows)?;
-    table::print(&format!("\nOpen the console: http://127.0.0.1:{}/", members[0].ports[3]))?;
-    table::print("\nConnect to any frontend with mysql or mariadb:\n")?;
-    for member in members {
-        table::print(&format!("  mariadb -h 127.0.0.1 -P {} -u root", member.ports[2]))?;
-    }
-    let mut client = members[0].connect(connector).await?;
-    if arguments.module.is_none()
-        && let Err(error) = lake::create(&mut client, &arguments.dir).await
-    {
-        table::print_error(&format!("there is no catalog for Iceberg tables: {error:#}"));
-    }
-    lake::greet(&mut client, members[0].ports[4]).await?;
-    let dir = arguments.dir.display();
-    table::print(&format!("\nData and logs are in {dir}. Ctrl-C stops the cluster."))?;
-    Ok(())
 }
 
 /// Stops the frontends: closes the standard input of each one, and waits until its process has

@@ -11,7 +11,7 @@ mod import;
 mod inventory;
 mod register;
 mod remote;
-mod rest;
+pub mod rest;
 pub mod worker;
 
 use clap::{Args, Subcommand};

@@ -61,6 +61,11 @@ pub enum Credentials {
 }
 
 impl LoginArguments {
+    /// Returns the same arguments with `--user root`.
+    pub fn as_root(&self) -> Self {
+        Self { user: Some(ROOT.to_owned()), ..self.clone() }
+    }
+
     /// Returns the credentials. Asks for the password if a user is named and it is nowhere else.
     pub async fn read(&self) -> Result<Credentials, Exit> {
         let variable = |name| match std::env::var(name) {

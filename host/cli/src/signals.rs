@@ -22,3 +22,14 @@ impl StopSignals {
         }
     }
 }
+
+/// Waits for the end of standard input, and discards what comes before.
+pub async fn stdin_closed() {
+    // Use a thread, because a read from standard input cannot be cancelled.
+    let (closed, wait) = tokio::sync::oneshot::channel();
+    std::thread::spawn(move || {
+        let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
+        let _ = closed.send(());
+    });
+    let _ = wait.await;
+}

@@ -261,20 +261,9 @@ async fn wait_for_stop(stops: Stops, with_stdin: bool) {
         table::print_error("quorate: cannot install signal handlers");
         return;
     };
-    let stdin_closed = async {
-        if !with_stdin {
-            std::future::pending::<()>().await;
-        }
-        // Use a thread, because a read from standard input cannot be cancelled.
-        let (closed, wait) = tokio::sync::oneshot::channel();
-        std::thread::spawn(move || {
-            let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
-            let _ = closed.send(());
-        });
-        let _ = wait.await;
-    };
+    let stdin_closed = super::signals::stdin_closed();
     tokio::pin!(stdin_closed);
-    let mut open = true;
+    let mut open = with_stdin;
     while !(stops.hurry.is_cancelled() && stops.at_once.is_cancelled()) {
         tokio::select! {
             _ = terminate.recv() => stops.hurry(stops.stop.is_cancelled()),

@@ -9,7 +9,7 @@
 
 mod input;
 pub mod lists;
-mod output;
+pub mod output;
 mod schema;
 
 use std::io::{BufRead, BufReader};

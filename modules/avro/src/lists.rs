@@ -56,6 +56,21 @@ pub struct Partitions {
     encoded: Vec<u8>,
 }
 
+impl Partitions {
+    /// Returns the summaries of fields that are never null or NaN, from their lower and upper
+    /// bounds.
+    pub fn between(bounds: &[[&[u8]; 2]]) -> Self {
+        let mut encoded = Vec::new();
+        for [lower, upper] in bounds {
+            encoded.push(false.into());
+            output::optional(&mut encoded, Some(false), |out, flag| out.push(flag.into()));
+            output::optional(&mut encoded, Some(*lower), output::bytes);
+            output::optional(&mut encoded, Some(*upper), output::bytes);
+        }
+        Self { count: Some(bounds.len()), encoded }
+    }
+}
+
 impl Entry {
     /// Returns whether the manifest has data files, and not delete files.
     pub fn is_data(&self) -> bool {

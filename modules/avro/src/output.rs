@@ -51,6 +51,9 @@ pub fn header(schema: &str, properties: &[(&str, String)], sync: &[u8; SYNC_BYTE
 }
 
 /// Returns a block with encoded records.
+///
+/// # Errors
+/// If the compression fails.
 pub fn block(records: usize, plain: &[u8], sync: &[u8; SYNC_BYTES]) -> anyhow::Result<Vec<u8>> {
     let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
     encoder.write_all(plain)?;

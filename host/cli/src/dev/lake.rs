@@ -4,26 +4,67 @@
 use std::path::Path;
 
 use anyhow::Context;
-use quorate::proto::client::Rows;
 
-use super::STATEMENT_TIMEOUT;
-use crate::client::{Client, execute, rows};
+use super::{Arguments, Member, SETUP_TIMEOUT, sample};
+use crate::client::{Client, Connector, execute, rows};
+use crate::lake::Rest;
 use crate::table;
 
 /// The name of the catalog and of its folder.
-const NAME: &str = "lake";
+pub const NAME: &str = "lake";
+/// The properties of a new catalog. With a retention, the first accident can be undone.
+const CARE: &str = r#""maintenance" = "on", "history.retention" = "7d""#;
 /// The file by which frontends mark a folder as theirs.
 const MARKER: &str = ".quorate.json";
 
-/// Creates the catalog, with a folder in `dir` and with maintenance, unless it exists.
-pub async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
-    // Other modules have no catalogs.
-    let Ok(catalogs) = rows(client, "SHOW CATALOGS", STATEMENT_TIMEOUT).await else {
-        return Ok(());
+/// The contents of a cluster that is ready.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Contents {
+    NoLake,
+    Lake,
+    Sample,
+}
+
+/// Creates the catalog unless it exists, and the sample if the arguments ask for it.
+pub(super) async fn prepare(
+    arguments: &Arguments,
+    first: &Member,
+    connector: &Connector,
+) -> anyhow::Result<Contents> {
+    let mut client = first.connect(connector).await?;
+    let is_needed = arguments.sample || (arguments.json && arguments.module.is_none());
+    let catalogs = match rows(&mut client, "SHOW CATALOGS", SETUP_TIMEOUT).await {
+        // Other modules have no catalogs.
+        Err(_) if !is_needed => return Ok(Contents::NoLake),
+        catalogs => catalogs.context("cannot list the catalogs")?,
     };
-    if has_lake(&catalogs) {
-        return Ok(());
+    let mut names = catalogs.rows.iter().filter_map(|row| row.values.first());
+    if !names.any(|name| table::text(name) == NAME) {
+        if arguments.module.is_some() {
+            return Ok(Contents::NoLake);
+        }
+        let created = create(&mut client, &arguments.dir).await;
+        match created.context("there is no catalog for Iceberg tables") {
+            Err(error) if !is_needed => {
+                table::print_error(&format!("{error:#}"));
+                return Ok(Contents::NoLake);
+            }
+            created => created?,
+        }
     }
+    if !arguments.sample {
+        return Ok(Contents::Lake);
+    }
+    let (url, access) = connector.http(&first.address(), first.ports[4])?;
+    let rest = Rest::connect(&url, NAME, &access).await?;
+    let has_sample = sample::create(&rest, &mut client).await;
+    let has_sample = has_sample.context("cannot finish the sample; try again, or omit --sample")?;
+    Ok(if has_sample { Contents::Sample } else { Contents::Lake })
+}
+
+/// Creates the catalog, with a folder in `dir`. One statement does so, because a start can be
+/// interrupted.
+async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
     let folder = std::path::absolute(dir.join(NAME))?;
     std::fs::create_dir_all(&folder)
         .with_context(|| format!("cannot create {}", folder.display()))?;
@@ -31,42 +72,9 @@ pub async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
     let url = format!("file://{folder}").replace('\\', "\\\\").replace('"', "\\\"");
     let statement = format!(
         "CREATE EXTERNAL CATALOG IF NOT EXISTS {NAME} PROPERTIES (\"type\" = \"iceberg\", \
-         \"iceberg.catalog.warehouse\" = \"{url}\")"
+         \"iceberg.catalog.warehouse\" = \"{url}\", {CARE})"
     );
-    execute(client, &statement, STATEMENT_TIMEOUT).await?;
-    // The catalog of an earlier release knows no maintenance, and still serves tables.
-    let statement = format!("ALTER CATALOG {NAME} SET (\"maintenance\" = \"on\")");
-    if let Err(error) = execute(client, &statement, STATEMENT_TIMEOUT).await {
-        table::print_error(&format!("maintenance of the catalog {NAME} is off: {error:#}"));
-    }
-    Ok(())
-}
-
-fn has_lake(catalogs: &Rows) -> bool {
-    catalogs.rows.iter().filter_map(|row| row.values.first()).any(|name| table::text(name) == NAME)
-}
-
-/// Prints how PyIceberg and DuckDB use the catalog through the port `rest`, if there is such a
-/// catalog.
-pub async fn greet(client: &mut Client, rest: u16) -> anyhow::Result<()> {
-    // Other modules have no catalogs.
-    let Ok(catalogs) = rows(client, "SHOW CATALOGS", STATEMENT_TIMEOUT).await else {
-        return Ok(());
-    };
-    if !has_lake(&catalogs) {
-        return Ok(());
-    }
-    let url = format!("http://127.0.0.1:{rest}");
-    table::print("\nUse Iceberg tables in PyIceberg, and in DuckDB:\n")?;
-    table::print(&format!(
-        "  from pyiceberg.catalog import load_catalog; {NAME} = load_catalog(\"{NAME}\", \
-         uri=\"{url}\", warehouse=\"{NAME}\")"
-    ))?;
-    table::print(&format!(
-        "  INSTALL iceberg; LOAD iceberg; ATTACH '{NAME}' (TYPE iceberg, ENDPOINT '{url}', \
-         AUTHORIZATION_TYPE 'none', REMOVE_FILES_ON_DELETE false);"
-    ))?;
-    Ok(())
+    execute(client, &statement, SETUP_TIMEOUT).await.map(drop)
 }
 
 /// Removes the folder of the catalog that an earlier run created. Keeps a folder that frontends
