@@ -1,10 +1,12 @@
 """Reads the sample of `quorate dev` with PyIceberg and DuckDB, and undoes a mistake in it."""
 
+import json
 import unittest
 from pathlib import Path
+from urllib.request import urlopen
 
 import pyarrow.parquet as pq
-from clients import duck, pyiceberg
+from clients import URIS, duck, pyiceberg
 from tools import SqlError, applied_lsn, sql
 
 ROWS = {"products": 8, "customers": 120, "orders": 4200}
@@ -52,10 +54,12 @@ class Sample(unittest.TestCase):
             sql("ALTER TABLE lake.shop.customers DROP COLUMN name")
 
     def test_the_query_of_the_view_counts_delivered_orders(self) -> None:
-        (view,) = sql("SELECT VIEW_DEFINITION FROM lake.information_schema.views")
+        with urlopen(f"{URIS[0]}/v1/lake/namespaces/shop/views/revenue_by_region") as answer:
+            (version,) = json.load(answer)["metadata"]["versions"]
+        queries = {one["dialect"]: one["sql"] for one in version["representations"]}
         connection = duck(0)
         connection.sql("USE lake.shop")
-        found = connection.sql(view["VIEW_DEFINITION"].replace("\\n", " ")).fetchall()
+        found = connection.sql(queries["duckdb"]).fetchall()
         self.assertEqual([orders for _, orders, _ in found], [1120] * 3)
 
     def test_a_mistake_can_be_undone_without_a_tag(self) -> None:
