@@ -43,7 +43,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No frontend of {{ $labels.job }} leads a majority, so writes fail
-          action: Start a majority of the followers; docs/operations.md helps if they are lost.
+          action: Start a majority of the followers; docs/operate/repair.md helps if they are lost.
       - alert: QuorateTwoLeaders
         expr: sum by (cluster, namespace, job) (quorate_is_leader) > 1
         for: 2m
@@ -164,7 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate of {{ $labels.instance }} expires within two weeks, or has expired
-          action: Replace it as docs/security.md describes.
+          action: Replace it as docs/operate/secure.md describes.
       - alert: QuorateReloadFailed
         expr: quorate_tls_reload_failed == 1
         for: 5m

@@ -80,9 +80,9 @@ const SIMULATED: [&str; 3] = ["host/src/state_machine", "host/src/raft", "host/s
 /// Folders whose results must not depend on the order of hash maps.
 const ORDERED: [&str; 4] = ["host/src/state_machine", "host/src/wasm", "modules/", "guest-sdk/"];
 
-/// The heading in `docs/errors.md` above the generated table.
+/// The heading in `docs/reference/errors.md` above the generated table.
 const ERRORS_HEADING: &str = "\n## All errors\n";
-/// The heading in `docs/configuration.md` above the generated table.
+/// The heading in `docs/reference/settings.md` above the generated table.
 const KEYS_HEADING: &str = "\n## All keys\n";
 /// Environment variable that lets the tests write generated files instead of comparing them.
 const WRITE_DOCS: &str = "QUORATE_WRITE_DOCS";
@@ -294,7 +294,7 @@ fn every_file_belongs_to_a_module() {
 
 #[test]
 fn the_document_of_errors_has_the_table_of_errors() {
-    let path = xtask::workspace().join("docs/errors.md");
+    let path = xtask::workspace().join("docs/reference/errors.md");
     let text = fs::read_to_string(&path).expect("the document can be read");
     let (introduction, _) = text.split_once(ERRORS_HEADING).expect("the document has the heading");
     let mut wanted = format!(
@@ -310,7 +310,7 @@ fn the_document_of_errors_has_the_table_of_errors() {
 
 #[test]
 fn the_document_of_the_configuration_has_the_table_of_keys() {
-    let path = xtask::workspace().join("docs/configuration.md");
+    let path = xtask::workspace().join("docs/reference/settings.md");
     let text = fs::read_to_string(&path).expect("the document can be read");
     let (introduction, _) = text.split_once(KEYS_HEADING).expect("the document has the heading");
     let mut wanted = format!(

@@ -1,5 +1,6 @@
 //! The HTTP client for all services outside of the cluster: object stores and their token services,
-//! identity providers, engines and other catalogs. `docs/networks.md` describes its settings.
+//! identity providers, engines and other catalogs. `docs/operate/network.md` describes its
+//! settings.
 
 mod error;
 mod proxies;

@@ -161,7 +161,7 @@ fn the_schedule_needs_the_privileges_for_a_backup_which_the_user_of_the_docs_has
     let (mut cluster, dir) = (Cluster::start(1), crate::folder());
     cluster.close("a password of root");
     let frontend = &cluster.frontends[0];
-    let docs = include_str!("../../docs/backups.md");
+    let docs = include_str!("../../docs/operate/backup.md");
     let statements = docs.split("```sql\n").find(|block| block.starts_with("CREATE USER backup"));
     let statements = statements.and_then(|block| block.split("```").next());
     let root = frontend.mariadb();

@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/deploy-ha.md` and compares their output with the guide. Loopback
+//! Runs the commands of `docs/operate/deploy.md` and compares their output with the guide. Loopback
 //! addresses of this machine stand for the guide's machines, so that the ports stay the same.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use quorate_tests::guide::{Block, blocks, like};
 use quorate_tests::{Ended, Mariadb, compiled_modules, eventually};
 use tempfile::TempDir;
 
-const GUIDE: &str = include_str!("../../docs/deploy-ha.md");
+const GUIDE: &str = include_str!("../../docs/operate/deploy.md");
 /// The network of the machines in the guide.
 const NETWORK: &str = "10.1.3.";
 const MACHINES: [&str; 4] = ["10.1.3.11", "10.1.3.12", "10.1.3.13", "10.1.3.14"];

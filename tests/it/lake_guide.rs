@@ -1,4 +1,4 @@
-//! Types the first part of `docs/lakehouse.md` and compares the output with the guide.
+//! Types the first part of `docs/start/quickstart.md` and compares the output with the guide.
 
 use std::os::unix::fs::symlink;
 use std::process::Command;
@@ -8,7 +8,7 @@ use quorate_tests::lake::Python;
 use quorate_tests::{Ended, binary, free_dev_ports};
 use tempfile::TempDir;
 
-const GUIDE: &str = include_str!("../../docs/lakehouse.md");
+const GUIDE: &str = include_str!("../../docs/start/quickstart.md");
 /// The section whose commands are typed.
 const SECTION: &str = "Ten minutes to rows that two engines read";
 /// The command that runs until the end of the section.

@@ -1,6 +1,6 @@
-//! Runs the commands of `docs/module-authoring.md` and `docs/writing-a-rule.md`, compiles their
-//! code, and compares the output with the guides. The first one applies the patches in `tests/guide`
-//! and shows excerpts of the result.
+//! Runs the commands of `docs/extend/first-module.md` and `docs/extend/writing-a-rule.md`, compiles
+//! their code, and compares the output with the guides. The first one applies the patches in
+//! `tests/guide` and shows excerpts of the result.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,8 +9,8 @@ use quorate_tests::guide::{Block, SecondTerminal, blocks, like};
 use quorate_tests::lake::Python;
 use quorate_tests::{Ended, author, binary, free_dev_ports};
 
-const GUIDE: &str = include_str!("../../docs/module-authoring.md");
-const RULE_GUIDE: &str = include_str!("../../docs/writing-a-rule.md");
+const GUIDE: &str = include_str!("../../docs/extend/first-module.md");
+const RULE_GUIDE: &str = include_str!("../../docs/extend/writing-a-rule.md");
 /// First line of a command that runs until the end of the guide.
 const SECOND_TERMINAL: &str = "# in a second terminal";
 /// Start of a block of code that is a whole file. All other blocks of code are excerpts.

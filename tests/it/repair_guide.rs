@@ -1,5 +1,5 @@
-//! Runs the repairs of `docs/operations.md` as root, for a frontend that has a user of its own and
-//! a volume as its data directory.
+//! Runs the repairs of `docs/operate/repair.md` as root, for a frontend that has a user of its own
+//! and a volume as its data directory.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
@@ -13,7 +13,7 @@ use quorate_tests::guide::blocks;
 use quorate_tests::{Ended, Frontend, binary, compiled_modules};
 use tempfile::TempDir;
 
-const GUIDE: &str = include_str!("../../docs/operations.md");
+const GUIDE: &str = include_str!("../../docs/operate/repair.md");
 /// The user and the group of the service.
 const USER: u32 = 4711;
 const DISK_BYTES: u64 = 512 << 20;

@@ -1,4 +1,4 @@
-"""Starts the trial. docs/lake-safety.md describes it."""
+"""Starts the trial. docs/reference/guarantees.md describes it."""
 
 import sys
 

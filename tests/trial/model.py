@@ -14,7 +14,7 @@ class Finding(BaseException):
 
 
 class Excepted(enum.Enum):
-    """The losses that are no findings. docs/lake-safety.md lists them under these names."""
+    """The losses that are no findings. docs/reference/guarantees.md uses these names."""
 
     PURGE = "purge by an engine"
     EXPIRY = "expiry by an engine"

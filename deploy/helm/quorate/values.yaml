@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install, scale, back up and repair.
+# docs/operate/kubernetes.md explains how to install, scale, back up and repair.
 
 image:
   # `make image` or `docker build` makes the image. Push it to your registry, and name it here.
@@ -61,7 +61,7 @@ storageKeys:
   # Allows keys from the metadata service of the cloud, which workload identity on GKE needs.
   fromMetadata: false
 
-# Keys that engines get with tables: docs/lakehouse.md. A change needs no restart.
+# Keys that engines get with tables: docs/use/storage.md. A change needs no restart.
 engineKeys:
   # The text of the file.
   text: ""

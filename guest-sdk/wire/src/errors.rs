@@ -1,7 +1,7 @@
 //! The table of error codes: each pair of a MySQL error number and an SQLSTATE that clients get.
 //!
-//! Numbers and states are those of MySQL 8, and of StarRocks from 5000 on. `docs/errors.md` shows
-//! the same table.
+//! Numbers and states are those of MySQL 8, and of StarRocks from 5000 on.
+//! `docs/reference/errors.md` shows the same table.
 
 use crate::Failure;
 
@@ -204,13 +204,13 @@ table! {
         "The statement may or may not have been executed: no answer came in time, no majority \
          confirmed the state digest after a change of the module, the state is quarantined, or the \
          outcome is no longer stored.",
-        "Check its effect before you run it again: docs/errors.md says how.";
+        "Check its effect before you run it again: docs/reference/errors.md says how.";
     1105 "08S01" NO_LEADER:
         "No leader could be reached in time. Nothing was changed.",
         "Check with SHOW FRONTENDS that a majority of the followers is alive, then repeat it.";
     1105 "HY000" OTHER:
         "Any error without a number of its own. The message has the reason.",
-        "Follow the message. If it gives no reason, search the log: docs/errors.md says how.";
+        "Follow the message. If it gives no reason, search the log: docs/reference/errors.md says how.";
     1109 "42S02" UNKNOWN_SYSTEM_TABLE:
         "The table does not exist in information_schema.",
         "Check the name with SHOW TABLES FROM information_schema.";

@@ -120,7 +120,7 @@ step("a table shows all about itself, and gives the picture of the README", asyn
   await tab.sees("timestamptz", tab.card("Columns"));
   await tab.sees("Nothing needs attention", tab.card("Health"));
   await tab.shoot("table");
-  const picture = new URL("../../../docs/console.png", import.meta.url);
+  const picture = new URL("../../../docs/use/console.png", import.meta.url);
   if (process.env.QUORATE_WRITE_DOCS)
     copyFileSync(join(setting("PICTURES"), "table-wide-light.png"), picture);
   assert.equal(readFileSync(picture).toString("latin1", 1, 4), "PNG");

@@ -1,4 +1,4 @@
-// Catalog and console behind nginx with TLS. Both configurations are those of docs/proxies.md.
+// Catalog and console behind nginx with TLS. The configurations are in docs/operate/network.md.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -24,7 +24,7 @@ let browser;
  * @param {string} language
  */
 function block(language) {
-  const page = readFileSync(new URL("../../../docs/proxies.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/operate/network.md", import.meta.url), "utf8");
   const found = page
     .split(`\`\`\`${language}\n`)[1]
     .split("\n```")[0]

@@ -80,7 +80,7 @@ pub fn parse_option(option: &str) -> Result<(String, Setting), ConfigError> {
     let warning = names::unused(name, &setting, &Settings::new())?.unwrap_or_default();
     Err(wrong(match warning.split_once(": ") {
         Some((_, reason)) => reason.replace(" is ignored", ""),
-        None => format!("unknown key '{name}'; docs/configuration.md lists all keys"),
+        None => format!("unknown key '{name}'; docs/reference/settings.md lists all keys"),
     }))
 }
 

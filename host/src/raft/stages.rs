@@ -2,7 +2,7 @@
 
 use crate::types::{Latency, LatencyCounts};
 
-/// The stages of a write on this frontend. `docs/operations.md` describes them.
+/// The stages of a write on this frontend. `docs/operate/monitor.md` describes them.
 #[derive(Debug, Default)]
 pub struct WriteStages {
     /// The module turns a request into a command.

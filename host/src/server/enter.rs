@@ -70,7 +70,7 @@ pub(super) fn warn_of_exposure(config: &Config, tls: &Tls) {
     if is_open && !config.bind_address.is_loopback() {
         tracing::warn!(
             "edit_log_port {} is bound to {} and recognises other frontends by their addresses \
-             only: allow nobody else to reach it, or set tls_dir (docs/security.md)",
+             only: allow nobody else to reach it, or set tls_dir (docs/operate/secure.md)",
             config.edit_log_port,
             config.bind_address
         );

@@ -140,7 +140,7 @@ impl<'a> Arrival<'a> {
         }
         let message = "frontends that join by themselves must prove that they belong to the \
                        cluster: put cluster.secret or certificates into tls_dir, and let \
-                       edit_log_port require TLS (docs/security.md)";
+                       edit_log_port require TLS (docs/operate/secure.md)";
         let source_name = "initial_members".to_owned();
         Err(ConfigError { source_name, message: message.to_owned(), transient: false })
     }

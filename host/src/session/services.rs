@@ -48,10 +48,11 @@
 //!    it must answer until the end, for example to probes.
 //! 7. Test the server without a frontend, with the services in `session/fake.rs`, as
 //!    `mysql/tests.rs` does.
-//! 8. Describe the port in `conf/fe.conf` and in the table of ports in `docs/deploy-ha.md`.
+//! 8. Describe the port in `conf/fe.conf` and in the table of ports in `docs/operate/deploy.md`.
 //! 9. Add the port to [`Ports`](crate::types::Ports) only if clients must find it in `SHOW
 //!    FRONTENDS`. `Ports` is in the log and in the replicated registry, so a new field changes the
-//!    stored format (`docs/formats.md`). It also needs a field in `host/proto/cluster.proto`.
+//!    stored format (`docs/internals/formats.md`). It also needs a field in
+//!    `host/proto/cluster.proto`.
 //!
 //! [`Session::authenticate`]: crate::session::Session::authenticate
 //! [`Session::execute`]: crate::session::Session::execute

@@ -9,7 +9,7 @@ use quorate_wire::codec;
 /// state digest, the interfaces of modules and their fuel. All releases that know a level apply its
 /// entries alike. The level in force is replicated, and rises on all frontends at one LSN.
 ///
-/// `docs/formats.md` says what each level has, and how to add one.
+/// `docs/internals/formats.md` says what each level has, and how to add one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Level(pub u32);
 codec!(struct Level(number));

@@ -138,7 +138,11 @@ mod tests {
                 function.call(&mut store, ()).unwrap();
                 FUEL - store.get_fuel().unwrap()
             });
-            assert_eq!(used, [123, 6, 17, 1835, 52], "see \"A new wasmtime\" in docs/formats.md");
+            assert_eq!(
+                used,
+                [123, 6, 17, 1835, 52],
+                "see \"A new wasmtime\" in docs/internals/formats.md"
+            );
         }
     }
 }

@@ -216,7 +216,7 @@ fn outside(path: &str) -> Verdict {
     Verdict::Refused(format!(
         "{path:.SHOWN_CHARS$} is not in a folder that the table has for itself. If the table's \
          users may read all files there, an administrator can name the folder as open_folder in \
-         the file of engines: see docs/lake-workers.md"
+         the file of engines: see docs/use/compaction.md"
     ))
 }
 

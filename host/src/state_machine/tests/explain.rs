@@ -86,7 +86,10 @@ fn fuel_is_the_same_to_the_unit_on_every_engine() {
     });
     assert_eq!(native.1.len(), payloads.len());
     let used: Vec<_> = native.1.iter().map(|(used, _)| *used).collect();
-    assert_eq!(used, FIRST_FUEL, "fuel has changed: see \"A new wasmtime\" in docs/formats.md");
+    assert_eq!(
+        used, FIRST_FUEL,
+        "fuel has changed: see \"A new wasmtime\" in docs/internals/formats.md"
+    );
     for (codegen, runs) in others {
         for ((payload, one), other) in payloads.iter().zip(&native.1).zip(&runs) {
             assert_eq!(other, one, "{payload} on {codegen:?}");

@@ -24,7 +24,7 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(250);
 const SAY_INTERVAL: Duration = Duration::from_secs(30);
 /// The cure for a cluster that cannot elect a leader.
 pub(super) const RECOVER: &str = "if a majority of the followers has lost its data for good, run \
-                                  `quorate recover` on one that has not (docs/operations.md)";
+                                  `quorate recover` on one that has not (docs/operate/repair.md)";
 
 /// A frontend with an empty data directory and `initial_members`.
 pub struct Entry<'a> {

@@ -47,7 +47,7 @@ fn outer(key: &str, value: &str) -> Option<String> {
         return Some(doubt.warning(key));
     }
     let why = match for_tables(key) {
-        _ if !is_catalog_property(key) => "docs/lake-sql.md lists the properties of a catalog",
+        _ if !is_catalog_property(key) => "docs/reference/sql.md lists the properties of a catalog",
         Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",
         name => return inner(name?, value),
     };

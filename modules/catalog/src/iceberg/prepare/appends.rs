@@ -7,7 +7,7 @@
 //! - [`tentative`] lets the reads of these three share a trip to the store with the write.
 //! - Any other commit that has lost already is refused here, from the state.
 //!
-//! The state has the counts. `docs/lake-writers.md` describes the behaviour.
+//! The state has the counts. `docs/use/concurrent-writes.md` describes the behaviour.
 
 use quorate_guest::turns;
 

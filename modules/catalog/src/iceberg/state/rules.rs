@@ -109,7 +109,7 @@ struct Setting<'a> {
 
 /// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "docs/commit-rules.md lists them")]
+#[allow(missing_docs, reason = "docs/use/commit-rules.md lists them")]
 pub enum Operation {
     Create,
     Commit,

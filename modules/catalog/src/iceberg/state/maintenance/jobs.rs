@@ -165,7 +165,7 @@ fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
         ),
         Work::Merge => format!(
             "No worker with an engine has taken it within {seconds} seconds. Give a worker an \
-             engine: see docs/lake-workers.md"
+             engine: see docs/use/compaction.md"
         ),
     };
     queue::count(store, &task, |tally| tally.failed += 1);
