@@ -128,13 +128,17 @@ impl Writer {
         let folder = metadata["location"].as_str().expect("a table has a location");
         let mut parts = self.oracle.lock().model.tables.moments.written.inherited(snapshot);
         let before = parts.len();
+        let rows = match operation {
+            "delete" => 0,
+            "replace" => rows_in(parts.iter().map(|part| &part.entry)),
+            _ => 1 + id % FILE_ROWS_MAX,
+        };
         match operation {
             "replace" => parts.clear(),
             "overwrite" | "delete" if before > 0 => drop(parts.remove(dice.index(before))),
             _ => {}
         }
         let kept = parts.len();
-        let rows = if operation == "delete" { 0 } else { 1 + id % FILE_ROWS_MAX };
         let format = if metadata["format-version"] == 3 { 3 } else { 2 };
         if format == 3 {
             snapshot["first-row-id"] = json!(metadata["next-row-id"].as_i64().unwrap_or_default());

@@ -9,7 +9,7 @@ use quorate_guest::{
 use super::command::{Command, converted};
 use crate::iceberg;
 use crate::iceberg::front::holds;
-use crate::iceberg::front::maintenance::parts;
+use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::restore::large::{self, Way};
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
@@ -87,8 +87,9 @@ fn of_restore(step: LargeStep) -> AnyCommand {
 /// Returns the kinds of statements, for the module's description.
 pub fn statements() -> Vec<StatementKind> {
     let of_holds = holds::statements::FORMS.map(StatementKind::writes);
+    let of_workers = parts::forms().into_iter().chain(engines::forms());
     let cancel = [StatementKind::writes(large::CANCEL)];
-    super::statements().into_iter().chain(of_holds).chain(parts::forms()).chain(cancel).collect()
+    super::statements().into_iter().chain(of_holds).chain(of_workers).chain(cancel).collect()
 }
 
 /// Turns a request into an answer or a command.
@@ -100,10 +101,13 @@ pub fn evaluate(
     request: Request<'_>,
 ) -> Result<Evaluation<AnyCommand>, Failure> {
     if let Request::Text(text) = request {
-        for family in [holds::statements::evaluate, parts::evaluate] {
+        for family in [holds::statements::evaluate, parts::evaluate, engines::offer] {
             if let Some(evaluation) = family(scope, text)? {
                 return Ok(converted(evaluation, of_care));
             }
+        }
+        if let Some(evaluation) = engines::commit(scope, text)? {
+            return Ok(converted(evaluation, |command| Command::Iceberg(Box::new(command)).into()));
         }
         if let Some(way) = large::evaluate(scope, text)? {
             return Ok(match way {
@@ -116,6 +120,7 @@ pub fn evaluate(
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
+        engines::check_order(scope, &command.action)?;
         match observe(scope, request, &command.action) {
             Ok(found) => seen = found,
             Err(unread) => return Ok(Evaluation::Read(unread)),

@@ -112,6 +112,9 @@ pub mod tag {
     pub const TALLIES: u8 = 52;
     pub const TASK_ORDERS: u8 = 58;
 
+    // The table in `iceberg/state/maintenance/offers.rs`.
+    pub const OFFERS: u8 = 59;
+
     // The tables in `iceberg/state/maintenance/reach.rs`.
     pub const REACH: u8 = 53;
     pub const LITTERED: u8 = 54;

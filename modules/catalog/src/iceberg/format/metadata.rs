@@ -35,6 +35,7 @@ mod order;
 pub mod outline;
 mod partition;
 pub mod properties;
+mod replace;
 mod requirement;
 mod schema;
 mod shapes;

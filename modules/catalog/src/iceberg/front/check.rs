@@ -82,7 +82,7 @@ impl<'a> Check<'a> {
             }
             tag::LOCKS..=tag::LAYERS => self.row_of_publications(tag, key, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
-            tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS => {
+            tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {
                 self.row_of_tasks(tag, stored, value)
             }
             tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),

@@ -1,5 +1,6 @@
 //! The statements and relations of maintenance.
 
+pub(crate) mod engines;
 mod execute;
 pub(crate) mod filtered;
 pub mod health;

@@ -5,6 +5,7 @@
 //! - [`merge`] puts appends that lost a race on the head of their branch, several in one commit. In
 //!   a table with merging, all commits take turns.
 //! - [`tentative`] lets the reads of these three share a trip to the store with the write.
+//! - [`replace`] refuses a compaction that provably changes the number of rows.
 //! - Any other commit that has lost already is refused here, from the state.
 //!
 //! The state has the counts. `docs/use/concurrent-writes.md` describes the behaviour.
@@ -26,6 +27,7 @@ mod files;
 mod merge;
 mod missing;
 mod queue;
+mod replace;
 mod tentative;
 
 pub use merge::Merged;

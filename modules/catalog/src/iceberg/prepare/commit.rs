@@ -339,6 +339,7 @@ impl<'r> Committing<'r> {
     /// Returns the facts about the appends, if any were checked.
     fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<Option<Appended>> {
         self.scope.check_lists(Some(self.object.id), new, self.commit)?;
+        self.appends.map(|all| all.check_replaces(self.commit, new)).transpose()?;
         Ok(self.appends.map(|all| all.check(self.commit, old, new)).transpose()?.flatten())
     }
 

@@ -20,6 +20,7 @@ use self::retired::Retired;
 use self::sharing::{Sharing, TENURES};
 use super::command::Command;
 use super::maintenance::model::Lease;
+use super::maintenance::offers::Offer;
 use super::maintenance::reach::Note;
 use super::model::Dropped;
 use crate::shared::keys::tag;
@@ -76,6 +77,8 @@ pub enum Care {
     TrustNames { warehouse: u64, trusts: bool },
     /// Stores a finding of a running clean.
     Note { lease: Lease, note: Note },
+    /// Stores the catalogs for which a worker has an engine.
+    Offer { worker: String, offer: Offer },
 }
 // A release is also the payload of a job, so its tag differs from those of all other jobs.
 codec!(enum Care {
@@ -85,6 +88,7 @@ codec!(enum Care {
     3 = Share { object, sharing },
     4 = TrustNames { warehouse, trusts },
     20 = Note { lease, note },
+    21 = Offer { worker, offer },
     100 = ReleaseBackups { lsns },
 });
 

@@ -8,6 +8,7 @@
 //! 4. The relations in `front` show the result.
 //! 5. [`registration`] keeps dead files dead while a worker deletes them.
 //! 6. `reach` and `namesakes` tell a worker which other tables concern the one that it works on.
+//! 7. `offers` tell whether any worker can merge.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
@@ -18,6 +19,7 @@ pub mod jobs;
 pub mod leases;
 pub mod model;
 pub(crate) mod namesakes;
+pub(crate) mod offers;
 pub mod queue;
 pub(crate) mod reach;
 pub mod registration;

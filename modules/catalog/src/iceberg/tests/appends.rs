@@ -14,6 +14,7 @@ mod foreign;
 mod missing;
 mod parents;
 mod purged;
+mod replace;
 mod rules;
 mod slow;
 mod traps;
@@ -207,7 +208,7 @@ impl Lake {
     /// Returns the advice, and the counts of conflicts, merged and unchecked appends.
     fn health(&self) -> (String, [i64; 3]) {
         use quorate_guest::Value::{Int, Text};
-        match &self.client.harness.rows("quorate.table_health", &[]).unwrap()[0][9..] {
+        match &self.client.harness.rows("quorate.table_health", &[]).unwrap()[0][9..13] {
             [Text(advice), Int(a), Int(b), Int(c)] => (advice.clone(), [*a, *b, *c]),
             [_, Int(a), Int(b), Int(c)] => (String::new(), [*a, *b, *c]),
             other => panic!("{other:?}"),

@@ -7,6 +7,7 @@ use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::model::{
     CONTROL, Control, ORDERS, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
 };
+use crate::iceberg::state::maintenance::offers::Offer;
 use crate::iceberg::state::maintenance::reach::{Attempt, FRONTIER, REACH, Rounds, UNCONFINED};
 use crate::iceberg::state::model::{Object, Warehouse};
 use crate::iceberg::state::owners::Owner;
@@ -26,6 +27,7 @@ impl Check<'_> {
                 decoded::<Switch>(value)?;
                 self.audit.id(decoded_key::<(u64, u64)>(key)?.1)
             }
+            tag::OFFERS => decoded_key::<String>(key).and(decoded::<(u64, Offer)>(value)).map(drop),
             tag::PLANS => self.plan(decoded_key(key)?, &decoded(value)?),
             tag::TASKS => self.task(decoded_key(key)?, &decoded(value)?),
             tag::TASK_QUEUE => self.audit.index_key(&QUEUE, &TASKS, stored),

@@ -9,10 +9,10 @@ use crate::iceberg::prepare::appends::is_merging;
 use crate::iceberg::state::appends::COUNTS;
 use crate::iceberg::state::history;
 use crate::iceberg::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
-use crate::iceberg::state::maintenance::due;
 use crate::iceberg::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
 use crate::iceberg::state::maintenance::queue::{FAILING, control};
 use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::maintenance::{due, offers};
 use crate::iceberg::state::model::{Kind, Object};
 use crate::shared::grants::Access;
 
@@ -65,7 +65,8 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let cells = names.map(Value::from).into_iter();
     let cells = cells.chain(numbers.map(|number| number.map_or(Value::Null, int)));
     let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
-    Some(cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int)).collect())
+    let cells = cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int));
+    Some(cells.chain([offers::worker(store, &warehouse).into()]).collect())
 }
 
 fn advice(
@@ -81,11 +82,14 @@ fn advice(
     let is_on = settings.is_on(store);
     let mut parts = Vec::new();
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
+        let lacks_engine = !offers::has_engine(store, settings.warehouse);
         parts.push(match task(Work::Merge) {
             Some(task) if task.state == State::Running => "The table is being merged.",
+            _ if lacks_engine => "The table needs merging, but no worker has an engine.",
             _ if is_on => "The table needs merging: it waits for a worker with an engine.",
             _ => "The table needs merging: switch maintenance on, or run rewrite_data_files.",
         });
+        parts.extend(lacks_engine.then_some(offers::INSTALL));
     }
     if is_long {
         parts.push(match is_on {

@@ -68,6 +68,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("Snapshots DataFiles MeanFileBytes DeleteFiles MetadataBytes", Int),
             ("Maintenance Advice", Text),
             ("SampledConflicts MergedAppends UncheckedAppends", Int),
+            ("MergeWorker", Text),
         ],
         health::page,
     ),

@@ -20,7 +20,7 @@ pub use crate::iceberg::state::maintenance::leases::check_worker;
 const LEASE_US: u64 = 60 * SECOND_US;
 const LEASE_US_MAX: u64 = 24 * 60 * LEASE_US;
 /// The length of a worker's name and of a message, in characters. The rest is left out.
-const NAME_CHARS_MAX: usize = 200;
+pub(super) const NAME_CHARS_MAX: usize = 200;
 const MESSAGE_CHARS_MAX: usize = 2000;
 
 /// Evaluates a statement that names no table.

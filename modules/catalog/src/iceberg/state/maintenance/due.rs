@@ -161,7 +161,9 @@ pub fn load(store: &dyn ReadStore, object: &Object) -> Load {
 
 fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load {
     let current = object.current.and_then(|id| history::find(store, object.history.0, id));
-    let counts = current.and_then(|one| one.snapshot.total_files.zip(one.snapshot.total_bytes));
+    // DuckDB states no sizes. Its files count as small until a merge has left them alone.
+    let counts = current
+        .and_then(|one| Some((one.snapshot.total_files?, one.snapshot.total_bytes.unwrap_or(0))));
     let (files, bytes) = counts.unwrap_or_default();
     Load { files, bytes, deletes: size.and_then(|size| size.delete_files).unwrap_or(0) }
 }

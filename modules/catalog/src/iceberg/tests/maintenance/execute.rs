@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::super::client::{Client, ORDERS, set};
-use super::{DAY, Maintained, SECOND, assert_idle, maintained};
+use super::{DAY, Maintained, SECOND, assert_idle, files, maintained};
 
 /// Sends the statement for a procedure, and returns its follow-up.
 fn execute(client: &mut Client, procedure: &str) -> String {
@@ -48,6 +48,7 @@ fn remove_orphan_files_waits_for_the_running_clean_and_gives_the_result() {
 #[test]
 fn rewrite_data_files_gives_the_error_of_the_engine_or_says_that_there_is_none() {
     let mut client = Client::with_table();
+    client.sql("OFFER ENGINE 'w' FOR ALL");
     let wait = execute(&mut client, "rewrite_data_files(min_file_size_bytes => 5)");
     let row = client.sql("CLAIM TASK");
     assert_eq!(row[7], r#"{"min_file_size_bytes":5}"#);
@@ -84,4 +85,38 @@ fn wrong_calls_change_nothing() {
     refused(&mut client, "rewrite_data_files()", "ALTER privilege");
     client.pass(DAY);
     assert_eq!(client.shown("table_health", &[2]), ["orders"]);
+}
+
+#[test]
+fn rewrite_data_files_fails_at_once_unless_a_worker_offers_an_engine_for_the_catalog() {
+    let mut client = Client::with_table();
+    for (catalogs, worker) in [
+        ("NONE", "NULL"),
+        ("'other'", "NULL"),
+        ("'other', 'LAKE'", "w"),
+        ("ALL EXCEPT 'lake'", "NULL"),
+        ("ALL EXCEPT 'other'", "w"),
+        ("NONE", "NULL"),
+    ] {
+        let offer = format!("OFFER ENGINE 'w' FOR {catalogs}");
+        client.sql(&offer);
+        let lsn = client.harness.lsn;
+        client.sql(&offer);
+        assert_eq!(client.harness.lsn, lsn);
+        assert_eq!(client.shown("table_health", &[13]), [worker]);
+        let answer =
+            client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()");
+        let advises = answer.err().map(|why| why.message.contains("extra [compaction]"));
+        assert_eq!(advises, (worker == "NULL").then_some(true), "{catalogs}");
+    }
+    client.check();
+}
+
+#[test]
+fn a_worker_that_has_merged_without_an_offer_gets_orders() {
+    let mut client = maintained();
+    client.commit(files(50));
+    assert!(client.work().contains(&"merge"));
+    execute(&mut client, "rewrite_data_files()");
+    assert!(client.claim("merge").is_some());
 }

@@ -188,6 +188,8 @@ fn a_merge_is_due_by_the_counts_and_waits_longer_when_it_gains_nothing() {
     };
     assert!(!merges(&mut client, files(49)));
     client.commit(files(50));
+    assert!(client.shown("table_health", &[9])[0].contains("extra [compaction]"));
+    client.sql("OFFER ENGINE 'w' FOR ALL");
     let health = client.shown("table_health", &[2, 3, 4, 5, 6, 8, 9]);
     let advice = "The table needs merging: it waits for a worker with an engine.";
     assert_eq!(health, [format!("orders 2 50 10 0 ON {advice}")]);
@@ -209,4 +211,11 @@ fn a_merge_is_due_by_the_counts_and_waits_longer_when_it_gains_nothing() {
     let large =
         json!({ "total-data-files": "5000", "total-files-size": (5000_u64 << 29).to_string() });
     assert!(!merges(&mut client, large));
+}
+
+#[test]
+fn files_without_a_stated_size_make_a_merge_due() {
+    let mut client = maintained();
+    client.commit(json!({ "total-data-files": "50" }));
+    assert!(client.work().contains(&"merge"));
 }

@@ -1,0 +1,114 @@
+//! `OFFER ENGINE`, by which a worker tells which catalogs it can merge, and `APPLY TASK`, by which
+//! a worker commits for an engine that has no login.
+
+use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens, errors};
+
+use super::parts::items;
+use super::statements::{NAME_CHARS_MAX, check_worker};
+use crate::iceberg::apply::holds::apply;
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::prepare::{self, appends::Company};
+use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::holds::Care;
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::maintenance::model::{Lease, Step, Work};
+use crate::iceberg::state::maintenance::offers::{self, Offer};
+use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::iceberg::state::maintenance::{leases, queue};
+use crate::iceberg::state::model::Kind;
+use crate::shared::draft::Draft;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+
+/// The number of catalogs that an offer names.
+const CATALOGS_MAX: usize = 1000;
+
+/// Returns the forms, for the description of the module.
+pub fn forms() -> [StatementKind; 2] {
+    ["OFFER ENGINE ..", "APPLY TASK .."].map(StatementKind::writes)
+}
+
+/// Evaluates `OFFER ENGINE 'worker' FOR {ALL [EXCEPT 'catalog', ..] | 'catalog', .. | NONE}`.
+/// Returns `None` for any other statement.
+///
+/// # Errors
+/// Fails if the statement is invalid, or if the caller is no worker.
+pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+    let tokens = &mut Tokens::new(text);
+    if !tokens.accept("OFFER ENGINE") {
+        return Ok(None);
+    }
+    let worker = tokens.string()?.chars().take(NAME_CHARS_MAX).collect();
+    tokens.expect("FOR")?;
+    let mut offer = Offer { is_general: tokens.accept("ALL"), ..Offer::default() };
+    let has_list = if offer.is_general { tokens.accept("EXCEPT") } else { !tokens.accept("NONE") };
+    if has_list {
+        let names = items(tokens, CATALOGS_MAX, |it| Ok((it.string()?.to_lowercase(), ())))?;
+        offer.exceptions = names.into_keys().collect();
+    }
+    tokens.end()?;
+    let (care, mut store) = (Care::Offer { worker, offer }, Draft::new(scope.store));
+    apply(scope.context, &mut store, care.clone())?;
+    Ok(Some(match store.is_unchanged() {
+        // An empty result keeps the repetitions of a frontend's worker out of the audit log.
+        true => Evaluation::Reply(Reply::rows(Columns::new(["Worker"]).0, Vec::new())),
+        false => Evaluation::Command(care),
+    }))
+}
+
+/// Checks an action that a statement is about to log. The released type `Catalog` takes no offers,
+/// so the check is not part of `EXECUTE` itself.
+///
+/// # Errors
+/// Fails if the action orders a merge that no worker can do.
+pub fn check_order(scope: &Scope<'_>, action: &Action) -> Result<(), Failure> {
+    if let Action::Maintain(step) = action
+        && let Step::Order { table, work: Work::Merge, .. } = **step
+        && let Some((namespace, _)) = queue::live(scope.store, table)
+        && let Some(warehouse) = WAREHOUSES.get(scope.store, &namespace.warehouse)
+        && !offers::has_engine(scope.store, &warehouse)
+    {
+        let (catalog, cure) = (warehouse.name, offers::INSTALL);
+        let message = format!("No worker has an engine that compacts tables of {catalog}. {cure}");
+        return Err(Failure::of(errors::OTHER, message));
+    }
+    Ok(())
+}
+
+/// Evaluates `APPLY TASK n LEASE k AGE milliseconds 'commit'`. The age is that of the oldest new
+/// file, and the commit has the JSON of the REST protocol. Returns `None` for any other statement.
+///
+/// # Errors
+/// Fails if the attempt has ended, if the commit is no merge, or as a commit over HTTP does.
+pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
+    let tokens = &mut Tokens::new(text);
+    if !tokens.accept("APPLY TASK") {
+        return Ok(None);
+    }
+    check_worker(&scope.access())?;
+    let task = tokens.number()?;
+    tokens.expect("LEASE")?;
+    let lease = Lease { task, lease: tokens.number()? };
+    tokens.expect("AGE")?;
+    let (age_ms, json): (u64, _) = (tokens.number()?, tokens.string()?);
+    tokens.end()?;
+    let (task, warehouse) = leases::running(scope.store, lease)?;
+    let table = leases::going_on(scope.store, &task)?.table.filter(|_| task.work == Work::Merge);
+    let (namespace, object) = table.ok_or_else(|| invalid("APPLY TASK is only for merge"))?;
+    if age_ms >= Settings::of_catalog(&warehouse).longest_write_us() / 1000 {
+        return Err(invalid(format!(
+            "The merge has written for {age_ms} ms, so a clean may have deleted its files. Raise \
+             {LONGEST_WRITE} of the catalog"
+        )));
+    }
+    let commit = Commit::parse(json.as_bytes()).map_err(Refusal::from)?;
+    if !commit.only_replaces() {
+        return Err(invalid("A merge can only add one snapshot of the kind replace to main"));
+    }
+    let prepare = prepare::Scope::of(scope);
+    let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
+    let prepared = prepare.commit(Kind::Table, name, &commit, &Company::of(1))?;
+    Ok(Some(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?))
+}
