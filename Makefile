@@ -52,7 +52,7 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@xtask/setup.sh c package
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the tests (ten minutes on two cores the first time))
-	@xtask/setup.sh lake azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
 	@$(target)/debug/proof precompile

@@ -27,6 +27,7 @@
 #   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed, under a minute). Prints their folder
+#   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
 #   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
@@ -393,6 +394,29 @@ print(f".duckdb/extensions/{version}/{platform}")') || die "DuckDB does not star
     printf '%s\n' "$folder"
 }
 
+# Installs the packages of xtask/lake-tools.txt into an environment that also sees those of
+# setup_lake. Its `quorate-compact` runs the code of the clone whose folder `python` is in PYTHONPATH.
+setup_lake_tools() {
+    local pins="$root/xtask/lake-tools.txt" lake folder
+    lake=$(setup_lake) || exit
+    folder=${lake%/*}/tools-${lake##*/}-$(sha256sum "$pins" | cut -c 1-12)
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! "$folder/complete" -nt "$lake/complete" ]; then
+        say "installing Zamboni, dbt and Polars (under a minute)"
+        "$lake/bin/python" -m venv --clear --without-pip "$folder"
+        echo "$lake"/lib/python3*/site-packages >"$(echo "$folder"/lib/python3*/site-packages)/lake.pth"
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-deps \
+            --only-binary :all: -r "$pins" >&2 || die "pip could not install xtask/lake-tools.txt"
+        printf '#!%s -B\nfrom quorate.compact import main\nmain()\n' "$folder/bin/python" \
+            >"$folder/bin/quorate-compact"
+        chmod +x "$folder/bin/quorate-compact"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs the last version of Azurite that runs on Debian's Node.js, into a folder that all clones
 # share.
 setup_azurite() {
@@ -583,6 +607,7 @@ for part in "${parts[@]}"; do
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
+    lake-tools) setup_lake_tools ;;
     azurite) setup_azurite ;;
     provider) setup_provider ;;
     seaweedfs) setup_seaweedfs ;;

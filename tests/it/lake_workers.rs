@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
@@ -72,6 +73,10 @@ impl Site {
         lake::create(&cluster, &dir.path().join("lake"));
         let site = Self { cluster, dir };
         site.sql().ok("CREATE DATABASE lake.shop; CREATE TABLE lake.shop.orders (id INT)");
+        let offered = "SELECT COUNT(MergeWorker) AS n FROM quorate.table_health";
+        eventually("the worker offers its engine", || {
+            (engines.is_empty() || site.sql().ok(offered).column("n") == ["1"]).then_some(())
+        });
         site
     }
 
@@ -395,4 +400,53 @@ fn a_wrong_file_of_engines_stops_the_start_and_is_not_quoted() {
     frontend.start();
     frontend.expect_end(2, &["line 3 has an unknown name"]);
     assert!(!frontend.log().contains("hidden"));
+}
+
+/// Starts a site on whose `PATH` is a compactor in Python. `check` is the exit code of its check.
+fn with_compactor(check: u8, requests: &str) -> (Site, TempDir) {
+    let dir = crate::folder();
+    let script = format!(
+        "#!{}/bin/python
+import json, os, sys
+if '--check' in sys.argv: sys.exit({check})
+def ask(request, *more):
+    for part in [json.dumps(request).encode(), *more]: os.write(1, len(part).to_bytes(4, 'big') + part)
+    return sys.stdin.buffer.read(int.from_bytes(sys.stdin.buffer.read(4), 'big'))
+{requests}",
+        Python::new().folder().display()
+    );
+    let file = dir.path().join("quorate-compact");
+    fs::write(&file, script).expect("a test may write files");
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).expect("the file is the test's");
+    let path = format!("{}:/usr/bin:/bin", dir.path().display());
+    let engines = if check == 0 { "[*]\ntype = zamboni" } else { "" };
+    (Site::with_variables(1, engines, true, &[("PATH", &path), ("OWN_KEY", "hidden")]), dir)
+}
+
+#[test]
+fn a_compactor_without_its_packages_is_no_engine() {
+    let (site, _dir) = with_compactor(1, "");
+    // The worker has looked for engines before it runs a task.
+    site.sql().ok(CLEAN);
+    site.sql().error(MERGE, "extra [compaction]");
+}
+
+#[test]
+fn the_compactor_has_no_keys_and_only_adds_files_to_its_table() {
+    let requests = "own = json.loads(ask('metadata'))['location']
+case = json.loads(ask('arguments'))['batch_size']
+if case == 1: ask({'create': own + '/data/a=%2F/new'}, b'first')
+if case == 2: ask({'create': own + '/data/a=%2F/new'}, b'second')
+if case == 3: ask({'create': own + '-other/new'}, b'third')
+if case == 4: ask({'read': own + '/link/engines.conf'})
+if case == 5: sys.exit()
+ask({'failed': repr([ask({'read': own + '/data/a=%2F/new'}), os.getenv('OWN_KEY')])})";
+    let (site, _dir) = with_compactor(0, requests);
+    let link = site.path("Location").join("link");
+    std::os::unix::fs::symlink(site.dir.path(), link).expect("a test may create links");
+    let ends =
+        ["[b'first', None]", "exists already", "not in a folder", "not in a folder", "ended early"];
+    for (case, wanted) in (1..).zip(ends) {
+        site.sql().error(&MERGE.replace("()", &format!("(batch_size => {case})")), wanted);
+    }
 }

@@ -47,6 +47,7 @@ mod lake_care;
 mod lake_faults;
 mod lake_guide;
 mod lake_moments;
+mod lake_tools;
 mod lake_workers;
 mod lake_writers;
 mod lifecycle;

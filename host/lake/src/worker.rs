@@ -10,6 +10,7 @@
 mod guard;
 mod lease;
 mod merge;
+mod offer;
 mod sweep;
 mod task;
 #[cfg(test)]
@@ -32,6 +33,8 @@ use crate::{Place, Store};
 pub use guard::MEMORY_BYTES_MIN;
 use lease::Lease;
 use merge::Merge;
+pub use merge::access::TableAccess;
+pub use offer::Offer;
 pub use task::{Count, Ending, Kind, Outcome, Task};
 
 /// The usual length of a lease. A task whose worker has died waits this long.
@@ -87,10 +90,29 @@ pub trait Engines: Send + Sync {
 
     /// Merges the files of the task's table. Dropping the future cancels the merge.
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>>;
+
+    /// Works as [`merge`](Self::merge), for engines that reach the table through the worker.
+    fn merge_through<'a>(
+        &'a self,
+        task: &'a Task,
+        _table: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+        self.merge(task)
+    }
+
+    /// Returns the catalogs that may be [served](Self::serves), or `None` to tell the cluster
+    /// nothing. Users can order merges only in catalogs for which some worker has made an offer.
+    fn offer(&self) -> Option<Offer> {
+        Some(Offer::AllExcept(Vec::new()))
+    }
 }
 
 /// No engines.
 impl Engines for () {
+    fn offer(&self) -> Option<Offer> {
+        None
+    }
+
     fn serves(&self, _catalog: &str) -> bool {
         false
     }
@@ -173,10 +195,14 @@ impl Worker {
 
     async fn poll(&self, counts: watch::Sender<Vec<Count>>) {
         let (cluster, mut pause, mut told) = (&*self.parts.cluster, POLL_MIN, None);
+        let mut offered = None;
         loop {
             let position = cluster.position();
             let found = self.counts().await;
             let wakes = found.is_ok();
+            if let Ok(found) = &found {
+                offer::send(self, found, &mut offered).await;
+            }
             let found = match found {
                 Ok(found) => Some(found),
                 Err(error) if lacks_maintenance(&error) => Some(Vec::new()),
@@ -186,7 +212,8 @@ impl Worker {
                 }
             };
             let is_busy = found.as_ref().is_none_or(|found| found.iter().any(Count::has_work));
-            let is_unused = found.as_ref().is_some_and(Vec::is_empty);
+            // A worker with an engine stays alert for the first order.
+            let is_unused = offered.is_none() && found.as_ref().is_some_and(Vec::is_empty);
             if let Some(found) = found {
                 told = None;
                 (self.parts.tell)(Event::Counts(&found));

@@ -88,6 +88,19 @@ impl Files {
         Ok(found.with_context(|| format!("the store does not list {probe}"))?.created_us)
     }
 
+    /// Creates a file. Fails if another file has its name.
+    pub(crate) async fn create(&self, file: &Place, content: Bytes) -> anyhow::Result<()> {
+        let file = self.outside_frontend(file).await?;
+        match self.call(|| self.store.create(&file, content.clone())).await {
+            // The answer to an earlier attempt may have been lost.
+            Err(error) if error.kind == StoreErrorKind::Exists => {
+                ensure!(self.content(&file).await? == Some(content), "{file} exists already");
+                Ok(())
+            }
+            created => created.with_context(|| format!("cannot create {file}")),
+        }
+    }
+
     async fn content(&self, file: &Location) -> anyhow::Result<Option<Bytes>> {
         let is_final = |error: &StoreError| {
             use StoreErrorKind::{Throttled, Unavailable, Unknown};

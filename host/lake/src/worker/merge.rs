@@ -8,6 +8,7 @@
 //! To refuse the engine's commit would not help: its files are in the user's folder by then. So the
 //! worker checks again afterwards, and reports what it finds.
 
+pub(super) mod access;
 mod folders;
 mod near;
 
@@ -22,6 +23,7 @@ use crate::parts::index::{Index, NeedsAll};
 use crate::reader::{Fault, Reader};
 use crate::references::{Found, References};
 use crate::statements::{Reading, cell, is_transient};
+use access::TableAccess;
 use folders::{Bounds, Row};
 
 /// All columns, because older catalogs lack `Sharing`.
@@ -33,8 +35,8 @@ const SUFFIXES: [&str; 4] = ["$", "@", "#", ".branch_"];
 const SHOWN_CHARS: usize = 300;
 
 /// The result of a check.
-enum Verdict {
-    Fine,
+enum Verdict<T> {
+    Fine(T),
     /// The engine could reach what is not the table's.
     Refused(String),
     /// The table was renamed or moved, or the cluster did not answer.
@@ -80,14 +82,15 @@ pub struct Merge<'a> {
 
 impl Merge<'_> {
     pub async fn run(&self, lease: &Lease<'_>) -> anyhow::Result<Outcome> {
-        match self.check().await.context("no engine got the table")? {
-            Verdict::Fine => lease.check()?,
+        let table = match self.check().await.context("no engine got the table")? {
+            Verdict::Fine(table) => table,
             Verdict::Refused(reason) => bail!("no engine got the table: {reason}"),
             Verdict::Later(reason) => return Ok(Outcome::of(Ending::Yielded, reason)),
-        }
-        let outcome = self.worker.parts.engines.merge(self.task).await?;
+        };
+        lease.check()?;
+        let outcome = self.worker.parts.engines.merge_through(self.task, table).await?;
         let reason = match self.check().await {
-            Ok(Verdict::Fine) => return Ok(outcome),
+            Ok(Verdict::Fine(_)) => return Ok(outcome),
             Ok(Verdict::Refused(reason)) => bail!(
                 "the table has changed during the merge, and the engine may have copied rows of \
                  others; quorate.changes shows its writers. Now {reason}"
@@ -99,7 +102,16 @@ impl Merge<'_> {
         Ok(Outcome { message, ..outcome })
     }
 
-    async fn check(&self) -> anyhow::Result<Verdict> {
+    async fn check(&self) -> anyhow::Result<Verdict<TableAccess<'_>>> {
+        match self.locate().await? {
+            Verdict::Fine((document, own)) => self.check_files(&document, own).await,
+            Verdict::Refused(reason) => Ok(Verdict::Refused(reason)),
+            Verdict::Later(reason) => Ok(Verdict::Later(reason)),
+        }
+    }
+
+    /// Returns the latest document of the table, and the table's own folders.
+    async fn locate(&self) -> anyhow::Result<Verdict<(String, Vec<Place>)>> {
         let Task { catalog, namespace, table, .. } = self.task;
         let table = table.as_deref().context("the task has no table")?;
         let name = format!("{catalog}.{}.{table}", namespace.join("."));
@@ -132,9 +144,7 @@ impl Merge<'_> {
                           Rename the table, or give each catalog its own name in the engine";
             return Ok(Verdict::Refused(reason.to_owned()));
         }
-        let own = folders::own(&rows, &name, &self.warehouse);
-        drop(rows);
-        self.check_files(&document, own).await
+        Ok(Verdict::Fine((document, folders::own(&rows, &name, &self.warehouse))))
     }
 
     /// Returns the rows that concern the table with a name, or else all.
@@ -161,7 +171,11 @@ impl Merge<'_> {
         Ok(Known { folders: Row::all(folders), documents, is_cut })
     }
 
-    async fn check_files(&self, document: &str, own: Vec<Place>) -> anyhow::Result<Verdict> {
+    async fn check_files(
+        &self,
+        document: &str,
+        own: Vec<Place>,
+    ) -> anyhow::Result<Verdict<TableAccess<'_>>> {
         let Worker { parts, settings, .. } = self.worker;
         let open = parts.engines.open_folders(self.task);
         let roots: Vec<_> = open.iter().chain([&self.warehouse]).cloned().collect();
@@ -201,7 +215,8 @@ impl Merge<'_> {
             Found::Unread(path, fault) => first = Some(Err(unread(path, &fault))),
         };
         References::new(true).snapshots(&reader, &metadata, report).await;
-        first.unwrap_or(Ok(Verdict::Fine))
+        let table = TableAccess { merge: self, reader, bounds, writing_us: None };
+        first.unwrap_or(Ok(Verdict::Fine(table)))
     }
 }
 
@@ -212,7 +227,7 @@ fn folded(row: &Row) -> String {
     name.split('.').map(str::trim).collect::<Vec<_>>().join(".")
 }
 
-fn outside(path: &str) -> Verdict {
+fn outside<T>(path: &str) -> Verdict<T> {
     Verdict::Refused(format!(
         "{path:.SHOWN_CHARS$} is not in a folder that the table has for itself. If the table's \
          users may read all files there, an administrator can name the folder as open_folder in \

@@ -42,6 +42,7 @@ struct Script {
     is_ordered: bool,
     wall_clock_us: i64,
     merging: merges::Merging,
+    offer: Option<Offer>,
     /// `None` for the catalog of an earlier release.
     indexes: Option<Indexes>,
 }
@@ -149,6 +150,10 @@ impl Cluster for Fake {
 }
 
 impl Engines for Fake {
+    fn offer(&self) -> Option<Offer> {
+        self.0.lock().offer.clone()
+    }
+
     fn serves(&self, catalog: &str) -> bool {
         catalog == "lake"
     }
@@ -339,4 +344,21 @@ async fn a_task_whose_time_has_come_since_the_last_entry_of_the_log_is_claimed()
 async fn a_busy_cluster_without_maintenance_is_seldom_asked() {
     let (script, _) = run(lake(), Script { is_changing: true, ..Script::default() }).await;
     assert!(script.statements.len() < 155, "{}", script.statements.len());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_engine_is_offered_seldom_and_taken_back_only_where_merges_are_wanted() {
+    for (offer, due, wanted) in [
+        (
+            Offer::AllExcept(vec!["a".into()]),
+            vec![],
+            vec!["OFFER ENGINE 'w' FOR ALL EXCEPT 'a'"; 2],
+        ),
+        (Offer::Only(vec![]), vec![], vec![]),
+        (Offer::Only(vec![]), vec![Kind::Merge], vec!["OFFER ENGINE 'w' FOR NONE"]),
+    ] {
+        let (script, _) =
+            run(lake(), Script { offer: Some(offer), due, ..Script::default() }).await;
+        assert_eq!(script.sent("OFFER"), wanted);
+    }
 }

@@ -65,7 +65,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     if !(LEASE_MIN..=LEASE_MAX).contains(&lease) {
         return Err(Exit::usage(anyhow!("--lease must be between 3s and 1h")));
     }
-    let engines = Arc::new(engines::File::open(engines_file).map_err(Exit::usage)?);
+    let engines = engines::File::open(engines_file).map_err(Exit::usage)?;
     let stores = Stores::of_process(keys_file);
     let warnings = stores.check_keys().map_err(|reason| Exit::usage(anyhow!(reason)))?;
     let connector = endpoints.login.connector().await?;
@@ -78,6 +78,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
 
     let (files, link) = (Files::real(stores.clone()), watch::Sender::new(None));
+    let engines = Arc::new(engines.with(engines::Compactor::find(files.clone())));
     let frontends = Arc::new(Frontends { stores, files: files.clone(), link, lsn: Mutex::new(0) });
     let is_wanted = |kind: &Kind| kinds.iter().any(|name| name == kind.name());
     let settings = Settings {

@@ -1,6 +1,7 @@
 //! The engines that merge small files.
 
 mod command;
+mod compactor;
 mod dialect;
 mod file;
 mod trino;
@@ -13,15 +14,16 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use quorate::config::reader;
 use quorate::mysql::client::{Connection, Login};
 use quorate_lake::Place;
-use quorate_lake::worker::{Ending, Engines, Outcome, Task};
+use quorate_lake::worker::{Ending, Engines, Offer, Outcome, TableAccess, Task};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::TaskTracker;
 
 use crate::client::tls;
+pub use compactor::Compactor;
 use file::{ALL, Engine, Kind};
 
 /// Time after which the file is read again.
@@ -48,6 +50,7 @@ pub struct File {
     read: Mutex<Read>,
     /// The requests that cancel merges.
     cancels: TaskTracker,
+    compactor: Option<Compactor>,
 }
 
 struct Read {
@@ -61,7 +64,12 @@ impl File {
     pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
         let sections = path.as_deref().map(read).transpose()?.unwrap_or_default();
         let read = Mutex::new(Read { sections, at: Instant::now(), has_failed: false });
-        Ok(Self { path, read, cancels: TaskTracker::new() })
+        Ok(Self { path, read, cancels: TaskTracker::new(), compactor: None })
+    }
+
+    /// Adds the engine of the type `zamboni`, which also serves catalogs without a section.
+    pub fn with(self, compactor: Option<Compactor>) -> Self {
+        Self { compactor, ..self }
     }
 
     /// Waits until engines were told of the merges that were dropped.
@@ -70,9 +78,9 @@ impl File {
         self.cancels.wait().await;
     }
 
-    fn engine(&self, catalog: &str) -> Option<Arc<Engine>> {
-        let (path, mut known) = (self.path.as_deref()?, self.read.lock());
-        if known.at.elapsed() >= FRESH {
+    fn fresh(&self) -> MutexGuard<'_, Read> {
+        let mut known = self.read.lock();
+        if let Some(path) = self.path.as_deref().filter(|_| known.at.elapsed() >= FRESH) {
             let again = read(path);
             let had_failed = std::mem::replace(&mut known.has_failed, again.is_err());
             match again {
@@ -82,8 +90,37 @@ impl File {
             }
             known.at = Instant::now();
         }
+        known
+    }
+
+    fn engine(&self, catalog: &str) -> Option<Arc<Engine>> {
+        let known = self.fresh();
         let found = known.sections.get(&catalog.to_lowercase()).or_else(|| known.sections.get(ALL));
-        found.filter(|engine| engine.kind != Kind::None).cloned()
+        let engine = found.cloned().unwrap_or_else(|| Arc::new(Engine::usual()));
+        let is_missing = engine.kind == Kind::Zamboni && self.compactor.is_none();
+        (engine.kind != Kind::None && !is_missing).then_some(engine)
+    }
+
+    async fn run(&self, task: &Task, table: Option<TableAccess<'_>>) -> anyhow::Result<Outcome> {
+        let engine = self.engine(&task.catalog).context("the engine was removed")?;
+        let merge = async {
+            match engine.kind {
+                Kind::Trino => trino::merge(&engine, task, &self.cancels).await,
+                Kind::StarRocks => starrocks(&engine, task).await,
+                Kind::Zamboni => {
+                    let both = self.compactor.as_ref().zip(table);
+                    let (compactor, table) =
+                        both.context("the compactor cannot reach the table")?;
+                    compactor.merge(task, table).await
+                }
+                Kind::Command | Kind::None => command::merge(&engine, task).await,
+            }
+        };
+        let limit = humantime::format_duration(engine.timeout);
+        let late = |_| Err(anyhow!("the merge took more than {limit}; raise its timeout"));
+        let ended = timeout(engine.timeout, merge).await.unwrap_or_else(late);
+        let ended = ended.unwrap_or_else(|error| Outcome::of(Ending::Failed, format!("{error:#}")));
+        Ok(Outcome { message: engine.without_secrets(&ended.message), ..ended })
     }
 }
 
@@ -109,23 +146,22 @@ impl Engines for File {
     }
 
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
-        let merge = async move {
-            let engine = self.engine(&task.catalog).context("the engine was removed")?;
-            let merge = async {
-                match engine.kind {
-                    Kind::Trino => trino::merge(&engine, task, &self.cancels).await,
-                    Kind::StarRocks => starrocks(&engine, task).await,
-                    Kind::Command | Kind::None => command::merge(&engine, task).await,
-                }
-            };
-            let limit = humantime::format_duration(engine.timeout);
-            let late = |_| Err(anyhow!("the merge took more than {limit}; raise its timeout"));
-            let ended = timeout(engine.timeout, merge).await.unwrap_or_else(late);
-            let ended =
-                ended.unwrap_or_else(|error| Outcome::of(Ending::Failed, format!("{error:#}")));
-            Ok(Outcome { message: engine.without_secrets(&ended.message), ..ended })
-        };
-        merge.boxed()
+        self.run(task, None).boxed()
+    }
+
+    fn merge_through<'a>(
+        &'a self,
+        task: &'a Task,
+        table: TableAccess<'a>,
+    ) -> BoxFuture<'a, anyhow::Result<Outcome>> {
+        self.run(task, Some(table)).boxed()
+    }
+
+    fn offer(&self) -> Option<Offer> {
+        let mut names: Vec<_> = self.fresh().sections.keys().cloned().collect();
+        let is_general = self.serves(ALL);
+        names.retain(|name| self.serves(name) != is_general);
+        Some(if is_general { Offer::AllExcept(names) } else { Offer::Only(names) })
     }
 }
 

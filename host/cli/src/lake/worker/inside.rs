@@ -85,6 +85,8 @@ impl Inside {
 }
 
 fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()> {
+    // Orders fail until the worker has offered its engine, so the search has the usual priority.
+    let compactor = config.lake_worker.is_on.then(|| engines::Compactor::find(own.files.clone()));
     // Further threads inherit the priority.
     lower_priority(NICENESS);
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -92,7 +94,8 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         .max_blocking_threads(THREADS_MAX)
         .enable_all()
         .build()?;
-    let engines = Arc::new(engines::File::open(config.lake_worker.engines_file.clone())?);
+    let engines = engines::File::open(config.lake_worker.engines_file.clone())?;
+    let engines = Arc::new(engines.with(compactor.flatten()));
     let settings = Settings {
         name: format!("{}:{}", config.frontend_address, config.edit_log_port),
         kinds: if config.lake_worker.is_on { Kind::ALL.to_vec() } else { Vec::new() },

@@ -114,17 +114,17 @@ fn command(engine: &Engine, task: &Task) -> anyhow::Result<Command> {
 /// Lets the system kill the command when the worker is killed.
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code, reason = "the closure makes one system call, which is safe after a fork")]
-fn end_with_worker(command: &mut Command) {
+pub fn end_with_worker(command: &mut Command) {
     use rustix::process::set_parent_process_death_signal;
     let ask = || set_parent_process_death_signal(Some(Signal::KILL)).map_err(std::io::Error::from);
     unsafe { command.pre_exec(ask) };
 }
 
 #[cfg(not(target_os = "linux"))]
-fn end_with_worker(_command: &mut Command) {}
+pub fn end_with_worker(_command: &mut Command) {}
 
 /// Reads an output to its end, and keeps the last bytes.
-async fn tail(pipe: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
+pub async fn tail(pipe: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
     let Some(mut pipe) = pipe else { return };
     let mut part = vec![0; TAIL_BYTES];
     while let Ok(length @ 1..) = pipe.read(&mut part).await {

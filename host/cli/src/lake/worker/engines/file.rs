@@ -31,10 +31,11 @@ pub enum Kind {
     Trino,
     StarRocks,
     Command,
+    Zamboni,
 }
 
 /// The types of engines, each with the names that its section may have besides `type`.
-const TYPES: [(&str, Kind, &[&str]); 4] = [
+const TYPES: [(&str, Kind, &[&str]); 5] = [
     (
         "trino",
         Kind::Trino,
@@ -46,6 +47,7 @@ const TYPES: [(&str, Kind, &[&str]); 4] = [
         &["url", "user", "password", "ca_file", "catalog", "timeout", OPEN],
     ),
     ("command", Kind::Command, &["command", "argument", "variable", "catalog", "timeout", OPEN]),
+    ("zamboni", Kind::Zamboni, &["timeout", OPEN]),
     ("none", Kind::None, &[]),
 ];
 
@@ -103,7 +105,8 @@ fn section(lines: &[Line]) -> anyhow::Result<Engine> {
     let wanted = lines.iter().find(|(_, name, _)| name == "type").map(|(.., value)| value);
     let found =
         TYPES.iter().find(|(name, ..)| wanted.is_some_and(|it| it.eq_ignore_ascii_case(name)));
-    let (_, kind, names) = found.context("it needs type = trino, starrocks, command or none")?;
+    let (_, kind, names) =
+        found.context("it needs type = trino, starrocks, command, zamboni or none")?;
     let mut engine = Engine { kind: *kind, timeout: TIMEOUT, ..Engine::default() };
     for (at, (number, name, value)) in lines.iter().enumerate() {
         let is_known = name == "type" || names.contains(&name.as_str());
@@ -118,6 +121,11 @@ fn section(lines: &[Line]) -> anyhow::Result<Engine> {
 }
 
 impl Engine {
+    /// Returns the engine of catalogs without a section.
+    pub fn usual() -> Self {
+        Self { kind: Kind::Zamboni, timeout: TIMEOUT, ..Self::default() }
+    }
+
     fn set(&mut self, name: &str, value: String) -> anyhow::Result<()> {
         ensure!(!value.contains(char::is_control), "it has a control character");
         let filled = Some(value.clone()).filter(|value| !value.is_empty());
@@ -159,7 +167,7 @@ impl Engine {
 
     fn check(&self) -> anyhow::Result<()> {
         let schemes = match self.kind {
-            Kind::None => return Ok(()),
+            Kind::None | Kind::Zamboni => return Ok(()),
             Kind::Command => {
                 let is_usable = self.command.is_absolute() && self.command.is_file();
                 ensure!(is_usable, "command must be the absolute path of a program that exists");

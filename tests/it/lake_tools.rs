@@ -1,0 +1,56 @@
+//! The tools around a lake: the compactor of the wheel, dbt and Polars.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use quorate_tests::lake::{self, Python, S3};
+use quorate_tests::{Cluster, Ended};
+
+/// Runs tests of `tests/lake` with the packages of `xtask/lake-tools.txt`, on a frontend that finds
+/// the compactor. The warehouse is a folder unless there is a server.
+fn run(names: &str, server: Option<&S3>) {
+    let (root, dir) = (xtask::workspace(), crate::folder());
+    let tools = Ended::of(Command::new(root.join("xtask/setup.sh")).arg("lake-tools"));
+    let programs = PathBuf::from(tools.expect(0, &[]).trim()).join("bin");
+    let path = std::env::var("PATH").expect("tests have a PATH");
+    let mut environment = server.map(S3::environment).unwrap_or_default();
+    environment.extend([
+        ("PATH".to_owned(), format!("{}:{path}", programs.display())),
+        ("PYTHONPATH".to_owned(), root.join("python").display().to_string()),
+        ("PYTHONDONTWRITEBYTECODE".to_owned(), "1".to_owned()),
+    ]);
+    let cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
+        for (name, value) in &environment {
+            frontend.set_environment(name, value);
+        }
+    });
+    match server {
+        Some(_) => lake::create_at(&cluster, &format!("s3://{}/lake", lake::BUCKET)),
+        None => lake::create(&cluster, &dir.path().join("lake")),
+    }
+    let python = Python::of(&cluster).with(environment).with(lake::tools(&cluster));
+    let mut command = python.prepare(Command::new(programs.join("python")));
+    command.current_dir(root.join("tests/lake")).args(["-m", "unittest", names]);
+    let ended = Ended::of(&mut command);
+    assert_eq!(ended.code, Some(0), "{}{}", ended.out, ended.err);
+}
+
+#[test]
+fn the_compactor_keeps_all_rows_or_refuses_the_table() {
+    run("test_compaction.Kinds", None);
+}
+
+#[test]
+fn the_compactor_needs_no_keys_of_a_bucket() {
+    run("test_compaction.Worker", Some(&S3::start(&Python::new())));
+}
+
+#[test]
+fn dbt_builds_and_updates_models() {
+    run("test_dbt", None);
+}
+
+#[test]
+fn polars_writes_and_reads_tables() {
+    run("test_polars", None);
+}
