@@ -1,4 +1,4 @@
-//! Types the first part of `docs/start/quickstart.md` and compares the output with the guide.
+//! Types the first part of `docs/start/tour.md` and compares the output with the guide.
 
 use std::os::unix::fs::symlink;
 use std::process::Command;
@@ -8,9 +8,9 @@ use quorate_tests::lake::Python;
 use quorate_tests::{Ended, binary, free_dev_ports};
 use tempfile::TempDir;
 
-const GUIDE: &str = include_str!("../../docs/start/quickstart.md");
+const GUIDE: &str = include_str!("../../docs/start/tour.md");
 /// The section whose commands are typed.
-const SECTION: &str = "Ten minutes to rows that two engines read";
+const SECTION: &str = "One table through three frontends";
 /// The command that runs until the end of the section.
 const START: &str = "make run";
 /// The first command that installs Python packages. The test has them already.
