@@ -12,7 +12,6 @@ from pyiceberg.table import CommitTableResponse, Table
 from pyiceberg.table.metadata import TableMetadataUtil
 from pyiceberg.table.update import AssertCurrentSchemaId, TableRequirement, TableUpdate
 from pyiceberg.typedef import Identifier
-
 from quorate.compact_pipe import Refused, Worker
 
 # The beginnings of the properties that PyIceberg gets. Others can name code to import.

@@ -8,7 +8,6 @@ from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.schema import index_by_id
 from pyiceberg.table import FileScanTask, Table
 from pyiceberg.transforms import UnknownTransform
-
 from quorate.compact_pipe import Refused
 
 # The types of partition values with which the compaction is tested.
@@ -81,6 +80,9 @@ def check_columns(table: Table) -> None:
 
 def check_partitions(table: Table, specs: set[int]) -> None:
     columns = index_by_id(table.schema())
+    sources = [field.source_id for field in table.spec().fields]
+    if len(set(sources)) < len(sources):
+        raise Refused("two partition fields have the same column")
     for field in (field for spec in specs for field in table.specs()[spec].fields):
         source = columns.get(field.source_id)
         if source is None or isinstance(field.transform, UnknownTransform):

@@ -9,17 +9,16 @@ from contextlib import suppress
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.manifest import DataFile
 from pyiceberg.utils.bin_packing import PackingIterator
+from quorate.compact_catalog import Catalog
+from quorate.compact_pipe import LostRace, Refused, Worker
+from quorate.compact_snapshot import Replace
+from quorate.compact_survey import Survey, survey
 from zamboni.backends.base import RewriteContext
 from zamboni.backends.duckdb_arrow import DuckDBArrowBackend
 from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
 from zamboni.config import CompactionConfig, MemoryMode
 from zamboni.planner import FileGroup
 from zamboni.profile import LiveFile
-
-from quorate.compact_catalog import Catalog
-from quorate.compact_pipe import LostRace, Refused, Worker
-from quorate.compact_snapshot import Replace
-from quorate.compact_survey import Survey, survey
 
 # A smaller file is compacted, unless `min_file_size_bytes` says otherwise.
 SMALL_BYTES = 16 << 20

@@ -1,4 +1,4 @@
-"""The compactor of the wheel. DuckDB judges the rows, because the compactor reads with PyIceberg."""
+"""The wheel's compactor. DuckDB judges the rows, because the compactor reads with PyIceberg."""
 
 import json
 from pathlib import Path
@@ -104,14 +104,15 @@ class Kinds(Tables):
 
     def test_partitions_keep_their_values(self):
         values = """SELECT true a, DATE '1969-01-01' b, 7 c, 8::BIGINT d, 'a/é %' e,
-            TIMESTAMP '1969-12-31 23:59:59.5' f, TIMESTAMPTZ '2020-01-01 00:00:00+02' g"""
+            TIMESTAMP '1969-12-31 23:59:59.5' f, TIMESTAMPTZ '2020-01-01 00:00:00+02' g,
+            f AS h, d AS i, e AS j"""
         data = self.duck.sql(f"SET TimeZone = 'UTC'; {values} UNION ALL BY NAME SELECT 1 c")
         data = data.to_arrow_table()
         table = self.lakes[0].create_table(self.name("t"), data.schema)
         with table.update_spec() as spec:
             for column in "abcdefg":
                 spec.add_identity(column)
-            spec.add_field("f", "day").add_field("d", "bucket[4]").add_field("e", "truncate[2]")
+            spec.add_field("h", "day").add_field("i", "bucket[4]").add_field("j", "truncate[2]")
         table.append(data)
         table.append(data)
         before = {task.file.partition for task in table.scan().plan_files()}
