@@ -57,7 +57,7 @@ mod view;
 
 pub use account::{
     Account, AccountList, AccountStatement, AuthMethod, GrantObject, GrantTarget, Grantee,
-    NewPassword, ObjectPrivilege, RoleChoice, SystemPrivilege,
+    NewPassword, ObjectPrivilege, PlaceGrant, RoleChoice, SystemPrivilege,
 };
 pub use alter::{AlterAction, AlterTable, ColumnPosition, FieldPath};
 pub use cluster::{ClusterStatement, FrontendKind};
@@ -66,6 +66,7 @@ pub use external::{AlterCatalog, CreateCatalog, DropCatalog};
 pub use filter::{Comparison, Filter, Operand};
 pub use iceberg::{
     IcebergTable, IcebergType, NestedType, PartitionColumn, SortColumn, Transformed,
+    UnsetProperties,
 };
 pub use integration::{
     IntegrationStatement, PUBLIC_INTEGRATION_PROPERTIES, public_integration_properties,

@@ -29,6 +29,7 @@ mod rule;
 mod session;
 mod set;
 mod show;
+mod spark;
 mod table;
 mod task;
 mod types;
@@ -44,7 +45,9 @@ use crate::redact::has_secrets;
 use crate::token::{Token, TokenKind};
 
 pub use catalog::{catalog_statement, catalog_statement_in};
+pub use grant::place_grants;
 pub use host::host_statement;
+pub use spark::unset_properties;
 pub use types::data_type;
 
 type Result<T> = std::result::Result<T, ParseError>;

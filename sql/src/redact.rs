@@ -49,6 +49,7 @@ const CATALOG_PROPERTIES: &[&str] = &[
     "comment",
     "commit.check-appends",
     "commit.merge-appends",
+    "creator-privileges",
     "history.retention",
     "iceberg.catalog.warehouse",
     "iceberg.catalog.vended-credentials-enabled",

@@ -298,6 +298,16 @@ pub struct GrantObject {
     pub grantable: bool,
 }
 
+/// A part of `GRANT READER`, `GRANT WRITER` or `GRANT .. IN CATALOG`, or of such a `REVOKE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PlaceGrant {
+    /// The catalog that `ALL DATABASES` means; `None` for that of the session.
+    pub catalog: Option<String>,
+    /// The privileges, their objects and the grantee.
+    pub grant: GrantObject,
+}
+
 keywords! {
     /// A privilege on an object of the catalog. StarRocks also has privileges on rows, which
     /// Quorate accepts so that engines can ask for them.

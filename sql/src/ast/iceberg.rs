@@ -103,3 +103,15 @@ impl IcebergType {
         }
     }
 }
+
+/// `ALTER TABLE name UNSET TBLPROPERTIES [IF EXISTS] ('key', ..)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnsetProperties {
+    /// The table.
+    pub table: super::ObjectName,
+    /// True if a missing property is no error.
+    pub if_exists: bool,
+    /// The names of the properties.
+    pub keys: Vec<String>,
+}

@@ -48,7 +48,9 @@ impl Parser<'_> {
     }
 
     fn alter_action(&mut self) -> Result<AlterAction> {
-        if let Some(change) = self.partition_change()? {
+        if let Some(action) = self.spark_action()? {
+            Ok(action)
+        } else if let Some(change) = self.partition_change()? {
             Ok(AlterAction::Partitions(Box::new(change)))
         } else if self.accept("ADD") {
             self.alter_add()

@@ -50,6 +50,14 @@ impl Parser<'_> {
             Ok(CatalogStatement::Rule(Box::new(statement)))
         } else if let Some(statement) = self.materialized_statement()? {
             Ok(CatalogStatement::Materialized(Box::new(statement)))
+        } else if self.accept_words(&["CREATE", "NAMESPACE"]) {
+            self.create_database()
+        } else if self.accept_words(&["ALTER", "NAMESPACE"]) {
+            self.alter_database()
+        } else if self.accept_words(&["DROP", "NAMESPACE"]) {
+            self.drop_database()
+        } else if self.accept_words(&["CREATE", "CATALOG"]) {
+            self.create_catalog()
         } else if self.accept("CREATE") {
             self.create()
         } else if self.accept("DROP") {

@@ -14,22 +14,27 @@ const UNITS: [&str; 6] = ["", "K", "M", "G", "T", "P"];
 impl Parser<'_> {
     /// Parses the rest of `CREATE DATABASE`.
     pub(super) fn create_database(&mut self) -> Result<CatalogStatement> {
+        let (if_not_exists, name) = (self.if_not_exists()?, self.database_name()?);
         Ok(CatalogStatement::CreateDatabase(CreateDatabase {
-            if_not_exists: self.if_not_exists()?,
-            name: self.database_name()?,
+            if_not_exists,
             charset: self.charset()?,
             collation: self.collation()?,
-            properties: self.properties_clause()?,
+            properties: match self.is_external(name.catalog.as_deref()) {
+                true => self.namespace_clauses()?,
+                false => self.properties_clause()?,
+            },
+            name,
         }))
     }
 
     /// Parses the rest of `DROP DATABASE`.
     pub(super) fn drop_database(&mut self) -> Result<CatalogStatement> {
-        Ok(CatalogStatement::DropDatabase(DropDatabase {
-            if_exists: self.if_exists()?,
-            name: self.database_name()?,
-            force: self.accept("FORCE"),
-        }))
+        let (if_exists, name) = (self.if_exists()?, self.database_name()?);
+        // The internal catalog always drops the tables too, so Spark's words would mislead there.
+        let is_external = self.is_external(name.catalog.as_deref());
+        let words = if is_external { &["FORCE", "CASCADE", "RESTRICT"][..] } else { &["FORCE"] };
+        let force = self.accept_any(words).is_some_and(|word| word != "RESTRICT");
+        Ok(CatalogStatement::DropDatabase(DropDatabase { if_exists, name, force }))
     }
 
     /// Parses the rest of `ALTER DATABASE`.
@@ -44,7 +49,7 @@ impl Parser<'_> {
                 DatabaseAction::SetReplicaQuota(self.integer_in("replica quota", 1..=QUOTA_MAX)?)
             }
             _ => {
-                self.accept("PROPERTIES");
+                self.accept_any(&["PROPERTIES", "DBPROPERTIES"]);
                 DatabaseAction::SetProperties(self.properties()?)
             }
         };
@@ -82,6 +87,9 @@ impl Parser<'_> {
                 "a catalog name",
                 IDENTIFIER_CHARS_MAX,
             )?));
+        }
+        if self.is_name(1) && self.accept_any(&["NAMESPACE", "CATALOG"]) == Some("CATALOG") {
+            return Ok(CatalogStatement::SetCatalog(self.catalog_name()?));
         }
         Ok(CatalogStatement::Use(self.database_name()?))
     }

@@ -3,13 +3,19 @@
 use crate::ast::{AlterCatalog, CatalogStatement, CreateCatalog, DropCatalog};
 use crate::parser::{Parser, Result};
 
+/// The properties that every catalog needs, for the error message.
+const CATALOG_PROPERTIES: &str = "PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.warehouse' = \
+                                  's3://bucket/folder' or 'file:///folder')";
+
 impl Parser<'_> {
     /// Parses the rest of `CREATE EXTERNAL CATALOG`.
     pub(super) fn create_catalog(&mut self) -> Result<CatalogStatement> {
         let if_not_exists = self.if_not_exists()?;
         let name = self.catalog_name()?;
         let comment = self.comment()?;
-        self.expect("PROPERTIES")?;
+        if !self.accept("PROPERTIES") {
+            return Err(self.expected(CATALOG_PROPERTIES));
+        }
         let properties = self.properties()?;
         Ok(CatalogStatement::CreateCatalog(CreateCatalog {
             name,

@@ -13,6 +13,10 @@ use crate::limits::OBJECT_CHARS_MAX;
 use crate::parser::{Parser, Result};
 use crate::token::{Token, TokenKind};
 
+mod places;
+
+pub use places::place_grants;
+
 /// The maximum number of parts of a name: `catalog.database.table`.
 const NAME_PARTS_MAX: usize = 3;
 
@@ -246,7 +250,7 @@ impl Parser<'_> {
             if self.accept("CATALOG") {
                 return self.granted_catalogs();
             }
-            if self.accept("DATABASE") {
+            if self.accept_any(&["DATABASE", "NAMESPACE"]).is_some() {
                 return self.granted_databases();
             }
             if self.accept("VIEW") {
@@ -291,7 +295,7 @@ impl Parser<'_> {
         if self.accept_words(&["ALL", "DATABASES"]) {
             return Ok(GrantTarget::AllTables { views, database: None });
         }
-        self.expect("DATABASE")?;
+        self.expect_any(&["DATABASE", "NAMESPACE"])?;
         match self.granted_databases()? {
             GrantTarget::Databases(mut names) if names.len() == 1 => {
                 Ok(GrantTarget::AllTables { views, database: names.pop() })

@@ -6,6 +6,7 @@ use crate::ast::{
     DataType, IcebergType, NestedType, ObjectName, PartitionColumn, SortColumn, Transformed,
 };
 use crate::limits::OBJECT_CHARS_MAX;
+use crate::parser::spark::transform_name;
 use crate::parser::{Parser, Result};
 use crate::token::TokenKind;
 
@@ -26,9 +27,14 @@ impl Parser<'_> {
     /// grammar of the rest.
     pub(super) fn defined_table(&mut self) -> Result<ObjectName> {
         let name = self.object_name("a table name")?;
-        let catalog = self.catalog.map(|current| name.catalog.as_deref().unwrap_or(current));
-        self.iceberg = catalog.is_some_and(|name| !name.eq_ignore_ascii_case(DEFAULT_CATALOG));
+        self.iceberg = self.is_external(name.catalog.as_deref());
         Ok(name)
+    }
+
+    /// Returns whether the written catalog, or else that of the session, has Iceberg's grammar.
+    pub(super) fn is_external(&self, written: Option<&str>) -> bool {
+        let catalog = self.catalog.map(|current| written.unwrap_or(current));
+        catalog.is_some_and(|name| !name.eq_ignore_ascii_case(DEFAULT_CATALOG))
     }
 
     /// Parses a name that an engine may have chosen. It can be long, and it can be a string,
@@ -122,10 +128,17 @@ impl Parser<'_> {
         }
         self.at += 1;
         self.enclosed(|p| {
-            let column = p.column_path()?;
+            let function = Some(transform_name(token.text).to_owned());
             let what = "a number, as in bucket(column, 16) or truncate(column, 4)";
+            // Spark writes the number first.
+            if p.peek(0).kind == TokenKind::Number {
+                let width = Some(p.integer(what)?);
+                p.expect_symbol(",")?;
+                return Ok(Transformed { column: p.column_path()?, function, width });
+            }
+            let column = p.column_path()?;
             let width = p.accept_symbol(",").then(|| p.integer(what)).transpose()?;
-            Ok(Transformed { column, function: Some(token.text.to_owned()), width })
+            Ok(Transformed { column, function, width })
         })
     }
 }

@@ -20,7 +20,12 @@ const NODES: &str = "there are no backends, the cluster consists of frontends on
 const PARTITION_COLUMNS: &str = "engines such as Spark change the partitioning of Iceberg tables";
 const PLANS: &str = "there are no backends, and so no query plans to manage";
 const PREPARED: &str = "statements are prepared through the client's protocol only";
+const PROCEDURES: &str = "the procedures of an Iceberg table run with EXECUTE, as in ALTER TABLE \
+                          catalog.database.table EXECUTE rewrite_data_files()";
 const RESOURCES: &str = "there are no backends whose resources could be limited";
+const ROWS: &str = "Quorate is a catalog and changes no rows. A query engine such as DuckDB, Spark \
+                    or Trino writes the rows of an Iceberg table, and the table's tab Rows in the \
+                    console shows them. Tables of default_catalog are only definitions";
 const TEMPORARY: &str = "there are no temporary tables";
 
 /// Marks a statement that is supported, but begins like one that is not.
@@ -34,7 +39,7 @@ const MISSING: &[(&str, &str)] = &[
     // Data in tables.
     ("ADD|DELETE SQLBLACKLIST", DATA),
     ("ADD|DELETE BACKEND|COMPUTE [NODE] BLACKLIST", NODES),
-    ("INSERT|UPDATE|DELETE|REPLACE", DATA),
+    ("INSERT|UPDATE|DELETE|REPLACE|MERGE", ROWS),
     ("LOAD LABEL|DATA", DATA),
     ("EXPORT TABLE", DATA),
     ("SUBMIT|DROP TASK", DATA),
@@ -79,7 +84,7 @@ const MISSING: &[(&str, &str)] = &[
     ("DROP [GLOBAL] FUNCTION", FUNCTIONS),
     ("SHOW CREATE [GLOBAL] FUNCTION", FUNCTIONS),
     ("SHOW [FULL] BUILTIN FUNCTIONS", "the functions of SELECT are not listed"),
-    ("CALL", FUNCTIONS),
+    ("CALL", PROCEDURES),
     ("CREATE|DROP FILE", FUNCTIONS),
     ("INSTALL|UNINSTALL PLUGIN", "there are no plugins; INSTALL MODULE installs a module"),
     // Nodes that store and process data.
@@ -105,7 +110,9 @@ const MISSING: &[(&str, &str)] = &[
     ("ALTER TABLE * DROP PERSISTENT INDEX", DATA),
     ("ALTER TABLE * CREATE|DROP|REPLACE BRANCH|TAG", BRANCHES),
     ("ALTER TABLE * CREATE OR REPLACE BRANCH|TAG", BRANCHES),
-    ("ALTER TABLE * ADD|DROP|REPLACE PARTITION COLUMN", PARTITION_COLUMNS),
+    ("ALTER TABLE * ADD|DROP|REPLACE PARTITION COLUMN|FIELD", PARTITION_COLUMNS),
+    ("ALTER TABLE * ALTER COLUMN", "use MODIFY COLUMN name type, or MODIFY COLUMN name COMMENT"),
+    ("SHOW TBLPROPERTIES", "SHOW CREATE TABLE shows the properties"),
     ("ALTER TABLE * TRUNCATE PARTITION|PARTITIONS", "use TRUNCATE TABLE .. PARTITION"),
     ("ALTER TABLE * PRIMARY|DUPLICATE|UNIQUE|AGGREGATE KEY", "a table keeps its key"),
     ("ALTER VIEW * SET|RENAME|ADD|MODIFY", "use ALTER VIEW .. AS, or drop and create the view"),

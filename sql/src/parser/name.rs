@@ -175,7 +175,7 @@ impl Parser<'_> {
         })
     }
 
-    fn property_part(&mut self, what: &str) -> Result<String> {
+    pub(super) fn property_part(&mut self, what: &str) -> Result<String> {
         if let Some(value) = self.accept_string() {
             return Ok(value);
         }

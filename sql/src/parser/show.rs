@@ -16,7 +16,7 @@ impl Parser<'_> {
             Show::Catalogs(self.show_filter()?)
         } else if self.accept_words(&["CATALOG", "RECYCLE", "BIN"]) {
             Show::RecycleBin(self.show_filter()?)
-        } else if self.accept_any(&["DATABASES", "SCHEMAS"]).is_some() {
+        } else if self.accept_any(&["DATABASES", "SCHEMAS", "NAMESPACES"]).is_some() {
             self.show_databases()?
         } else if self.accept_words(&["TABLE", "STATUS"]) {
             Show::TableStatus { database: self.in_database()?, filter: self.show_filter()? }

@@ -88,7 +88,8 @@ impl Parser<'_> {
         table.collation = self.collation()?;
         table.key = self.table_key()?;
         table.comment = self.comment()?;
-        if self.accept("PARTITION") {
+        self.spark_clauses(table, &mut partition)?;
+        if partition.is_empty() && self.accept("PARTITION") {
             self.expect("BY")?;
             let has_bounds = self.peek(0).is_any(&["RANGE", "LIST"]) && self.is_symbol(1, "(");
             match self.iceberg && !has_bounds {
@@ -107,7 +108,8 @@ impl Parser<'_> {
         if self.accept("ROLLUP") {
             table.rollups = self.parenthesised(Self::rollup)?;
         }
-        table.properties = self.properties_clause()?;
+        table.properties.extend(self.properties_clause()?);
+        self.spark_clauses(table, &mut partition)?;
         Ok((partition, order_by))
     }
 
@@ -148,7 +150,7 @@ impl Parser<'_> {
         Ok(CatalogStatement::DropTable(DropTable {
             if_exists: self.if_exists()?,
             name: self.object_name("a table name")?,
-            force: self.accept("FORCE"),
+            force: self.accept_any(&["FORCE", "PURGE"]).is_some(),
         }))
     }
 

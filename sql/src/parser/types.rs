@@ -35,6 +35,9 @@ impl Parser<'_> {
         if let Some(own) = self.iceberg_type()? {
             return Ok(DataType::Iceberg(own));
         }
+        if let Some(found) = self.spark_type() {
+            return Ok(found);
+        }
         let at = self.at;
         let token = self.peek(0);
         if token.kind != TokenKind::Word {
