@@ -36,14 +36,14 @@ pub struct Object {
 pub type ObjectGrants = BTreeMap<u64, BTreeMap<(Object, bool), Vec<String>>>;
 
 /// Reads the privileges on objects from the active module. There are none if the module does not
-/// offer them. `wanted` has the names of a catalog, a database and an object; the result may have
-/// others too. Blocks.
+/// offer them. `wanted` has the number of a user or role, and the names of a catalog, a database
+/// and an object; the result may have others too. Blocks.
 ///
 /// # Errors
 /// The error of the module, or 1104 if there are too many.
 pub fn object_grants(
     view: &MachineView,
-    wanted: [Option<&Value>; 3],
+    wanted: [Option<&Value>; 4],
     deadline: Instant,
     cancel: &Cancel,
 ) -> Result<ObjectGrants, Failure> {
@@ -74,14 +74,17 @@ pub fn object_grants(
         let column = at.filter(|at| relation.columns[*at].constrainable)? as u32;
         Some(Constraint { column, operator: Operator::Eq, value: value?.clone() })
     };
-    let constraints: Vec<_> = columns[1..].iter().zip(wanted).filter_map(constraint).collect();
+    let constraints: Vec<_> = columns.iter().zip(wanted).filter_map(constraint).collect();
     let (mut cursor, mut count) = (None, 0);
     loop {
         let page = active.module.scan(new_call()?, &relation, &constraints, cursor.as_deref());
         let (rows, next) = page.map_err(|error| error.failure())?;
         count += rows.len();
         if count > OBJECT_GRANTS_MAX {
-            let message = format!("there are more than {OBJECT_GRANTS_MAX} privileges on objects");
+            let message = format!(
+                "there are more than {OBJECT_GRANTS_MAX} privileges on objects. Name a table in \
+                 WHERE, or query {name}"
+            );
             return Err(Failure::of(errors::TOO_MANY_ROWS, message));
         }
         for row in rows {

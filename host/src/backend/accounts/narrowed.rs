@@ -60,8 +60,8 @@ impl Narrowed {
         deadline: Instant,
         cancel: &Cancel,
     ) -> Result<Rows, Failure> {
-        let read = |wanted| {
-            let objects = object_grants(view, wanted, deadline, cancel)?;
+        let read = |[catalog, database, object]: [Option<&Value>; 3]| {
+            let objects = object_grants(view, [None, catalog, database, object], deadline, cancel)?;
             Ok((self.read)(&Reader::new(view, caller, objects)?))
         };
         let wanted = wanted(relation, constraints);

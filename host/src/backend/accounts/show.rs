@@ -42,7 +42,16 @@ impl Services {
                 let of = of.unwrap_or(Found::User(viewer.caller.id));
                 let (state, cancel) = (view.clone(), context.cancel.clone());
                 let deadline = self.evaluator.system_deadline(context.deadline);
-                let read = move || grants::object_grants(&state, [None; 3], deadline, &cancel);
+                let (Found::User(id) | Found::Role(id)) = of;
+                let grantee = Value::Int(id.cast_signed());
+                let read = move || {
+                    grants::object_grants(
+                        &state,
+                        [Some(&grantee), None, None, None],
+                        deadline,
+                        &cancel,
+                    )
+                };
                 let objects = blocking(&self.cluster, read).await?;
                 viewer.grants(of, &objects)
             }
