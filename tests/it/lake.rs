@@ -246,3 +246,22 @@ fn every_append_counts_once_though_leaders_die_and_the_catalog_is_replaced() {
     assert_eq!(counted, format!("orders {rows} {rows} {rows} {rows}\n"));
     cluster.assert_agreement(0);
 }
+
+#[test]
+fn a_weak_user_works_with_its_own_tables_and_learns_the_grant_for_another() {
+    let warehouse = crate::folder();
+    let cluster = Cluster::start(1);
+    lake::create(&cluster, warehouse.path());
+    let (root, python) = (cluster.frontends[0].mariadb(), Python::of(&cluster));
+    root.ok("CREATE NAMESPACE lake.shop; CREATE TABLE lake.shop.orders (id LONG, total DOUBLE); \
+             CREATE USER etl IDENTIFIED BY 'secret'; GRANT CREATE DATABASE ON CATALOG lake TO etl; \
+             GRANT READER ON DATABASE lake.shop TO etl");
+    let printed = python.run("weak.py", &["create"]);
+    assert!(printed.starts_with("plain 1\nstaged 2\n"), "{printed}");
+    let grant = "GRANT INSERT ON TABLE `lake`.`shop`.`orders` TO USER 'etl'@'%';";
+    assert!(printed.trim_end().ends_with(grant), "{printed}");
+    root.ok(grant);
+    assert_eq!(python.run("weak.py", &["append"]), "orders 3\n");
+    let shown = root.ok("REVOKE READER ON DATABASE lake.shop FROM etl; SHOW GRANTS FOR etl").text;
+    assert!(shown.contains("GRANT INSERT ON") && !shown.contains("SELECT"), "{shown}");
+}

@@ -24,10 +24,12 @@ use crate::shared::sql::Scope;
 use crate::starrocks;
 
 pub mod any;
+mod batch;
 mod check;
 mod choice;
 mod command;
 mod grants;
+mod hints;
 mod names;
 mod recycled;
 pub mod relations;
@@ -46,7 +48,9 @@ pub use sql::statements;
 /// Fails if a statement is invalid or does not fit the state.
 pub fn evaluate(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<Command>, Failure> {
     match request {
-        Request::Text(text) => sql::evaluate(scope, text),
+        Request::Text(text) => {
+            sql::evaluate(scope, text).map_err(|why| hints::explained(scope, text, why))
+        }
         Request::Http(request) => {
             let Scope { context, store, documents, .. } = *scope;
             Ok(command::wrap(iceberg::front::http::evaluate(context, store, request, documents)))

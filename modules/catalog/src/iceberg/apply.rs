@@ -28,6 +28,7 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 
 mod commit;
+mod creators;
 mod folders;
 pub(crate) mod holds;
 mod maintenance;
@@ -107,7 +108,8 @@ pub(crate) fn rehearse(
         // A later step of the command could read the rows.
         _ => Upkeep::Done,
     };
-    run_with(context, draft, command, &Observed::default(), upkeep)
+    let seen = creators::presumed(&command.action);
+    run_with(context, draft, command, &seen, upkeep)
 }
 
 fn run_with(
@@ -137,8 +139,9 @@ fn run_with(
         change.hearing.get_mut().is_exempt = true;
         return change.maintain(*step);
     }
-    let warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
+    let mut warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
     let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
+    warnings.append(&mut change.notes);
     for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);
         let outcome = Outcome { time_us, caller, answer: answer.clone(), object };
@@ -162,6 +165,8 @@ struct Change<'a> {
     seen: &'a Observed,
     hearing: RefCell<rules::Hearing>,
     upkeep: Upkeep,
+    /// Further warnings for a statement.
+    notes: Vec<String>,
 }
 
 /// The answer to an HTTP request, and the table or view in it.
@@ -181,7 +186,7 @@ impl From<HttpAnswer> for Done {
 impl<'a> Change<'a> {
     fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
         let (stamp, hearing) = (Stamp::of(context), RefCell::default());
-        Self { store, stamp, context, seen, hearing, upkeep: Upkeep::Done }
+        Self { store, stamp, context, seen, hearing, upkeep: Upkeep::Done, notes: Vec::new() }
     }
 
     fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {
@@ -199,6 +204,7 @@ impl<'a> Change<'a> {
             }
             Action::CreateNamespace { warehouse, levels, properties } => {
                 let namespace = self.create_namespace(warehouse, levels, properties)?;
+                self.grant_database(&namespace)?;
                 return Ok(answer::namespace(&namespace).into());
             }
             Action::SetProperties { namespace, set, remove } => {
@@ -207,7 +213,7 @@ impl<'a> Change<'a> {
             Action::DropNamespace { namespace } => self.drop_namespace(namespace, false)?,
             Action::ForceDropNamespace { namespace } => self.drop_namespace(namespace, true)?,
             Action::Commit(swap) => {
-                let object = self.commit(*swap)?;
+                let object = self.commit_for_caller(*swap)?;
                 let keys = wants_keys.then(|| Keys::of(&self.access(), &object)).flatten();
                 let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
                 let answer = answer::loaded(&object, None);
@@ -230,7 +236,7 @@ impl<'a> Change<'a> {
                 for (id, version) in unchanged {
                     self.at_version(id, version)?;
                 }
-                swaps.into_iter().try_for_each(|swap| self.commit(swap).map(drop))?;
+                swaps.into_iter().try_for_each(|swap| self.commit_for_caller(swap).map(drop))?;
             }
             Action::Rename { object, namespace, name } => self.rename(&object, namespace, name)?,
             Action::Drop { object, purge } => self.drop(&object, purge)?,

@@ -7,6 +7,7 @@ pub mod answer;
 pub mod appends;
 pub mod changes;
 pub mod command;
+pub(crate) mod creators;
 pub mod delegation;
 pub mod given;
 pub mod history;

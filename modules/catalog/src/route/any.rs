@@ -6,7 +6,9 @@ use quorate_guest::{
     WriteStore, Writer, Writing, errors,
 };
 
+use super::batch::{self, Batch};
 use super::command::{Command, converted};
+use super::hints;
 use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
@@ -20,6 +22,8 @@ use crate::shared::sql::Scope;
 const CARE: u8 = 128;
 /// The tag before a command of a large restore.
 const RESTORE: u8 = 140;
+/// The tag before a batch.
+const BATCH: u8 = 170;
 
 /// A change of the state. A [`Command`] converts into one with the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +34,7 @@ enum Family {
     Plain(Command),
     Care(Box<Care>),
     Restore(Box<LargeStep>),
+    Batch(Batch),
 }
 
 impl AnyCommand {
@@ -38,6 +43,7 @@ impl AnyCommand {
         match self.0 {
             Family::Plain(command) => Some(command),
             Family::Restore(_) => None,
+            Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
                 _ => None,
@@ -60,6 +66,10 @@ impl Codec for AnyCommand {
                 out.byte(CARE);
                 care.encode(out);
             }
+            Family::Batch(batch) => {
+                out.byte(BATCH);
+                batch.encode(out);
+            }
             Family::Restore(step) => {
                 out.byte(RESTORE);
                 step.encode(out);
@@ -71,6 +81,7 @@ impl Codec for AnyCommand {
         match input.rest().first() {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
             Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
+            Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
             _ => Command::decode(input).map(Self::from),
         }
     }
@@ -78,6 +89,10 @@ impl Codec for AnyCommand {
 
 fn of_care(care: Care) -> AnyCommand {
     AnyCommand(Family::Care(Box::new(care)))
+}
+
+fn of_batch(batch: Batch) -> AnyCommand {
+    AnyCommand(Family::Batch(batch))
 }
 
 fn of_restore(step: LargeStep) -> AnyCommand {
@@ -109,6 +124,9 @@ pub fn evaluate(
         if let Some(evaluation) = engines::commit(scope, text)? {
             return Ok(converted(evaluation, |command| Command::Iceberg(Box::new(command)).into()));
         }
+        if let Some(evaluation) = batch::evaluate(scope, text)? {
+            return Ok(converted(evaluation, of_batch));
+        }
         if let Some(way) = large::evaluate(scope, text)? {
             return Ok(match way {
                 Way::Small(evaluation) => converted(*evaluation, AnyCommand::from),
@@ -117,6 +135,12 @@ pub fn evaluate(
         }
     }
     let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
+    if let (Request::Text(text), Evaluation::Command(command)) = (request, &evaluation)
+        && let Some(warning) = hints::warning(scope, text, std::slice::from_ref(command))
+    {
+        let warned = |command| Batch { commands: vec![command], warnings: vec![warning] };
+        return Ok(converted(evaluation, |command| of_batch(warned(command))));
+    }
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
@@ -146,6 +170,7 @@ pub fn apply(
     match command.0 {
         Family::Plain(command) => super::apply(context, store, command),
         Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
+        Family::Batch(batch) => batch::apply(context, store, batch),
         // After a conflict, the next evaluation finds the reason and gives the restore up.
         Family::Restore(step) => iceberg::apply::restore::large::run(context, store, *step)
             .map(|()| Reply::done())

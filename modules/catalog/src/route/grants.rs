@@ -4,11 +4,14 @@
 //! privileges is in [`crate::shared::grants`].
 
 use quorate_guest::{Context, Evaluation, Failure, Reply, WriteStore, codec, errors};
-use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, SystemPrivilege};
+use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, SystemPrivilege};
 
+use super::batch::Batch;
 use super::{Command, views};
 use crate::iceberg::apply::publication::gate;
-use crate::shared::grants::{ALL, Access, Grant, INTERNAL, ObjectType, Privileges, Securable};
+use crate::shared::grants::{
+    ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,
+};
 use crate::shared::keys::GRANTS;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
@@ -25,8 +28,6 @@ const GRANTEES_MAX: usize = 1000;
 /// The warning about a privilege on information_schema.
 const PUBLIC: &str = "Nothing was changed: every user may read information_schema, and sees there \
                       the objects on which it has a privilege";
-/// The built-in roles except `public`. Their privileges are fixed.
-const FIXED_ROLES: std::ops::RangeInclusive<u64> = 1..=5;
 
 /// A change of privileges.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,6 +50,33 @@ codec!(struct Change { revoke, privileges, grantable, grantee, objects });
 /// # Errors
 /// Fails if a name does not exist, or if the caller may not grant the privileges.
 pub fn evaluate(scope: &Scope<'_>, statement: GrantObject) -> Result<Evaluation<Command>, Failure> {
+    evaluate_in(scope, None, statement)
+}
+
+/// Evaluates the parts of a statement with `READER`, `WRITER` or `IN CATALOG`.
+///
+/// # Errors
+/// Fails if one part does.
+pub fn evaluate_all(scope: &Scope<'_>, parts: Vec<PlaceGrant>) -> Result<Batch, Failure> {
+    if parts.len() > OBJECTS_MAX {
+        let message = format!("the statement stands for more than {OBJECTS_MAX} grants: split it");
+        return Err(refusal::invalid(message));
+    }
+    let mut batch = Batch::default();
+    for PlaceGrant { catalog, grant, .. } in parts {
+        match evaluate_in(scope, catalog.as_ref(), grant)? {
+            Evaluation::Command(command) => batch.commands.push(command),
+            _ => batch.warnings = vec![PUBLIC.to_owned()],
+        }
+    }
+    Ok(batch)
+}
+
+fn evaluate_in(
+    scope: &Scope<'_>,
+    catalog: Option<&String>,
+    statement: GrantObject,
+) -> Result<Evaluation<Command>, Failure> {
     let GrantObject { revoke, privileges, mut objects, grantee, grantable } = statement;
     let access = scope.access();
     if names::remove_public(scope, &mut objects, &privileges)? {
@@ -57,7 +85,7 @@ pub fn evaluate(scope: &Scope<'_>, statement: GrantObject) -> Result<Evaluation<
         let reply = Reply::done().with_warning(errors::UNSUPPORTED.number, PUBLIC);
         return Ok(Evaluation::Reply(reply));
     }
-    let objects = names::objects(scope, &objects)?;
+    let objects = names::objects(scope, catalog, &objects)?;
     if objects.len() > OBJECTS_MAX {
         let message = format!("one statement can name at most {OBJECTS_MAX} objects");
         return Err(refusal::invalid(message));

@@ -7,7 +7,7 @@
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
-use super::{grants, recycled};
+use super::{grants, hints, recycled};
 use crate::iceberg;
 use crate::iceberg::front::holds::relations as holds;
 use crate::iceberg::front::inventory;
@@ -42,7 +42,10 @@ pub fn fixed() -> Vec<Relation> {
 pub fn find(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     match name.catalog {
         Some(_) => iceberg::relation(access, name),
-        None => starrocks::relation(access, name),
+        None => match starrocks::relation(access, name)? {
+            None => hints::unknown_relation(access, name).map_or(Ok(None), Err),
+            found => Ok(found),
+        },
     }
 }
 

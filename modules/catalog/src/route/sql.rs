@@ -3,14 +3,14 @@
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
-    DropDatabase, EmptyList, MomentStatement, ObjectName, RestoreStatement, Show, ShowFilter,
-    ShowTables, TaskStatement, catalog_statement_in,
+    DropDatabase, EmptyList, MomentStatement, ObjectName, ParseError, RestoreStatement, Show,
+    ShowFilter, ShowTables, TaskStatement, UnsetProperties, catalog_statement_in, unset_properties,
 };
 
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
-use super::{apply, grants, names, recycled, views};
-use crate::iceberg::front::sql::catalogs;
+use super::{apply, grants, hints, names, recycled, views};
+use crate::iceberg::front::sql::{Lake, catalogs};
 use crate::iceberg::front::{maintenance, restore, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
@@ -32,23 +32,44 @@ type Evaluated = Result<Evaluation<Command>, Failure>;
 /// Fails if the text is not a statement of the catalog, if a name does not exist, or if `apply`
 /// would refuse the command.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Evaluated {
-    let statement = catalog_statement_in(scope.current().catalog_name(), text)
-        .map_err(|error| Failure::new(error.errno(), error.sqlstate(), error.to_string()))?;
+    if let Some(statement) = unset_properties(text).map_err(unparsed)? {
+        return unset(scope, &statement);
+    }
+    let statement = catalog_statement_in(scope.current().catalog_name(), text).map_err(unparsed)?;
     // Definitions of Iceberg catalogs have their own rules, and never come as a plain command.
     let named = names::check(scope, &statement, text);
     match pass_on(scope, statement)? {
-        Evaluation::Command(command) => named.and_then(|()| propose(scope, command)),
+        Evaluation::Command(command) => named.and_then(|()| propose(scope, text, command)),
         evaluation => Ok(evaluation),
     }
 }
 
+/// Returns the refusal for a text that the parser does not accept.
+pub(super) fn unparsed(error: ParseError) -> Failure {
+    Failure::new(error.errno(), error.sqlstate(), error.to_string())
+}
+
+/// Passes on `ALTER TABLE .. UNSET TBLPROPERTIES`.
+fn unset(scope: &Scope<'_>, statement: &UnsetProperties) -> Evaluated {
+    let catalog = choose(scope, statement.table.catalog.as_deref())?;
+    let Some(name) = external_name(&catalog) else {
+        let message = format!("UNSET is for Iceberg tables, and {CATALOG} has none");
+        return Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message));
+    };
+    Lake::open(scope, name)?.unset_properties(statement).map(wrap)
+}
+
 /// Runs the command on a draft. Returns its error if it fails, a reply if it changes nothing, and
 /// otherwise the command. A command that comes with documents has had its draft in the catalog.
-fn propose(scope: &Scope<'_>, command: Command) -> Evaluated {
+fn propose(scope: &Scope<'_>, text: &str, command: Command) -> Evaluated {
     let mut draft = Draft::new(scope.store);
     let reply = apply(scope.context, &mut draft, command.clone())?;
     Ok(match draft.is_unchanged() {
-        true => Evaluation::Reply(reply),
+        // A `REVOKE` that finds nothing to revoke needs the warning most.
+        true => Evaluation::Reply(match hints::warning(scope, text, &[command]) {
+            Some(warning) => reply.with_warning(quorate_guest::errors::OTHER.number, warning),
+            None => reply,
+        }),
         false => Evaluation::Command(command),
     })
 }
@@ -173,6 +194,12 @@ fn show(scope: &Scope<'_>, show: Show) -> Evaluated {
                 return Answer::from(materialized_columns()).reply(None).map(Evaluation::Reply);
             }
             catalog
+        }
+        Show::Databases { catalog: None, filter: None } => {
+            return Ok(match choose(scope, None)?.show(show)? {
+                Evaluation::Listing(listing) => hints::databases(scope, listing),
+                other => other,
+            });
         }
         Show::Databases { catalog, .. } => catalog.as_deref(),
         Show::Tables(ShowTables { database, .. })

@@ -3,7 +3,7 @@
 //! The host knows the users and roles; the catalog knows its objects. A [`Grant`] joins both by
 //! number: it gives a user or role privileges on a [`Securable`]. Numbers are never reused. So an
 //! object that is created under the name of a dropped one begins without privileges, as in
-//! StarRocks. The creator of an object gets none either.
+//! StarRocks. Only Iceberg catalogs give privileges to creators: see `apply/creators.rs` there.
 //!
 //! # How a request is checked
 //!
@@ -24,6 +24,7 @@ use quorate_guest::{WriteStore, versioned};
 use super::keys::GRANTS;
 
 mod access;
+mod advice;
 mod privileges;
 pub mod removal;
 mod securable;
@@ -32,6 +33,7 @@ mod tests;
 mod visible;
 
 pub use access::{Access, Denied};
+pub(crate) use advice::{FIXED_ROLES, Nameable};
 pub use privileges::Privileges;
 pub use securable::{ALL, INTERNAL, Names, ObjectType, Securable};
 pub use visible::Visible;

@@ -102,11 +102,12 @@ fn a_refusal_names_active_and_inactive_roles_as_starrocks_does() {
         client.fail("CREATE TABLE d.x (a INT)").message,
         "Access denied; you need (at least one of) the CREATE TABLE privilege(s) on DATABASE d for \
          this operation. Please ask the admin to grant permission(s) or try activating existing \
-         roles using <set [default] role>. Current role(s): NONE. Inactivated role(s): NONE."
+         roles using <set [default] role>. Current role(s): NONE. Inactivated role(s): NONE. An \
+         admin can run: GRANT CREATE TABLE ON DATABASE `default_catalog`.`d` TO USER 'jack'@'%';"
     );
     client.harness.accounts.give_role(READERS, JACK);
     let message = client.fail("CREATE TABLE d.x (a INT)").message;
-    assert!(message.ends_with("Inactivated role(s): [readers]."), "{message}");
+    assert!(message.contains("Inactivated role(s): [readers]. An admin"), "{message}");
     client.log_in(JACK, &[READERS]);
     let message = client.fail("CREATE TABLE d.x (a INT)").message;
     assert!(

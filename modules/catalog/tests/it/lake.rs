@@ -11,6 +11,7 @@ mod rules;
 mod script;
 mod seams;
 mod shown;
+mod spark;
 mod tables;
 mod views;
 

@@ -45,7 +45,7 @@ mod definition;
 mod layout;
 pub mod list;
 pub mod moments;
-pub(super) mod names;
+pub(crate) mod names;
 mod paths;
 mod properties;
 pub mod recycled;

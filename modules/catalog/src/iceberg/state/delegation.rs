@@ -9,6 +9,7 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
+use super::creators;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
@@ -99,11 +100,18 @@ impl Keys {
         let staged = STAGED.prefix(&(place.namespace.id, name.to_owned(), user));
         let last = access.store.scan(&staged, &prefix_end(&staged), true, STAGINGS_MAX).pairs;
         let mut folders = Vec::new();
+        let mut is_creator = creators::is_entitled(access, &place.warehouse);
         for id in last.iter().filter_map(|(_, id)| u64::unpack(id).ok()) {
+            is_creator =
+                is_creator && creators::occupied_folder(access.store, id, None, false).is_none();
             folders.push(OWNERS.get(access.store, &id)?.location().to_owned());
             folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
         }
-        let keys = Self::of_staged(access, place, name, folders.first()?.clone())?;
+        let folder = folders.first()?.clone();
+        let keys = match is_creator && gives_keys(&place.warehouse) {
+            true => Self::new(place, name, vec![folder], true),
+            false => Self::of_staged(access, place, name, folder)?,
+        };
         let spelling =
             owners::databases::spelling(access.store, &place.warehouse, &place.namespace);
         Some(Self { folders, spelling, ..keys })
@@ -124,22 +132,31 @@ impl Keys {
     fn on(
         access: &Access<'_>,
         on: Securable,
-        Place { warehouse, namespace }: &Place,
+        place: &Place,
         name: &str,
         folders: Vec<String>,
     ) -> Option<Self> {
         use ObjectPrivilege::{Delete, Insert, Select, Update};
-        if !gives_keys(warehouse) || !access.may(Select, on) {
+        if !gives_keys(&place.warehouse) || !access.may(Select, on) {
             return None;
         }
         let writes = [Insert, Update, Delete].into_iter().any(|wanted| access.may(wanted, on));
+        Some(Self::new(place, name, folders, writes))
+    }
+
+    fn new(
+        Place { warehouse, namespace }: &Place,
+        name: &str,
+        folders: Vec<String>,
+        writes: bool,
+    ) -> Self {
         let renewal = format!(
             "v1/{}/namespaces/{}/tables/{}/credentials",
             percent_encode(warehouse.name.as_bytes()),
             encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
-        Some(Self { folders, writes, renewal, spelling: Spelling::default() })
+        Self { folders, writes, renewal, spelling: Spelling::default() }
     }
 
     /// Returns the keys for a table at a moment, which only read. Another table may have got one of

@@ -5,18 +5,20 @@ use quorate_sql::{DatabaseName, GrantTarget, ObjectName, ObjectPrivilege};
 
 use crate::iceberg;
 use crate::route::choice::choose;
-use crate::shared::grants::{ALL, INTERNAL, Names, ObjectType, Securable};
+use crate::shared::grants::{ALL, INTERNAL, Nameable, Names, ObjectType, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema, is_system};
 use crate::shared::refusal;
 use crate::shared::sql::{Scope, relations};
 use crate::starrocks;
 
-/// Returns the objects of a `GRANT` with their names. A set has the name of its place.
+/// Returns the objects of a `GRANT` with their names. A set has the name of its place. `within` is
+/// the catalog of `ALL DATABASES`, if that is not the session's.
 ///
 /// # Errors
 /// Fails if a name does not exist, or belongs to an object of another type.
 pub(super) fn objects(
     scope: &Scope<'_>,
+    within: Option<&String>,
     target: &GrantTarget,
 ) -> Result<Vec<(Securable, String)>, Failure> {
     match target {
@@ -25,15 +27,15 @@ pub(super) fn objects(
             names.iter().map(|name| catalog(scope, Some(name))).collect()
         }
         GrantTarget::AllDatabases => {
-            let (on, name) = catalog(scope, None)?;
+            let (on, name) = catalog(scope, within)?;
             Ok(vec![(Securable::database(on.catalog, ALL), name)])
         }
         GrantTarget::Databases(names) => names.iter().map(|name| database(scope, name)).collect(),
         GrantTarget::AllTables { views, database } => {
-            all(scope, object_type(*views), database.as_ref())
+            all(scope, within, object_type(*views), database.as_ref())
         }
         GrantTarget::AllMaterialized(database) => {
-            all(scope, ObjectType::Materialized, database.as_ref())
+            all(scope, within, ObjectType::Materialized, database.as_ref())
         }
         GrantTarget::Materialized(names) => {
             names.iter().map(|name| object(scope, ObjectType::Materialized, name)).collect()
@@ -44,9 +46,10 @@ pub(super) fn objects(
     }
 }
 
-/// Returns all objects of a type in a database or, without one, in the session's catalog.
+/// Returns all objects of a type in a database or, without one, in a catalog.
 fn all(
     scope: &Scope<'_>,
+    within: Option<&String>,
     object_type: ObjectType,
     of: Option<&DatabaseName>,
 ) -> Result<Vec<(Securable, String)>, Failure> {
@@ -58,7 +61,7 @@ fn all(
             )));
         }
         Some(name) => database(scope, name)?,
-        None => catalog(scope, None)?,
+        None => catalog(scope, within)?,
     };
     Ok(vec![(Securable::object(on.catalog, on.database, object_type, ALL), name)])
 }
@@ -135,5 +138,13 @@ pub(super) fn of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
     match on.catalog {
         INTERNAL => starrocks::names_of(store, on),
         _ => iceberg::names_of(store, on),
+    }
+}
+
+impl Nameable for Securable {
+    fn names_in_grant(self, store: &dyn ReadStore) -> Option<Names> {
+        let names = of(store, self)?;
+        (self.catalog == INTERNAL || iceberg::front::sql::names::lead_to(store, &names, self))
+            .then_some(names)
     }
 }

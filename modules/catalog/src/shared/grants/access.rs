@@ -4,7 +4,7 @@ use quorate_guest::roles::{DB_ADMIN, PUBLIC, ROOT_ROLE};
 use quorate_guest::{Context, Failure, Key, ReadStore, errors};
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
-use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable};
+use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable, advice};
 use crate::shared::keys::{GRANTS, GRANTS_OF};
 
 /// The number of the host itself, for which jobs and checks run.
@@ -65,7 +65,10 @@ impl<'a> Access<'a> {
     pub fn check(&self, wanted: ObjectPrivilege, on: Securable, name: &str) -> Result<(), Denied> {
         match self.may(wanted, on) {
             true => Ok(()),
-            false => Err(self.denied(wanted.keyword(), &on.called(name))),
+            false => {
+                let denied = self.denied(wanted.keyword(), &on.called(name));
+                Err(self.advised(denied, advice::on_object(self, Some(wanted), on, name)))
+            }
         }
     }
 
@@ -93,7 +96,10 @@ impl<'a> Access<'a> {
     pub fn check_seen(&self, on: Securable, name: &str) -> Result<(), Denied> {
         match self.sees(on) {
             true => Ok(()),
-            false => Err(self.denied("ANY", &on.called(name))),
+            false => {
+                let denied = self.denied("ANY", &on.called(name));
+                Err(self.advised(denied, advice::on_object(self, None, on, name)))
+            }
         }
     }
 
@@ -138,7 +144,10 @@ impl<'a> Access<'a> {
     pub fn check_system(&self, wanted: SystemPrivilege) -> Result<(), Denied> {
         match self.may_system(wanted) {
             true => Ok(()),
-            false => Err(self.denied(wanted.keyword(), "SYSTEM")),
+            false => {
+                Err(self
+                    .advised(self.denied(wanted.keyword(), "SYSTEM"), advice::on_system(wanted)))
+            }
         }
     }
 

@@ -46,7 +46,8 @@ fn a_catalog_is_created_once_and_shown() {
     assert_eq!(
         text,
         "CREATE EXTERNAL CATALOG `lake`\nCOMMENT 'x'\nPROPERTIES (\n\"type\" = \"iceberg\",\n\
-         \"iceberg.catalog.warehouse\" = \"s3://bucket/lake\",\n\"table-default.a\" = \"b\"\n)"
+         \"iceberg.catalog.warehouse\" = \"s3://bucket/lake\",\n\
+         \"creator-privileges\" = \"true\",\n\"table-default.a\" = \"b\"\n)"
     );
     client.run("DROP CATALOG lake");
     client.run(&text);

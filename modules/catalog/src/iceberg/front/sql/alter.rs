@@ -1,7 +1,9 @@
 //! Turns the actions of `ALTER TABLE` into the updates that clients of Iceberg send.
 
 use quorate_guest::Failure;
-use quorate_sql::{AlterAction, ColumnDef, ColumnPosition, DefaultValue, Literal, Property};
+use quorate_sql::{
+    AlterAction, ColumnDef, ColumnPosition, DefaultValue, Literal, Property, UnsetProperties,
+};
 
 use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
@@ -93,6 +95,26 @@ pub fn request(
     }
     let updates = updates.join(",");
     Ok((format!(r#"{{"version":{version},"requirements":[],"updates":[{updates}]}}"#), warnings))
+}
+
+/// Returns the body that removes properties, in the form of [`request`].
+pub(super) fn removal(
+    (document, version): (&Table<'_>, u64),
+    unset: &UnsetProperties,
+) -> Result<String, Failure> {
+    let names: Vec<_> = unset.keys.iter().map(|key| properties::renamed(key)).collect();
+    for name in &names {
+        if [LOCATION, FORMAT_VERSION].contains(name) || name.starts_with("encryption.") {
+            return Err(unsupported_but(&format!("UNSET of '{name}'"), "the files depend on it"));
+        }
+        if !unset.if_exists && !document.properties.contains_key(*name) {
+            return Err(refusal::invalid(format!(
+                "The table has no property '{name}'. See SHOW CREATE TABLE, or add IF EXISTS"
+            )));
+        }
+    }
+    let update = format!(r#"{{"action":"remove-properties","removals":{}}}"#, json_text(&names));
+    Ok(format!(r#"{{"version":{version},"requirements":[],"updates":[{update}]}}"#))
 }
 
 /// Returns the names that the actions give to columns.

@@ -10,6 +10,7 @@ use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::properties::COMMENT;
 use crate::iceberg::prepare;
 use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::creators;
 use crate::iceberg::state::delegation::PROPERTY;
 use crate::iceberg::state::given::for_tables;
 use crate::iceberg::state::keys;
@@ -76,12 +77,13 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
     properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
+    properties.entry(creators::PROPERTY.to_owned()).or_insert_with(|| "true".to_owned());
     log(scope, Action::CreateWarehouse { name, location, properties })
 }
 
 /// Checks the name of a new catalog: the rules are those of StarRocks. Clients also use the name in
 /// URLs, and before a dot.
-fn check_name(name: &str) -> Result<(), Failure> {
+pub(super) fn check_name(name: &str) -> Result<(), Failure> {
     let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
     match begins && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
         true => Ok(()),
@@ -95,10 +97,10 @@ fn check_name(name: &str) -> Result<(), Failure> {
 fn check_properties(properties: &Properties) -> Result<(), Failure> {
     let is_flag =
         |value: &&String| ["true", "false"].iter().any(|flag| value.eq_ignore_ascii_case(flag));
-    if let Some(value) = properties.get(PROPERTY).filter(|value| !is_flag(value)) {
-        return Err(refusal::invalid(format!(
-            "'{PROPERTY}' = '{value}' is neither true nor false"
-        )));
+    for key in [PROPERTY, creators::PROPERTY] {
+        if let Some(value) = properties.get(key).filter(|value| !is_flag(value)) {
+            return Err(refusal::invalid(format!("'{key}' = '{value}' is neither true nor false")));
+        }
     }
     let is_elsewhere =
         |key: &&String| ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key));

@@ -6,8 +6,10 @@
 
 use quorate_guest::ReadStore;
 
+use super::catalogs::check_name;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Namespace;
+use crate::shared::grants::{Names, Securable};
 
 /// The maximum number of dots in a name for which both meanings are tried. All others separate
 /// levels. Each dot doubles the number of reads for a name that does not exist.
@@ -17,6 +19,14 @@ const DOTS_MAX: usize = 6;
 pub fn namespace(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Namespace> {
     let dots = name.matches('.').count().min(DOTS_MAX);
     (0..1 << dots).find_map(|kept| keys::namespace(store, warehouse, &split(name, kept)))
+}
+
+/// Returns whether a statement with these names means this object. The names at a moment do not
+/// count: other objects may have them today. The name of a moment is no valid name of a catalog.
+pub fn lead_to(store: &dyn ReadStore, names: &Names, on: Securable) -> bool {
+    let is_meant = |name| namespace(store, on.catalog, name).is_some_and(|it| it.id == on.database);
+    names.catalog.as_deref().is_some_and(|name| check_name(name).is_ok())
+        && names.database.as_deref().is_none_or(is_meant)
 }
 
 /// Returns the levels of a new namespace.

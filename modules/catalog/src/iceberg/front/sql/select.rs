@@ -70,7 +70,10 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
     let namespace = names::namespace(store, warehouse.id, &name.schema).ok_or_else(unknown)?;
     if let Some(object) = keys::object(store, namespace.id, &name.name) {
         access.check(ObjectPrivilege::Select, object.securable(warehouse.id), &object.name)?;
-        return Err(no_rows(&warehouse, name));
+        return Err(match object.kind {
+            Kind::Table => no_rows(&warehouse, name),
+            Kind::View => refusal::no_rows(name),
+        });
     }
     if let Some(missing) = IN_FILES.iter().find(|end| name.name.ends_with(**end)) {
         let message = format!(
@@ -94,9 +97,10 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
 fn no_rows(warehouse: &Warehouse, name: &RelationName) -> Failure {
     let RelationName { schema, name: table, .. } = name;
     let message = format!(
-        "'{name}' has its rows in files, which engines read. Connect one to the port rest_port of a \
-         frontend, for example http://frontend:8181, with the warehouse '{}', and read \
-         {schema}.{table}. `{table}{SNAPSHOTS}` has the history",
+        "'{name}' has its rows in files, which this SQL does not read. The table's tab Rows in the \
+         console shows the first rows. For queries, connect a query engine such as DuckDB, Spark \
+         or Trino to the warehouse '{}', and read {schema}.{table}: Connect in the console has the \
+         lines with the address (rest_port). `{table}{SNAPSHOTS}` has the history",
         warehouse.name
     );
     Failure::of(errors::UNSUPPORTED, message)

@@ -4,6 +4,7 @@ use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
     AlterAction, AlterDatabase, AlterTable, CatalogStatement, CreateDatabase, DatabaseAction,
     DropDatabase, IcebergTable, ObjectName, ObjectPrivilege, Property, TaskStatement,
+    UnsetProperties,
 };
 
 use super::catalogs::log;
@@ -36,7 +37,7 @@ impl Lake<'_> {
             CatalogStatement::DropDatabase(drop) => self.drop_database(&drop),
             CatalogStatement::AlterDatabase(alter) => self.alter_database(alter),
             CatalogStatement::CreateIcebergTable(table) => self.create_table(&table),
-            CatalogStatement::AlterTable(alter) => self.alter_table(&alter),
+            CatalogStatement::AlterTable(alter) => self.alter_table(&alter, None),
             CatalogStatement::DropTable(drop) => {
                 self.drop_object(Kind::Table, &drop.name, drop.if_exists, drop.force)
             }
@@ -130,13 +131,29 @@ impl Lake<'_> {
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
     }
 
-    fn alter_table(&self, alter: &AlterTable) -> Result<Evaluation<Command>, Failure> {
+    /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
+    pub(crate) fn unset_properties(
+        &self,
+        unset: &UnsetProperties,
+    ) -> Result<Evaluation<Command>, Failure> {
+        self.check_seen()?;
+        self.alter_table(
+            &AlterTable { name: unset.table.clone(), actions: Vec::new() },
+            Some(unset),
+        )
+    }
+
+    fn alter_table(
+        &self,
+        alter: &AlterTable,
+        unset: Option<&UnsetProperties>,
+    ) -> Result<Evaluation<Command>, Failure> {
         let Place { namespace, .. } = self.place(&alter.name)?;
         let object = self.object(&alter.name)?;
         if object.kind != Kind::Table {
             return Err(refusal::wrong_object(&self.full_name(&alter.name), "BASE TABLE"));
         }
-        if alter.actions.is_empty() {
+        if alter.actions.is_empty() && unset.is_none() {
             return Err(refusal::unsupported("DISABLE KEYS or ENABLE KEYS on an Iceberg table"));
         }
         let name = object.name.clone();
@@ -152,8 +169,10 @@ impl Lake<'_> {
         let Some(read) = self.document(&object.metadata.location) else {
             return Ok(Evaluation::Read(vec![prepare.to_read(&object)]));
         };
-        let request =
-            |table: &Table<'_>| alter::request(&name, (table, object.version), &alter.actions);
+        let request = |table: &Table<'_>| match unset {
+            Some(unset) => Ok((alter::removal((table, object.version), unset)?, Vec::new())),
+            None => alter::request(&name, (table, object.version), &alter.actions),
+        };
         let thin = prepare.thin_for_columns(&object, &alter::new_names(&alter.actions));
         let table = thin.as_ref().and_then(Thin::table).filter(|table| table.has_heads(false));
         let (body, warnings) = match table {

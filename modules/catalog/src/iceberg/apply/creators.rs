@@ -1,0 +1,133 @@
+//! Gives users the privileges on the databases, tables and views that they create.
+//!
+//! The privileges are plain grants, without the grant option. They must never open data that
+//! existed before:
+//!
+//! - Registering, renaming, recovering and restoring give nothing.
+//! - The creator of a database gets nothing on its tables, which may come from elsewhere.
+//! - A table in a folder that has files gives nothing, and cannot get such a folder later.
+
+use super::Change;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::creators::{PROPERTY, is_entitled, occupied_folder};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::keys::{self, OWNERS};
+use crate::iceberg::state::maintenance::settings::is_registered;
+use crate::iceberg::state::model::{Namespace, Object, Place};
+use crate::shared::grants::{Grant, Privileges, Securable};
+use crate::shared::keys::GRANTS;
+
+/// Returns the facts for a rehearsal, which runs before the host has looked into new folders. The
+/// rehearsal takes the folders as empty, and leaves the decision to the logged command.
+pub(super) fn presumed(action: &Action) -> Observed {
+    let swaps = match action {
+        Action::Commit(swap) => std::slice::from_ref(&**swap),
+        Action::Transaction { swaps, .. } => swaps,
+        _ => &[],
+    };
+    let mut seen = Observed::default();
+    for swap in swaps {
+        let paths = swap.summary.effects.iter().flat_map(|effects| &effects.paths);
+        seen.empty.extend(paths.map(|path| &path.url).chain([&swap.location]).cloned());
+    }
+    seen
+}
+
+/// Returns the privileges that an object of an Iceberg catalog can have.
+fn all(on: Securable) -> Privileges {
+    let internal = quorate_sql::ObjectPrivilege::CreateMaterializedView;
+    on.object_type.privileges().without(internal.into())
+}
+
+impl Change<'_> {
+    /// Gives the caller the privileges on a new database.
+    pub(super) fn grant_database(&mut self, namespace: &Namespace) -> Result<(), Refusal> {
+        let on = Securable::database(namespace.warehouse, namespace.id);
+        if self.is_plain_request()
+            && is_entitled(&self.access(), &self.warehouse(on.catalog)?)
+            && !self.has_all(on)
+        {
+            self.grant_all(on);
+        }
+        Ok(())
+    }
+
+    /// Works as [`commit`](Self::commit), for the request of a client.
+    pub(super) fn commit_for_caller(&mut self, swap: Swap) -> Result<Object, Refusal> {
+        if !self.is_plain_request() {
+            return self.commit(swap);
+        }
+        match swap.target {
+            Target::New { .. } if is_registered(&swap.summary) => self.commit(swap),
+            Target::New { .. } => {
+                let object = self.commit(swap)?;
+                self.grant_object(&object).map(|()| object)
+            }
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => {
+                self.commit_guarded(id, swap)
+            }
+        }
+    }
+
+    fn grant_object(&mut self, object: &Object) -> Result<(), Refusal> {
+        let Place { warehouse, namespace } = self.place(object.namespace)?;
+        let on = object.securable(warehouse.id);
+        // A writer of the whole database needs no row for each table, and keeps nothing after a
+        // `REVOKE`.
+        if !is_entitled(&self.access(), &warehouse) || self.has_all(on) {
+            return Ok(());
+        }
+        // A script that runs again finds the files of its own dropped table.
+        let before = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &object.name)
+            .filter(|dropped| self.has_all(dropped.object.securable(warehouse.id)))
+            .filter(|dropped| dropped.object.kind == object.kind)
+            .and_then(|dropped| OWNERS.get(self.store, &dropped.object.id));
+        match occupied_folder(self.store, object.id, before.as_ref(), false) {
+            None => self.grant_all(on),
+            Some(url) => self.notes.push(format!(
+                "You get no privileges on {}, because {url} may have files of others. Ask an admin \
+                 for a GRANT",
+                object.name
+            )),
+        }
+        Ok(())
+    }
+
+    /// Commits to a table or view, unless the caller would reach files of others through it. The
+    /// guard also holds while the property is false, because earlier creators keep their grants.
+    fn commit_guarded(&mut self, id: u64, swap: Swap) -> Result<Object, Refusal> {
+        let (before, is_registered) = (OWNERS.get(self.store, &id), is_registered(&swap.summary));
+        let object = self.commit(swap)?;
+        if before.is_none() || before == OWNERS.get(self.store, &id) {
+            return Ok(object);
+        }
+        let Place { warehouse, namespace } = self.place(object.namespace)?;
+        if warehouse.properties.contains_key(PROPERTY)
+            && !self.uses_tables(warehouse.id, namespace.id)
+            && let Some(url) = occupied_folder(self.store, id, before.as_ref(), is_registered)
+        {
+            let message = format!(
+                "Access denied; only users with SELECT and INSERT on all tables of the database \
+                 can choose the folder {url}, because it may have files of others. Choose an empty \
+                 folder"
+            );
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        Ok(object)
+    }
+
+    /// Returns false for a change by an administrator, and for a part of a restore.
+    fn is_plain_request(&self) -> bool {
+        !self.access().is_full() && !self.hearing.borrow().is_restore
+    }
+
+    fn has_all(&self, on: Securable) -> bool {
+        all(on).iter().all(|privilege| self.access().may(privilege, on))
+    }
+
+    fn grant_all(&mut self, on: Securable) {
+        let grant = Grant { privileges: all(on), ..Grant::default() };
+        GRANTS.put(self.store, &(on, self.context.caller.id), &grant);
+    }
+}

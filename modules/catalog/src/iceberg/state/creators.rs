@@ -1,0 +1,40 @@
+//! The conditions under which a user gets the privileges on what the user creates.
+
+use quorate_guest::ReadStore;
+
+use super::holds::sharing::{self, Sharing};
+use super::keys::OWNERS;
+use super::model::Warehouse;
+use super::owners::{Folder, Owner};
+use crate::shared::grants::Access;
+
+/// The property of a catalog that gives creators their privileges. New catalogs have it.
+pub const PROPERTY: &str = "creator-privileges";
+
+/// Returns whether the caller gets privileges as a creator in a catalog. An administrator needs
+/// none. A user of an identity provider has no account, so no `REVOKE` could take them away again.
+pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
+    !access.is_full()
+        && warehouse.properties.get(PROPERTY).is_some_and(|it| it.eq_ignore_ascii_case("true"))
+        && access.context.name_of(access.context.caller.id).is_some()
+}
+
+/// Returns a folder that the keys of a table or view open, and that may have files of others. The
+/// folders that were open `before` do not count. A registered document always comes with files.
+pub fn occupied_folder(
+    store: &dyn ReadStore,
+    id: u64,
+    before: Option<&Owner>,
+    is_registered: bool,
+) -> Option<String> {
+    let owner = OWNERS.get(store, &id)?;
+    let is_open = |one: &Folder| !one.is_path() || one.is_checked;
+    let is_occupied = |(one, sharing): &(&Folder, Sharing)| {
+        let earlier = || before.iter().flat_map(|it| &it.folders).filter(|it| it.url == one.url);
+        let was_open = earlier().any(is_open) || before.is_some_and(|it| it.contains(&one.url));
+        // Other tables may have written to a path while it was closed.
+        let was_empty = *sharing == Sharing::Own && !is_registered && earlier().next().is_none();
+        is_open(one) && !was_open && !was_empty
+    };
+    sharing::of(store, id, &owner).into_iter().find(is_occupied).map(|(one, _)| one.url.clone())
+}
