@@ -342,6 +342,7 @@ impl Config {
             settings: settings.clone(),
         };
         get("login_without_majority_seconds").optional::<u64>("a number of seconds")?;
+        get("console_rows").parsed::<bool>("true or false")?;
         config.check_ports_differ(settings)?;
         Ok(config)
     }
@@ -350,6 +351,11 @@ impl Config {
     pub(crate) fn login_without_majority(&self) -> Option<Duration> {
         let seconds = Value::of(&self.settings, "login_without_majority_seconds");
         seconds.text().parse().ok().map(Duration::from_secs)
+    }
+
+    /// Returns the value of `console_rows`.
+    pub(crate) fn console_rows(&self) -> bool {
+        Value::of(&self.settings, "console_rows").text() == "true"
     }
 
     fn check_ports_differ(&self, settings: &Settings) -> Result<(), ConfigError> {

@@ -27,6 +27,7 @@ mod memory;
 mod optional;
 mod own_places;
 mod parts;
+mod ranges;
 mod store;
 mod stores;
 mod survey;

@@ -228,6 +228,7 @@ mod tests {
             let value = match key.name {
                 "sys_log_level" => "debug",
                 "backup_location" => "file:///backups",
+                "console_rows" => "false",
                 _ => "1234567",
             };
             assert_eq!(set(&live, &[(key.name, value)]), []);
@@ -235,7 +236,7 @@ mod tests {
             assert_eq!(after.shown(key), value);
             let without = |config: &Config| {
                 let settings = Settings::new();
-                let derived = config.login_without_majority();
+                let derived = (config.login_without_majority(), config.console_rows());
                 format!("{:?} {derived:?}", Config { settings, ..config.clone() })
             };
             assert_ne!(without(&before), without(&after), "{} has no effect", key.name);

@@ -18,6 +18,9 @@ const LOOK_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time limit for finding out whether a folder belongs to another cluster.
 const FOREIGN_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Time limit for deleting the probe of a test, also after the deadline of that test.
+const TIDY_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The lowest number of a probe: a document that is written like a marker and deleted again. No
 /// marker has such a number.
 const PROBES: u32 = 1 << 31;
@@ -90,12 +93,7 @@ impl Documents {
         let claim = self.inner.folders.own_claim(folder, OWNER_FRESH, deadline).await?;
         let again = || self.inner.store.create(&claim.marker, claim.content.clone());
         let Err(error) = folder.calls.make(deadline, again).await else {
-            let message = format!(
-                "the store of {} ignores If-None-Match and overwrites files, so two clusters could \
-                 both own the folder. Use a store, or a release of it, with conditional writes",
-                folder.location
-            );
-            return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+            return Err(overwrites(&folder.location));
         };
         match error.kind {
             // The keys may open only a part of the marked folder.
@@ -111,8 +109,7 @@ impl Documents {
         if self.peers.is_none() || folder.scheme() != Scheme::File {
             return Ok(());
         }
-        let claim = self.inner.claims.fetch_add(1, Ordering::Relaxed);
-        let number = PROBES | self.inner.start_number.wrapping_add(claim) as u32;
+        let number = self.probe_number();
         let content = self.mark(folder, number, deadline).await?;
         let checked = self.check_peers(folder, (number, content), deadline).await;
         let (probe, calls) =
@@ -122,6 +119,43 @@ impl Documents {
             tracing::warn!(%probe, "a file that nobody needs stays: {error}");
         }
         checked
+    }
+
+    fn probe_number(&self) -> u32 {
+        let claim = self.inner.claims.fetch_add(1, Ordering::Relaxed);
+        PROBES | self.inner.start_number.wrapping_add(claim) as u32
+    }
+
+    /// Makes the checks of a claim without claiming the folder: writes, reads and deletes a probe.
+    pub(crate) async fn test_folder(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
+        let (folder, deadline) = (parse(folder)?, limit(deadline));
+        self.check_folder(&folder, deadline).await?;
+        self.refuse_backups(folder.as_str()).await?;
+        let (store, folders) = (&self.inner.store, &self.inner.folders);
+        if let Some(found) = folders.find(&folder, deadline).await? {
+            folders.check_owner(&found, deadline).await?;
+        }
+        let number = self.probe_number();
+        let (probe, calls) = (Marker::location(&folder, number), folders.searches(&folder));
+        let checked = async {
+            let content = self.mark(&folder, number, deadline).await?;
+            if self.marker(folder.as_str(), number, deadline).await?.as_ref() != Some(&content) {
+                let message = format!("the store does not return {probe} as it was written");
+                return Err(Failure::of(errors::STORAGE_UNREACHABLE, message));
+            }
+            match calls.make(deadline, || store.create(&probe, content.clone())).await {
+                Ok(()) => return Err(overwrites(&folder)),
+                Err(error) if error.kind == StoreErrorKind::Exists => {}
+                Err(error) => return Err(failed(&probe, &error)),
+            }
+            self.check_peers(&folder, (number, content), deadline).await
+        };
+        let checked = checked.await;
+        let deleted = calls.make(Instant::now() + TIDY_TIMEOUT, || store.delete(&probe)).await;
+        checked.and(deleted.map_err(|error| {
+            let message = format!("{probe} was written, but cannot be deleted: {error}");
+            Failure::of(errors::STORAGE_UNREACHABLE, message)
+        }))
     }
 
     /// Makes this cluster the owner of a folder that another cluster or generation has marked, or
@@ -280,6 +314,14 @@ impl Documents {
         );
         Err(Failure::of(errors::STORAGE_UNREACHABLE, message))
     }
+}
+
+fn overwrites(folder: &Location) -> Failure {
+    let message = format!(
+        "the store of {folder} ignores If-None-Match and overwrites files, so two clusters could \
+         both own the folder. Use a store, or a release of it, with conditional writes"
+    );
+    Failure::of(errors::INVALID_ARGUMENT, message)
 }
 
 fn parse(folder: &str) -> Result<Location, Failure> {

@@ -1,5 +1,7 @@
 //! The interface to stores of documents.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
@@ -44,6 +46,17 @@ pub trait DocumentStore: Send + Sync + 'static {
         _bytes_max: usize,
     ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
         self.get_in(folder, location)
+    }
+
+    /// Returns a range of a file below `folder`, or less if the file ends in the range. On a disk,
+    /// fails with [`StoreErrorKind::OutsideFolder`] at any symbolic link below the folder.
+    fn get_range_in(
+        &self,
+        _folder: &Location,
+        _file: &Location,
+        _range: Range<u64>,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        ready(Err(StoreError::new(StoreErrorKind::Refused, "the store reads no ranges"))).boxed()
     }
 
     /// Works as [`create`](Self::create) for a document in a claimed folder. On a disk, checks the

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::error::Error as _;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,7 +25,7 @@ use super::keys::Keys;
 use super::own_places::OwnPlaces;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
-    disk, listing, survey,
+    disk, listing, ranges, survey,
 };
 use crate::config::Config;
 use crate::outside::CallError;
@@ -231,6 +232,22 @@ impl DocumentStore for Stores {
         })
     }
 
+    fn get_range_in(
+        &self,
+        folder: &Location,
+        file: &Location,
+        range: Range<u64>,
+    ) -> BoxFuture<'static, Result<Option<Bytes>, StoreError>> {
+        if file.scheme() != Scheme::File {
+            return ranges::in_bucket(self.clone(), file.clone(), range).boxed();
+        }
+        let (own, folder, file) = (Arc::clone(&self.own), folder.clone(), file.clone());
+        on_disk(move || {
+            own.check_document(&folder, &file)?;
+            ranges::on_disk(&folder, &file, range)
+        })
+    }
+
     fn create_in(
         &self,
         claim: &Claim,
@@ -335,7 +352,7 @@ async fn get_object(
 
 /// Returns whether the store lacks the whole bucket, which says nothing about a file: the bucket
 /// may be in another store. The codes are those of S3 and Google Cloud, and that of Azure.
-fn lacks_bucket(error: &Error) -> bool {
+pub(super) fn lacks_bucket(error: &Error) -> bool {
     let text = error.to_string();
     ["<Code>NoSuchBucket<", "<Code>ContainerNotFound<"].iter().any(|code| text.contains(code))
 }

@@ -10,6 +10,8 @@
 //! | `POST /api/v1/console/login` | a token for the user and password in `Authorization` |
 //! | `POST /api/v1/console/statement` | the result of a statement |
 //! | `GET /api/v1/console/table` | the module's answer to Iceberg's request for a table |
+//! | `GET /api/v1/console/file` | a range of a file of a table, if the module allows it |
+//! | `POST /api/v1/console/store` | the result of a test of the access to a folder |
 //! | `POST /api/v1/console/module` | the installation of the body as a module |
 //! | `GET /api/v1/console/metrics` | the same as `/metrics` |
 //! | `/api/v1/providers/..` | the steps of a login at an identity provider |
@@ -17,6 +19,7 @@
 mod calls;
 mod guard;
 mod provider;
+mod storage;
 
 use std::sync::Arc;
 
@@ -27,6 +30,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use super::{Services, metrics, refusal};
 use crate::config::{Port, TlsMode};
@@ -38,9 +42,12 @@ const FILES: &[(&str, &str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/consol
 
 /// Returns the routes of the console. They do their own check of access.
 pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn FrontendServices>> {
+    let reads = Extension(Arc::new(Semaphore::new(storage::READS_MAX)));
     let of_users = Router::new()
         .route("/api/v1/console/statement", post(calls::statement))
         .route("/api/v1/console/table", get(calls::table))
+        .route("/api/v1/console/file", get(storage::file).layer(reads))
+        .route("/api/v1/console/store", post(storage::test))
         .route("/api/v1/console/module", post(calls::install))
         .route("/api/v1/console/metrics", get(metrics::metrics))
         .layer(middleware::from_fn_with_state(Arc::clone(services), calls::identify));

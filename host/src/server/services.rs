@@ -3,6 +3,7 @@
 mod backup;
 mod subscribe;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,6 +68,25 @@ impl FrontendServices for LocalServices {
 
     fn recovery_us(&self) -> Option<u64> {
         self.local.recovery_us()
+    }
+
+    fn read_range(
+        &self,
+        folder: String,
+        file: String,
+        range: Range<u64>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Bytes, Failure>> {
+        async move { self.health.documents().read_range(&folder, &file, range, deadline).await }
+            .boxed()
+    }
+
+    fn test_folder(&self, folder: String, deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
+        let documents = self.health.documents().clone();
+        // A task deletes its probe even if the client disconnects.
+        let test = tokio::spawn(async move { documents.test_folder(&folder, deadline).await });
+        let ended = |_| Err(Failure::of(errors::INTERRUPTED, "the test was interrupted"));
+        async move { test.await.unwrap_or_else(ended) }.boxed()
     }
 
     fn added_metrics(&self) -> String {

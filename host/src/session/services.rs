@@ -68,6 +68,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,7 +76,7 @@ use bytes::Bytes;
 use futures_util::Stream;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
-use quorate_wire::Failure;
+use quorate_wire::{Failure, errors};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 
@@ -199,6 +200,27 @@ pub trait FrontendServices: Send + Sync + 'static {
         &self,
         request: SubscribeRequest,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>>;
+
+    /// Reads a range of a file below a claimed folder, and follows no symbolic link there. The
+    /// caller has checked that the user may read the file.
+    fn read_range(
+        &self,
+        _folder: String,
+        _file: String,
+        _range: Range<u64>,
+        _deadline: Instant,
+    ) -> BoxFuture<'_, Result<Bytes, Failure>> {
+        Box::pin(async { Err(Failure::of(errors::UNSUPPORTED, "this frontend has no stores")) })
+    }
+
+    /// Checks that the cluster could claim a folder: writes, reads and deletes a small file there.
+    fn test_folder(
+        &self,
+        _folder: String,
+        _deadline: Instant,
+    ) -> BoxFuture<'_, Result<(), Failure>> {
+        Box::pin(async { Err(Failure::of(errors::UNSUPPORTED, "this frontend has no stores")) })
+    }
 
     /// Returns the time of the recovery that began this generation, in microseconds since 1970.
     fn recovery_us(&self) -> Option<u64> {

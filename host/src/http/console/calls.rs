@@ -52,7 +52,7 @@ pub(super) fn not_logged_in(failure: Failure) -> Response {
 }
 
 /// Returns the answer to a call of a user. It is charged until the client has received it.
-fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> Response {
+pub(super) fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> Response {
     let body = result.unwrap_or_else(|failure| {
         let Failure { code, message, .. } = shortened(failure);
         json!({ "error": message, "code": code }).to_string().into_bytes()
@@ -101,7 +101,7 @@ async fn token(sessions: &Sessions, peer: &Peer, headers: &HeaderMap) -> Result<
     }
 }
 
-fn invalid(reason: String) -> Failure {
+pub(super) fn invalid(reason: String) -> Failure {
     Failure::of(errors::INVALID_ARGUMENT, reason)
 }
 
@@ -112,7 +112,11 @@ pub(super) async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failu
     received.map_err(|_| invalid(format!("the request is incomplete, or over {bytes_max} bytes")))
 }
 
-fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Login) -> Result<Session, Failure> {
+pub(super) fn open(
+    sessions: &Arc<Sessions>,
+    peer: &Peer,
+    login: Login,
+) -> Result<Session, Failure> {
     let mut session = sessions.open(peer.address)?;
     session.authenticate(login);
     Ok(session)
@@ -213,6 +217,22 @@ pub(super) struct Table {
     table: String,
 }
 
+impl Table {
+    /// Returns a request for the path of the table, which `rest` continues.
+    pub(super) fn request(&self, rest: &str, query: String) -> HttpRequest {
+        let [catalog, namespace, table] = [&self.catalog, &self.namespace, &self.table]
+            .map(|name| percent_encode(name.as_bytes()));
+        let path = format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}{rest}");
+        HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() }
+    }
+}
+
+#[derive(Deserialize)]
+pub(super) struct History {
+    /// With `all`, the table also has the snapshots that no branch or tag names.
+    snapshots: Option<String>,
+}
+
 /// Loads a table as an engine does, because SQL does not show its earlier schemas. The request has
 /// no headers, so the answer has no keys of the storage.
 pub(super) async fn table(
@@ -220,16 +240,10 @@ pub(super) async fn table(
     ConnectInfo(peer): ConnectInfo<Peer>,
     Extension(login): Extension<Login>,
     Query(asked): Query<Table>,
+    Query(history): Query<History>,
 ) -> Response {
-    let [catalog, namespace, table] = [&asked.catalog, &asked.namespace, &asked.table]
-        .map(|name| percent_encode(name.as_bytes()));
-    let request = HttpRequest {
-        method: "GET".to_owned(),
-        path: format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}"),
-        query: "snapshots=refs".to_owned(),
-        headers: Vec::new(),
-        body: Vec::new(),
-    };
+    let snapshots = if history.snapshots.as_deref() == Some("all") { "all" } else { "refs" };
+    let request = asked.request("", format!("snapshots={snapshots}"));
     let loaded = match open(services.sessions(), &peer, login) {
         Ok(mut session) => Ok(session.execute_http(&request).await.body.concat()),
         Err(failure) => Err(failure),

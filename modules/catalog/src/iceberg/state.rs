@@ -20,6 +20,7 @@ pub mod moments;
 pub mod outcome;
 pub mod owners;
 pub mod publication;
+pub(crate) mod readable;
 pub mod removal;
 pub mod restore;
 pub mod rules;

@@ -22,6 +22,7 @@ mod namespaces;
 mod outlines;
 mod properties;
 mod races;
+mod readable;
 mod readers;
 mod recovery;
 mod relations;

@@ -25,6 +25,7 @@ use crate::shared::grants::{Access, Securable};
 
 mod batch;
 mod config;
+mod files;
 mod moments;
 mod namespaces;
 mod objects;
@@ -135,6 +136,7 @@ impl Call<'_> {
             Operation::CreateTable => self.create_table(),
             Operation::LoadTable => self.load(Table),
             Operation::LoadCredentials => self.load_credentials(),
+            Operation::FileAccess => self.file_access(),
             Operation::TableExists => self.exists(Table),
             Operation::CommitTable => self.commit(Table),
             Operation::DropTable => self.drop(Table),

@@ -18,6 +18,8 @@ pub enum Operation {
     CreateTable,
     LoadTable,
     LoadCredentials,
+    /// A question of the host, which the specification does not have.
+    FileAccess,
     TableExists,
     CommitTable,
     DropTable,
@@ -49,7 +51,7 @@ impl Operation {
 /// none.
 type Route = (&'static str, &'static str, Option<Operation>);
 
-const ROUTES: [Route; 36] = [
+const ROUTES: [Route; 37] = [
     ("GET", "/v1/config", Some(Operation::Config)),
     ("POST", "/v1/oauth/tokens", None),
     ("GET", "/v1/{prefix}/namespaces", Some(Operation::ListNamespaces)),
@@ -94,6 +96,11 @@ const ROUTES: [Route; 36] = [
     ),
     ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", None),
     ("POST", "/v1/{prefix}/aws/s3/sign", None),
+    (
+        "GET",
+        "/v1/{prefix}/namespaces/{namespace}/tables/{table}/file-access",
+        Some(Operation::FileAccess),
+    ),
 ];
 
 /// The operation that the host answers itself, because it knows the users. Requests for it only
@@ -151,7 +158,8 @@ fn is_variable(part: &str) -> bool {
 /// `GET /v1/{prefix}/namespaces`. A moment offers only those that read.
 pub fn endpoints(is_moment: bool) -> impl Iterator<Item = String> {
     let offered = ROUTES.iter().filter(move |(.., operation)| {
-        operation.is_some_and(|one| one != Operation::Config && (!is_moment || one.reads()))
+        let unlisted = [Operation::Config, Operation::FileAccess];
+        operation.is_some_and(|one| !unlisted.contains(&one) && (!is_moment || one.reads()))
     });
     let own = offered.map(|(method, template, _)| format!("{method} {template}"));
     own.chain([OF_HOST.to_owned()])

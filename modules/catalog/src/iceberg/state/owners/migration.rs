@@ -58,6 +58,11 @@ impl Progress {
     }
 }
 
+/// Returns whether the index has all owners.
+pub(crate) fn is_complete(store: &dyn ReadStore) -> bool {
+    MIGRATION.get(store, &0).is_some_and(|progress| progress.is_done())
+}
+
 /// Takes the next step, if there is one. Returns whether the index is complete.
 pub fn advance(store: &mut dyn WriteStore) -> bool {
     let mut progress = MIGRATION.get(store, &0).unwrap_or_default();

@@ -1,0 +1,71 @@
+//! Decides which files a frontend may read for a user of a table.
+//!
+//! A writer can name any file in a manifest, so only folders count. They are those that the
+//! [keys](super::delegation) of the table open. But a catalog without keys lets a table take a
+//! folder with files of others, such as that of its dropped namesake. Such a folder is open only to
+//! the readers of all tables.
+
+use quorate_sql::ObjectPrivilege;
+
+use super::holds::sharing::{self, Sharing};
+use super::keys::OWNERS;
+use super::model::{Kind, Object, Warehouse};
+use super::owners::{self, OVERLAPS_MAX, Owner, Part, databases, migration};
+use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::shared::grants::{ALL, Access, Securable};
+
+/// Checks that a caller with `SELECT` on a table may read a file, whose URL is in normal form. The
+/// table may be that of a moment, but `access` has the present state.
+pub(crate) fn check(
+    access: &Access<'_>,
+    warehouse: &Warehouse,
+    table: &Object,
+    file: &str,
+) -> Result<(), Refusal> {
+    let (store, root) = (access.store, &*warehouse.location);
+    let denied =
+        |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
+    let owner = OWNERS.get(store, &table.id);
+    let owned = owner.iter().flat_map(|owner| &owner.folders).map(|folder| &folder.url);
+    let mut folders = owned.chain([&table.location]).chain(&table.left);
+    if !folders.any(|folder| is_in(folder, root) && is_in(file, folder)) {
+        return denied(
+            "the file is in no folder that the table has in its warehouse. Use a query engine",
+        );
+    }
+    let floor = databases::around(store, file).map_or(root, |(folder, _)| folder);
+    let mut around = owners::around(store, Part::Locations, file, "");
+    around.extend(owners::around(store, Part::Paths, file, floor));
+    let others = around.iter().filter(|(_, id)| *id != table.id);
+    let mut others = others.filter_map(|(_, id)| owners::find(store, *id));
+    let reads_all = |warehouse: u64| {
+        access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL))
+    };
+    let is_open = if reads_all(warehouse.id) {
+        others.all(|other| other.warehouse == warehouse.id || reads_all(other.warehouse))
+    } else {
+        migration::is_complete(store)
+            && around.len() < OVERLAPS_MAX
+            && others.next().is_none()
+            && owner.as_ref().is_some_and(|owner| is_own(access, root, (table.id, owner), file))
+    };
+    if is_open {
+        return Ok(());
+    }
+    denied(
+        "the folder may also have files of other tables, so you need SELECT on all tables of \
+         their catalogs. Ask for that, or use a query engine",
+    )
+}
+
+/// Returns whether keys would open the folder of a file, and whether that folder was empty when the
+/// table got it, or was chosen by a user of all tables.
+fn is_own(access: &Access<'_>, root: &str, (id, owner): (u64, &Owner), file: &str) -> bool {
+    let is_opened = owner.contains(file)
+        || owners::own_paths(access.store, id, root).iter().any(|path| is_in(file, path));
+    let folders = sharing::of(access.store, id, owner).into_iter();
+    let around = folders.filter(|(folder, _)| is_in(file, &folder.url));
+    let innermost = around.max_by_key(|(folder, _)| folder.url.len());
+    is_opened && innermost.is_some_and(|(_, sharing)| sharing != Sharing::Foreign)
+}

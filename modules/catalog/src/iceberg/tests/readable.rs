@@ -1,0 +1,124 @@
+//! The files that a frontend may read for a user of a table.
+
+use quorate_guest::percent_encode;
+use serde_json::{Value, json};
+
+use super::client::{Client, LAKE, ORDERS, TABLES, placed, set};
+use super::folders::moved;
+use crate::iceberg::state::removal::RECOVERABLE_US;
+
+const GRANT: &str = "GRANT SELECT, INSERT, ALTER ON TABLE lake.shop.orders TO USER jack";
+const CREATOR: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack";
+
+/// Returns the status of the question for a file in a folder.
+fn status(client: &mut Client, table: &str, folder: &str) -> u16 {
+    let file = percent_encode(format!("{folder}/data/1.parquet").as_bytes());
+    client.get(&format!("{table}/file-access?location={file}")).status
+}
+
+fn with_folder() -> (Client, String) {
+    let mut client = Client::with_table();
+    let folder = client.get(ORDERS).text("/metadata/location").to_owned();
+    (client, folder)
+}
+
+#[test]
+fn a_reader_gets_files_only_from_the_present_and_earlier_folders_of_the_table() {
+    let (mut client, first) = with_folder();
+    let other = client.create("wages").text("/metadata/location").to_owned();
+    let (second, path) = (format!("{LAKE}/shop/second"), format!("{LAKE}/shop/path"));
+    assert_eq!(status(&mut client, ORDERS, &other), 403);
+    client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO USER jack"]);
+    assert_eq!(status(&mut client, ORDERS, &first), 403);
+    client.run_for_jack(&[GRANT]);
+    client.done("POST", ORDERS, &moved(&second));
+    client.done("POST", ORDERS, &set(json!({ "write.data.path": path })));
+    for (folder, wanted) in [
+        (first.replace("s3:", "s3a:"), 204),
+        (second, 204),
+        (path, 204),
+        (other, 403),
+        (LAKE.to_owned(), 403),
+        (format!("{first}x"), 403),
+        (format!("{first}/.."), 400),
+        (format!("{first}/..\\x"), 400),
+    ] {
+        assert_eq!(status(&mut client, ORDERS, &folder), wanted, "{folder}");
+    }
+}
+
+#[test]
+fn a_path_opens_nothing_outside_of_the_warehouse_and_nothing_of_another_table() {
+    let (mut client, _) = with_folder();
+    let other = client.create("wages").text("/metadata/location").to_owned();
+    for path in ["s3://bucket", "s3://bucket/private", LAKE, &format!("{LAKE}/shop"), &other] {
+        client.ask("POST", ORDERS, &set(json!({ "write.data.path": path })));
+        assert_eq!(status(&mut client, ORDERS, path), 403, "{path}");
+        assert_eq!(status(&mut client, ORDERS, &other), 403, "{path}");
+    }
+}
+
+#[test]
+fn a_shared_path_is_open_only_to_readers_of_all_tables() {
+    let (mut client, _) = with_folder();
+    client.create("wages");
+    let path = format!("{LAKE}/shop/both");
+    for table in [ORDERS, &format!("{TABLES}/wages")] {
+        client.done("POST", table, &set(json!({ "write.data.path": path })));
+    }
+    assert_eq!(status(&mut client, ORDERS, &path), 204);
+    client.run_for_jack(&[GRANT]);
+    assert_eq!(status(&mut client, ORDERS, &path), 403);
+}
+
+#[test]
+fn the_creator_of_a_namesake_never_gets_the_files_of_the_earlier_table() {
+    for (statement, pause_us) in [
+        ("DROP TABLE lake.shop.orders", 0),
+        ("DROP TABLE lake.shop.orders", RECOVERABLE_US),
+        ("ALTER TABLE lake.shop.orders RENAME old", 0),
+    ] {
+        let (mut client, folder) = with_folder();
+        client.run_for_jack(&[CREATOR, statement]);
+        client.pass(pause_us);
+        if client.ask("POST", TABLES, &placed("orders", &folder)).status != 200 {
+            client.create("orders");
+        }
+        client.run_for_jack(&[GRANT]);
+        assert_eq!(status(&mut client, ORDERS, &folder), 403, "{statement}");
+        client.pass(RECOVERABLE_US);
+        assert_eq!(status(&mut client, ORDERS, &folder), 403, "{statement}");
+    }
+}
+
+#[test]
+fn a_registered_table_opens_its_folder_only_if_a_user_of_all_tables_has_registered_it() {
+    for is_root in [true, false] {
+        let (mut client, folder) = with_folder();
+        let file = client.pointer();
+        client.done("DELETE", ORDERS, &Value::Null);
+        client.pass(RECOVERABLE_US);
+        if !is_root {
+            client.run_for_jack(&[CREATOR]);
+        }
+        client.register("orders", &file);
+        client.run_for_jack(&[GRANT]);
+        assert_eq!(status(&mut client, ORDERS, &folder), if is_root { 204 } else { 403 });
+    }
+}
+
+#[test]
+fn a_moment_does_not_open_the_files_of_a_later_namesake() {
+    let (mut client, folder) = with_folder();
+    let then = ORDERS.replace("/lake/", "/lake@m/");
+    client.run_for_jack(&[
+        "GRANT SELECT ON ALL TABLES IN DATABASE lake.shop TO USER jack",
+        "CREATE TAG m ON CATALOG lake",
+        "DROP TABLE lake.shop.orders",
+    ]);
+    assert_eq!(status(&mut client, &then, &folder), 204);
+    client.run_as_root(&[]);
+    client.done("POST", TABLES, &placed("orders", &folder));
+    client.run_for_jack(&[]);
+    assert_eq!(status(&mut client, &then, &folder), 403);
+}
