@@ -19,11 +19,20 @@ copy preact/hooks/dist/hooks.mjs hooks.js
 copy htm/dist/htm.mjs htm.js
 copy uplot/dist/uPlot.esm.js uplot.js
 copy uplot/dist/uPlot.min.css uplot.css
+copy fflate/esm/browser.js fflate.js
+copy fzstd/esm/index.mjs fzstd.js
+mkdir "$copies/hyparquet"
+cp node_modules/hyparquet/src/*.js "$copies/hyparquet"
+rm "$copies/hyparquet/node.js"
+echo 'export * from "fflate";' >"$copies/fflate.d.ts"
+echo 'export * from "fzstd";' >"$copies/fzstd.d.ts"
+echo 'export * from "hyparquet";' >"$copies/hyparquet/index.d.ts"
+echo 'export * from "hyparquet/src/column.js";' >"$copies/hyparquet/column.d.ts"
 echo 'export * from "preact";' >"$copies/preact.d.ts"
 echo 'export * from "preact/hooks";' >"$copies/hooks.d.ts"
 echo 'export { default } from "htm";' >"$copies/htm.d.ts"
 echo 'export { default } from "uplot";' >"$copies/uplot.d.ts"
-for name in preact htm uplot; do
+for name in preact htm uplot hyparquet fflate fzstd; do
     printf '======== %s %s\n\n' "$name" "$(node -p "require('./node_modules/$name/package.json').version")"
     cat "node_modules/$name/LICENSE"
     echo
@@ -32,5 +41,5 @@ done >"$copies/licences.txt"
 if [ "${1:-}" = --check ]; then
     diff -rq "$copies" web/vendor || { echo 'run host/console/vendor.sh' >&2 && exit 1; }
 else
-    rm -rf web/vendor && mkdir web/vendor && cp "$copies"/* web/vendor
+    rm -rf web/vendor && mkdir web/vendor && cp -r "$copies"/* web/vendor
 fi
