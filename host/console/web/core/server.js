@@ -113,12 +113,12 @@ async function replace(lost) {
  */
 
 /**
- * Returns the text of an answer.
+ * Returns the body of an answer.
  * @param {string} path
  * @param {Call} [options]
- * @returns {Promise<string>}
+ * @returns {Promise<Uint8Array>}
  */
-export async function callForText(path, options = {}) {
+export async function callForBytes(path, options = {}) {
   const { body, repeatable = !body, signal } = options;
   const [{ address }, used] = [frontend.value, session.value];
   const headers = new Headers();
@@ -128,7 +128,7 @@ export async function callForText(path, options = {}) {
   if (body) headers.set("Content-Type", isFile ? "application/wasm" : "application/json");
   const sent = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
   let status = 0;
-  let text = "";
+  let bytes = new Uint8Array();
   try {
     const answer = await fetch(url(address, path), {
       headers,
@@ -136,13 +136,13 @@ export async function callForText(path, options = {}) {
       signal,
       ...sent,
     });
-    [status, text] = [answer.status, await answer.text()];
+    [status, bytes] = [answer.status, new Uint8Array(await answer.arrayBuffer())];
     if (UNANSWERED.includes(status)) throw new Error(`HTTP ${status}`);
   } catch (error) {
     if (signal?.aborted && signal.reason.name !== "TimeoutError") throw error;
     await replace(address);
     if (repeatable && !signal?.aborted && frontend.value.address !== address) {
-      return callForText(path, { ...options, repeatable: false });
+      return callForBytes(path, { ...options, repeatable: false });
     }
     const doubt = repeatable
       ? ""
@@ -150,7 +150,8 @@ export async function callForText(path, options = {}) {
     throw new Error(`The frontend ${address} does not answer.${doubt}`);
   }
   if (!frontend.value.answers) frontend.set({ address, answers: true });
-  if (status === 200) return text;
+  if (status === 200) return bytes;
+  let text = new TextDecoder().decode(bytes);
   if (text.startsWith("<")) text = `A proxy has refused the request with the status ${status}.`;
   const message = text.startsWith("{") ? JSON.parse(text).error : text.trim() || `HTTP ${status}`;
   if (status === 401 && options.authorization === undefined && used === session.value) {
@@ -158,8 +159,16 @@ export async function callForText(path, options = {}) {
     session.set(null);
   }
   if (status === 503 && path.startsWith("console")) await replace(address);
-  throw new Refusal(message, status);
+  throw new Refusal(message?.message ?? message, status);
 }
+
+/**
+ * Returns the text of an answer.
+ * @param {string} path
+ * @param {Call} [options]
+ */
+export const callForText = async (path, options) =>
+  new TextDecoder().decode(await callForBytes(path, options));
 
 /**
  * Returns the JSON of an answer.

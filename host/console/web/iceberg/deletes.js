@@ -1,0 +1,118 @@
+// Decides which delete files apply to a data file, and reads each of them once.
+
+import { Columns } from "./columns.js";
+import { FILE_PATH } from "./manifests.js";
+import { Parquet } from "./parquet.js";
+import { deletionVector } from "./vectors.js";
+
+/** @import { Files } from "./files.js" */
+/** @import { Entry } from "./manifests.js" */
+/** @import { Field, Metadata } from "./table.js" */
+
+const [POSITIONS, EQUALITY] = [1, 2];
+const POSITION = { id: 2147483545, name: "pos", type: "long" };
+
+export class Deletes {
+  /** @type {Map<Entry, Map<string | null, number[]>>} */
+  #positions = new Map();
+  /** @type {Map<Entry, Set<string>>} */
+  #keys = new Map();
+
+  /**
+   * @param {Files} files
+   * @param {Metadata} table
+   * @param {Entry[]} all the delete files of a snapshot
+   */
+  constructor(files, table, all) {
+    const unknown = all.find((one) => one.content !== POSITIONS && one.content !== EQUALITY);
+    if (unknown) throw new Error(`${unknown.path} is an unknown kind of delete file`);
+    this.files = files;
+    this.table = table;
+    this.all = all;
+  }
+
+  /**
+   * @param {Entry} entry
+   * @param {Field[]} fields
+   */
+  async #read(entry, fields) {
+    this.files.spend("rows of delete files", entry.count);
+    const file = await Parquet.open(this.files, entry);
+    const columns = new Columns(this.table, new Map());
+    const keys = columns.keys(file.root, fields);
+    if (keys.length < Math.max(1, fields.length)) throw new Error(`${entry.path} lacks a column`);
+    return (await file.rows(keys, 0, entry.count)).map(columns.cells(file.root, fields));
+  }
+
+  /**
+   * Returns the positions in a delete file, by data file.
+   * @param {Entry} entry
+   */
+  async #positionsIn(entry) {
+    const known = this.#positions.get(entry);
+    if (known) return known;
+    const all = new Map();
+    for (const [path, position] of await this.#read(entry, [FILE_PATH, POSITION])) {
+      if (!all.has(path)) all.set(path, []);
+      all.get(path).push(Number(position));
+    }
+    this.#positions.set(entry, all);
+    return all;
+  }
+
+  /**
+   * Returns the test whether a position of a data file is deleted.
+   * @param {Entry} data
+   * @returns {Promise<(position: number) => boolean>}
+   */
+  async byPosition(data) {
+    const own = this.all.filter(
+      (one) =>
+        one.content === POSITIONS &&
+        one.sequence >= data.sequence &&
+        (one.target ? one.target === data.path : one.partition === data.partition),
+    );
+    const [vector, second] = own.filter((one) => one.format === "PUFFIN");
+    if (second) throw new Error(`${data.path} has two deletion vectors`);
+    // A vector contains all earlier position deletes.
+    if (vector) {
+      const { path, offset, length, count, target } = vector;
+      if (!target) throw new Error(`the deletion vector in ${path} names no data file`);
+      return deletionVector(await this.files.range(path, offset, offset + length), count);
+    }
+    const lists = [];
+    for (const entry of own) lists.push((await this.#positionsIn(entry)).get(data.path) ?? []);
+    const deleted = new Set(lists.flat());
+    return (position) => deleted.has(position);
+  }
+
+  /**
+   * Returns a column in its newest form. A delete still counts after its column is dropped.
+   * @param {number} id
+   */
+  #field(id) {
+    const schemas = this.table.schemas.toSorted((a, b) => b["schema-id"] - a["schema-id"]);
+    const field = schemas.flatMap((schema) => schema.fields).find((one) => one.id === id);
+    if (!field) throw new Error("an equality delete compares a nested or an unknown column");
+    return field;
+  }
+
+  /**
+   * Returns the equality deletes of a data file. A key has the texts of the fields, as JSON.
+   * @param {Entry} data
+   */
+  async byEquality(data) {
+    const found = [];
+    for (const entry of this.all) {
+      if (entry.content !== EQUALITY || entry.sequence <= data.sequence) continue;
+      if (entry.isPartitioned && entry.partition !== data.partition) continue;
+      const fields = entry.equalityIds.map((id) => this.#field(id));
+      const keys =
+        this.#keys.get(entry) ??
+        new Set((await this.#read(entry, fields)).map((cells) => JSON.stringify(cells)));
+      this.#keys.set(entry, keys);
+      found.push({ fields, keys });
+    }
+    return found;
+  }
+}

@@ -1,0 +1,97 @@
+// Lists the data files and the delete files of a snapshot.
+
+import { records } from "./avro.js";
+import { utf8 } from "./values.js";
+
+/** @import { Files } from "./files.js" */
+/** @import { Metadata, Snapshot } from "./table.js" */
+
+/** The status of an entry whose file a snapshot has removed. */
+const REMOVED = 2;
+/** The column of a position delete with the path of the data file. */
+export const FILE_PATH = { id: 2147483546, name: "file_path", type: "string" };
+
+/**
+ * A file of a snapshot.
+ * @typedef {object} Entry
+ * @property {string} path
+ * @property {string} format
+ * @property {number} bytes
+ * @property {number} count the number of rows
+ * @property {number} content 0 for data, 1 for position deletes, 2 for equality deletes
+ * @property {bigint} sequence
+ * @property {string} partition equal for the files of one partition
+ * @property {boolean} isPartitioned
+ * @property {Map<number, unknown>} constants the values of identity partitions, by column
+ * @property {string | undefined} target the only data file that the deletes concern
+ * @property {number[]} equalityIds
+ * @property {number} offset the beginning of a deletion vector
+ * @property {number} length the size of a deletion vector
+ */
+
+/** @param {any} file */
+function targetOf(file) {
+  const [lower, upper] = [file.lower_bounds, file.upper_bounds].map(
+    (bounds) => bounds?.find((/** @type {any} */ one) => one.key === FILE_PATH.id)?.value,
+  );
+  return (
+    file.referenced_data_file ?? (lower && `${lower}` === `${upper}` ? utf8(lower) : undefined)
+  );
+}
+
+/**
+ * Returns the manifests of a snapshot.
+ * @param {Files} files
+ * @param {Snapshot} snapshot
+ */
+export async function manifests(files, { "manifest-list": list }) {
+  if (!list) throw new Error("the snapshot has no manifest list");
+  const all = [];
+  for await (const manifest of records(files, list)) all.push(manifest);
+  return { data: all.filter((one) => !one.content), deletes: all.filter((one) => one.content) };
+}
+
+/**
+ * Returns the live files of manifests.
+ * @param {Files} files
+ * @param {Metadata} table
+ * @param {any[]} listed
+ * @returns {AsyncGenerator<Entry>}
+ */
+export async function* entries(files, table, listed) {
+  for (const manifest of listed) {
+    const { manifest_path: path, partition_spec_id: id } = manifest;
+    const spec = table["partition-specs"].find((one) => one["spec-id"] === id);
+    for await (const entry of records(files, path, Number(manifest.manifest_length))) {
+      if (entry.status === REMOVED) continue;
+      const file = entry.data_file;
+      if (file.key_metadata?.length) throw new Error(`${file.file_path} is encrypted`);
+      if (!spec) throw new Error(`the table lacks the partitioning of ${path}`);
+      const fields = spec.fields.filter((field) => field.transform !== "void");
+      const values = fields.map((field) => file.partition[`#${field["field-id"]}`]);
+      if (values.includes(undefined)) throw new Error(`${path} lacks a value of a partition`);
+      const texts = values.map((one) =>
+        one === null ? one : Object.is(one, -0) ? "-0" : `${one}`,
+      );
+      const constants = new Map();
+      for (const [at, field] of fields.entries()) {
+        if (field.transform === "identity") constants.set(field["source-id"], values[at]);
+      }
+      yield {
+        path: file.file_path,
+        format: file.file_format.toUpperCase(),
+        bytes: Number(file.file_size_in_bytes),
+        count: Number(file.record_count),
+        content: file.content ?? 0,
+        sequence: entry.sequence_number ?? manifest.sequence_number ?? 0n,
+        partition: JSON.stringify([id, texts]),
+        isPartitioned: fields.length > 0,
+        constants,
+        target: targetOf(file),
+        equalityIds: (file.equality_ids ?? []).map(Number),
+        offset: Number(file.content_offset),
+        length: Number(file.content_size_in_bytes),
+      };
+    }
+  }
+}

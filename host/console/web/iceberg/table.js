@@ -1,0 +1,76 @@
+// Loads the metadata of a table, and chooses a snapshot and its schema.
+
+import { callForText, Refusal } from "../core/server.js";
+
+/**
+ * @typedef {{id: number, name: string, type: Type, "initial-default"?: unknown}} Field
+ * @typedef {string | {type: "struct", fields: Field[]} | {type: "list", element: Type}
+ *   | {type: "map", key: Type, value: Type}} Type
+ * @typedef {number | string} Id
+ * @typedef {{"snapshot-id": Id, "schema-id"?: number, "manifest-list"?: string}} Snapshot
+ * @typedef {{"source-id": number, "field-id": number, transform: string}} PartitionField
+ * @typedef {{
+ *   "format-version": number, properties?: Record<string, string>,
+ *   schemas: {"schema-id": number, fields: Field[]}[], "current-schema-id": number,
+ *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[],
+ *   snapshots?: Snapshot[], "current-snapshot-id"?: Id | null,
+ *   refs?: Record<string, {"snapshot-id": Id, type: string}>,
+ * }} Metadata
+ * @typedef {{snapshot: string, ref: string}} Version both are empty for the current one
+ */
+
+/**
+ * Parses JSON. Whole numbers that JavaScript could round become strings.
+ * @param {string} json
+ */
+function exact(json) {
+  const quoted = (/** @type {string} */ token) =>
+    /^-?\d{16,}$/.test(token) ? `"${token}"` : token;
+  return JSON.parse(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quoted));
+}
+
+/**
+ * Returns the metadata of a table, and the parameters by which calls name the table.
+ * @param {string[]} names
+ * @param {Version} version
+ * @param {AbortSignal} signal
+ */
+export function loadTable([catalog, database, table], { snapshot }, signal) {
+  const load = async (/** @type {string} */ namespace) => {
+    const address = { catalog, namespace, table };
+    const query = new URLSearchParams({ ...address, snapshots: snapshot ? "all" : "refs" });
+    const { error, code, metadata } = exact(
+      await callForText(`console/table?${query}`, { signal }),
+    );
+    if (error) throw new Refusal(error.message ?? error, error.code ?? code);
+    return { address, metadata: /** @type {Metadata} */ (metadata) };
+  };
+  // A dot separates nested namespaces, or else belongs to the name.
+  return load(database.replaceAll(".", "\x1f")).catch((error) => {
+    if (error instanceof Refusal && database.includes(".")) return load(database);
+    throw error;
+  });
+}
+
+/**
+ * Returns a snapshot, unless the table is new, and its columns. As in query engines, a branch has
+ * the present columns, and a tag or a snapshot has those of its time.
+ * @param {Metadata} table
+ * @param {Version} version
+ */
+export function choose(table, version) {
+  const ref = new Map(Object.entries(table.refs ?? {})).get(version.ref);
+  if (!ref && !["", "main"].includes(version.ref)) {
+    throw new Refusal(`The table has no branch or tag ${version.ref}.`, 404);
+  }
+  const id = version.snapshot || `${ref?.["snapshot-id"] ?? table["current-snapshot-id"] ?? -1}`;
+  const snapshot = table.snapshots?.find((one) => `${one["snapshot-id"]}` === id);
+  if (!snapshot && (version.snapshot || id !== "-1")) {
+    throw new Refusal(`The table has no snapshot ${id}. It may have expired.`, 404);
+  }
+  const past = version.snapshot || ref?.type === "tag" ? snapshot?.["schema-id"] : undefined;
+  const wanted = past ?? table["current-schema-id"];
+  const schema = table.schemas.find((one) => one["schema-id"] === wanted);
+  if (!schema) throw new Error("the table no longer has the schema of the snapshot");
+  return { snapshot, fields: schema.fields };
+}
