@@ -67,6 +67,9 @@ lint: setup       ## formatting and lints of Rust, Python and the console
 sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
+docs:             ## the manual as a site with search, in target/docs/site; checks links and anchors
+	@python=$$(xtask/setup.sh python) && "$$python" -B xtask/docs.py $(target)/docs
+
 setup:            ## install what the build needs and this machine lacks
 	@xtask/setup.sh host guest client
 

@@ -20,6 +20,8 @@
 #   node       Node.js 20 or later, for the browser driver. Needs micromamba on Debian 12. Prints its
 #              path
 #   chromium   the browser for the tests of the console, and a font for its pictures
+#   mdbook     mdBook, which builds the manual as a site. Prints its path
+#   lychee     the checker of that site's links. Prints its path
 #   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   etcd       etcd, for the comparison in `make bench`
@@ -227,6 +229,20 @@ setup_cargo_command() {
     say "installing cargo-$name $version from source (some minutes)"
     cargo install --quiet --locked --debug --force "cargo-$name@$version" ||
         die "could not install cargo-$name $version"
+}
+
+# Installs a program that is written in Rust into a folder that all clones share, and prints its
+# path. Arguments: the name and the version.
+setup_rust_program() {
+    local folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/$1-$2
+    if command -v micromamba >/dev/null; then
+        setup_conda "$1-$2" "$1 $2" "$1=$2" >/dev/null
+    elif [ ! -x "$folder/bin/$1" ]; then
+        say "installing $1 $2 from source (some minutes)"
+        cargo install --quiet --locked --debug --root "$folder" "$1@$2" ||
+            die "could not install $1 $2"
+    fi
+    printf '%s\n' "$folder/bin/$1"
 }
 
 setup_tests() {
@@ -598,6 +614,8 @@ for part in "${parts[@]}"; do
     console) setup_console ;;
     node) setup_node ;;
     chromium) install_packages chromium fonts-inter fonts-dejavu-core ;;
+    mdbook) setup_rust_program mdbook 0.5.2 ;;
+    lychee) setup_rust_program lychee 0.23.0 ;;
     nginx) setup_nginx ;;
     promtool) setup_promtool ;;
     engines) setup_engines ;;
