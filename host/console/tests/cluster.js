@@ -113,12 +113,13 @@ export class Cluster {
   /**
    * @param {number} size
    * @param {() => string[]} more returns lines of fe.conf, once the ports are chosen
+   * @param {string[]} flags further flags of `quorate dev`
    */
-  async start(size = 3, more = () => []) {
+  async start(size = 3, more = () => [], flags = []) {
     this.port = await freePorts();
     const words = ["dev", `--frontends=${size}`, "--dir", this.folder, `--base-port=${this.port}`];
     const conf = ["election_profile = lan", ...more()];
-    const printed = await this.#spawn(setting("PROGRAM"), words, "Ctrl-C", conf);
+    const printed = await this.#spawn(setting("PROGRAM"), [...words, ...flags], "Ctrl-C", conf);
     const [, url] = printed.match(/Open the console: (\S+)/) ?? [];
     const { frontends } = await (await fetch(`${url}api/v1/console`)).json();
     this.urls = frontends.map((/** @type {string} */ address) => `http://${address}/`);

@@ -490,5 +490,7 @@ step("leadership moves by a click, and the page outlives the leader that served 
   await tab.run("CREATE DATABASE lake.afterwards");
   await tab.sees("Done in");
   assert((await cluster.sql("SHOW DATABASES FROM lake")).flat().includes("afterwards"));
+  await tab.go("lake", "lake");
+  assert(!(await tab.lines("DuckDB")).includes(`:${cluster.port + 5 * leader + 4}'`));
   tab.assertQuiet(/Failed to load resource: net::ERR_/);
 });

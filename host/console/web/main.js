@@ -4,6 +4,7 @@ import { setClock } from "./core/format.js";
 import { useLoad } from "./core/load.js";
 import { logOut, start } from "./core/login.js";
 import { samples, watch } from "./core/pulse.js";
+import { learnRights } from "./core/rights.js";
 import { link, route } from "./core/route.js";
 import { about, frontend, rows, session } from "./core/server.js";
 import { strings } from "./core/sql.js";
@@ -22,8 +23,8 @@ import { anchor, button, empty, failure, head, notice } from "./parts/basics.js"
 import { icon } from "./parts/icons.js";
 import { switchTheme } from "./parts/theme.js";
 
-/** Pause between two attempts to start, and between two readings of the clock, in milliseconds. */
-const [START_PAUSE_MS, CLOCK_PAUSE_MS] = [2000, 600_000];
+/** Pause between two attempts to start, and two readings of clock and grants, in milliseconds. */
+const [START_PAUSE_MS, CLOCK_PAUSE_MS] = [2000, 60_000];
 
 /** @typedef {{path: string[], query: URLSearchParams, user: string}} Place */
 
@@ -82,8 +83,12 @@ function Shell() {
   const me = useLoad(
     "me",
     async (signal) => {
-      const [row] = await rows("SELECT CURRENT_USER() AS account, now() AS time", signal);
+      const [row] = await rows(
+        "SELECT CURRENT_USER() AS account, CURRENT_ROLE() AS roles, now() AS time",
+        signal,
+      );
       setClock(row.time);
+      await learnRights(row.roles, signal);
       return strings(row.account)[0];
     },
     CLOCK_PAUSE_MS,

@@ -63,6 +63,14 @@ export function counted(value, noun) {
   return `${count(value)} ${noun}${Number(value) === 1 ? "" : "s"}`;
 }
 
+/**
+ * @param {Amount} value
+ * @param {string} [exact] "0" if delete files make the number an estimate
+ */
+export function rowCount(value, exact) {
+  return exact === "0" && !isMissing(value) ? `about ${count(value)}` : count(value);
+}
+
 const COMPACT = new Intl.NumberFormat("en-US", {
   notation: "compact",
   maximumSignificantDigits: 3,

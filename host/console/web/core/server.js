@@ -8,6 +8,8 @@ const PROBE_MS = 2000;
 const [DENIED, POSITION_GONE] = [5203, 1789];
 /** The error for a relation that does not exist. */
 const UNKNOWN_TABLE = 5502;
+/** The errors for a column that does not exist, and for what the catalog does not do. */
+const [UNKNOWN_COLUMN, UNSUPPORTED] = [1054, 1235];
 /** The statuses by which a proxy says that it got no answer from the frontend. */
 const UNANSWERED = [502, 504];
 
@@ -66,6 +68,9 @@ export const isDenied = (error) => error instanceof Refusal && error.code === DE
 export const isUnknownTable = (error) => error instanceof Refusal && error.code === UNKNOWN_TABLE;
 
 /** @param {unknown} error */
+export const isUnsupported = (error) => error instanceof Refusal && error.code === UNSUPPORTED;
+
+/** @param {unknown} error */
 export const reason = (error) => (error instanceof Error ? error.message : String(error));
 
 /**
@@ -89,14 +94,19 @@ async function replace(lost) {
   const probe = async (/** @type {string} */ address) => {
     const signal = AbortSignal.timeout(PROBE_MS);
     const answer = await fetch(url(address, "console"), { credentials: "omit", signal });
-    if ((await answer.json()).cluster !== about.value?.cluster) throw new Error("another cluster");
-    return address;
+    /** @type {About} */
+    const { cluster, rest_port, rest_tls, catalog_url } = await answer.json();
+    if (cluster !== about.value?.cluster) throw new Error("another cluster");
+    return { address, forEngines: { rest_port, rest_tls, catalog_url } };
   };
   // Behind a proxy, the addresses of frontends may mean other machines to the browser.
   const all = about.value?.frontends.includes(location.host) ? about.value.frontends : [];
   const others = all.filter((address) => address !== lost);
   search ??= Promise.any(others.map(probe))
-    .then((address) => frontend.set({ address, answers: true }))
+    .then(({ address, forEngines }) => {
+      if (about.value) about.set({ ...about.value, ...forEngines });
+      frontend.set({ address, answers: true });
+    })
     .catch(() => frontend.set({ address: lost, answers: false }))
     .finally(() => {
       search = null;
@@ -232,3 +242,16 @@ export const read = (statement, signal) => run(statement, { repeatable: true, si
  * @param {AbortSignal} [signal]
  */
 export const rows = async (statement, signal) => objects(await read(statement, signal));
+
+/**
+ * Works as {@link rows}, also while the catalog of an earlier release is active.
+ * @param {string} statement
+ * @param {string} earlier the statement for a catalog that lacks a column of `statement`
+ * @param {AbortSignal} signal
+ */
+export function rowsOr(statement, earlier, signal) {
+  return rows(statement, signal).catch((error) => {
+    if (error instanceof Refusal && error.code === UNKNOWN_COLUMN) return rows(earlier, signal);
+    throw error;
+  });
+}

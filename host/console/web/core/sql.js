@@ -148,6 +148,23 @@ export function granted(grant) {
   return { what, passes: grantee !== whom, revoke: `REVOKE ${what} FROM ${grantee}` };
 }
 
+/**
+ * Returns the parts of the name after the first FROM of a query.
+ * @param {string} statement
+ */
+export function selectedFrom(statement) {
+  const all = tokens(statement).filter(counts);
+  const from = all.findIndex((token) => token.text.toUpperCase() === "FROM");
+  if (from < 0 || !/^(SELECT|WITH)$/i.test(all[0].text)) return [];
+  const parts = [];
+  for (let at = from + 1; ["word", "name"].includes(all[at]?.kind); at += 2) {
+    const part = all[at].text;
+    parts.push(all[at].kind === "name" ? part.slice(1, -1).replaceAll("``", "`") : part);
+    if (all[at + 1]?.text !== ".") break;
+  }
+  return parts;
+}
+
 /** The version of MySQL that the server reports. It runs the comments `/*!` up to this one. */
 const MYSQL_VERSION = 80033;
 

@@ -33,7 +33,8 @@ export function kindsIn(message) {
 export const lacksMoment = (refusal) => refusal.message.startsWith("Moment ");
 
 /**
- * Returns the message about a missing privilege without its advice, which is for SQL clients.
+ * Returns the message about a missing privilege with its GRANT, but without the advice on roles.
  * @param {string} message
  */
-export const neededIn = (message) => message.split(" Please ask the admin")[0];
+export const neededIn = (message) =>
+  message.replace(/ Please ask the admin.*?(?= An admin can run: |$)/s, "");

@@ -1,6 +1,7 @@
 // The page Access: users, roles, groups of identity providers, their grants, and tokens.
 
 import { useLoad, useRows } from "../core/load.js";
+import { may } from "../core/rights.js";
 import { link } from "../core/route.js";
 import { isDenied, rows } from "../core/server.js";
 import { granted, name, strings, text, whole } from "../core/sql.js";
@@ -73,7 +74,10 @@ function Users({ user }) {
     ]),
   );
   const note = "People who log in through an identity provider need no user here.";
-  return card({ title: "Users", note, actions: button("New user", createUser, "small") }, list);
+  return card(
+    { title: "Users", note, actions: may("GRANT") && button("New user", createUser, "small") },
+    list,
+  );
 }
 
 function Roles() {
@@ -88,7 +92,10 @@ function Roles() {
       ["Comment", (row) => muted(row.Comment), "wide"],
     ]),
   );
-  return card({ title: "Roles", actions: button("New role", createRole, "small") }, list);
+  return card(
+    { title: "Roles", actions: may("GRANT") && button("New role", createRole, "small") },
+    list,
+  );
 }
 
 function Groups() {
@@ -128,7 +135,10 @@ function Groups() {
   const note = "Whoever logs in through an identity provider gets the roles of their groups.";
   const add = html`<a class="button small" href=${link(["sql"], { text: template })}>Add in SQL</a>`;
   return [
-    card({ title: "Groups", note, actions: button("Map a group", grantRole, "small") }, groups),
+    card(
+      { title: "Groups", note, actions: may("GRANT") && button("Map a group", grantRole, "small") },
+      groups,
+    ),
     card({ title: "Identity providers", actions: add }, integrations),
   ];
 }
@@ -226,7 +236,7 @@ function grantee([kind, one, host = "%"], user) {
     remove(`Drop ${one}?`, words, `DROP ${quoted}`, { after: link(["access", kind]) });
   const actions = [
     isUser && button("Set password", () => changePassword(one, host, one === user)),
-    kind !== "groups" && button("Drop", drop, "danger"),
+    kind !== "groups" && may("GRANT") && button("Drop", drop, "danger"),
   ];
   const above = kind[0].toUpperCase() + kind.slice(1);
   return [

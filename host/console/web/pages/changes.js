@@ -5,6 +5,7 @@ import { link, setQuery } from "../core/route.js";
 import { html, onText } from "../core/view.js";
 import { card, head, tabs } from "../parts/basics.js";
 import { Change } from "./changes/change.js";
+import { Compare } from "./changes/compare.js";
 import { Feed } from "./changes/feed.js";
 import { Bin, Tags } from "./changes/restore.js";
 
@@ -31,7 +32,8 @@ function Activity({ query }) {
 /** @type {[string, string, (props: {query: URLSearchParams}) => unknown][]} */
 const SECTIONS = [
   ["activity", "Activity", Activity],
-  ["tags", "Tags", Tags],
+  ["compare", "Compare", Compare],
+  ["tags", "Catalog tags", Tags],
   ["bin", "Recycle bin", Bin],
 ];
 

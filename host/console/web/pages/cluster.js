@@ -3,6 +3,7 @@
 import { bytes, count, duration, timeText } from "../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../core/load.js";
 import { elections, samples } from "../core/pulse.js";
+import { may } from "../core/rights.js";
 import { isDenied, objects, read } from "../core/server.js";
 import { properties, text, whole } from "../core/sql.js";
 import { html, useShared } from "../core/view.js";
@@ -55,13 +56,18 @@ function frontends(all) {
   const mayLead = (/** @type {Row} */ row) => row.Role === "FOLLOWER" && row.Alive === "true";
   return grid(all, [
     ["Frontend", (row) => html`<b>${addressOf(row)}</b>`],
+    ["Console port", (row) => row.HttpPort, "titled"],
     ["Role", role],
     ["State", state],
     ["Applied", (row) => count(row.AppliedLsn), "number"],
     ["Lag", lag, "number"],
     ["Digest", (row) => row.StateDigest && mono(row.StateDigest), "titled"],
     ["Version", (row) => row.Version, "wide minor"],
-    ["", (row) => mayLead(row) && button("Make leader", () => transfer(row), "small"), "actions"],
+    [
+      "",
+      (row) => may("NODE") && mayLead(row) && button("Make leader", () => transfer(row), "small"),
+      "actions",
+    ],
   ]);
 }
 
@@ -217,7 +223,7 @@ export function Cluster() {
         ["Frontends that answer", `${alive.length} of ${all.length}`],
         ["Log position", count((leader ?? alive[0])?.AppliedLsn)],
         ["Module", (leader ?? alive[0])?.Module || "none"],
-        ["Level", (leader ?? alive[0])?.Level],
+        ["Level of the data format", (leader ?? alive[0])?.Level],
       ]),
       card({ title: "Frontends" }, frontends(all)),
     ];

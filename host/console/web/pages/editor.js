@@ -3,8 +3,8 @@
 import { counted, csv } from "../core/format.js";
 import { edits } from "../core/load.js";
 import { setQuery } from "../core/route.js";
-import { Refusal, reason, run, session } from "../core/server.js";
-import { destroys, hasSecret, isSetting, statements } from "../core/sql.js";
+import { isUnsupported, Refusal, reason, run, session } from "../core/server.js";
+import { destroys, hasSecret, isSetting, name, selectedFrom, statements } from "../core/sql.js";
 import {
   html,
   onText,
@@ -20,11 +20,14 @@ import { ask, warnings } from "../parts/ask.js";
 import { button, card, empty, head, notice } from "../parts/basics.js";
 import { coloured } from "../parts/code.js";
 import { resultGrid } from "../parts/grid.js";
+import { catalogs, INTERNAL, lakeLink } from "./lake/names.js";
 
 /** The number of scripts in the history, and the length of the longest one that is kept. */
 const [HISTORY_MAX, SCRIPT_CHARS_MAX] = [50, 20_000];
 /** The number of last statements of a script whose results are shown. */
 const RESULTS_MAX = 10;
+/** Time for which the first statement waits for the choice of a catalog, in milliseconds. */
+const BEGIN_MS = 10_000;
 const EXAMPLES = [
   "SHOW CATALOGS",
   "SELECT * FROM quorate.changes LIMIT 20",
@@ -33,7 +36,7 @@ const EXAMPLES = [
 ];
 
 /** @import { Result } from "../core/server.js" */
-/** @typedef {{statement: string, ms: number, result?: Result, error?: unknown}} Outcome */
+/** @typedef {{statement: string, ms: number, result?: Result, error?: unknown, table?: string[]}} Outcome */
 
 // These outlast a visit of another page.
 const draft = new Shared("");
@@ -45,6 +48,33 @@ const running = new Shared(/** @type {AbortController | null} */ (null));
 let owner = "";
 session.watch(() => session.value || running.value?.abort());
 
+/** Ends when the editor knows the catalog in which it begins. */
+let beginning = Promise.resolve();
+
+/** Begins in the user's only catalog, so that a short name means the lake. */
+async function begin() {
+  const [user, signal] = [owner, AbortSignal.timeout(BEGIN_MS)];
+  const [only, ...others] = await catalogs(signal);
+  if (!only || others.length > 0 || only.Catalog === INTERNAL) return;
+  const statement = `SET CATALOG ${name(only.Catalog)}`;
+  await run(statement, { signal, repeatable: true });
+  if (user === owner) settings.set([statement]);
+}
+
+/**
+ * Returns the full name of the lake's table that a query reads, if it reads one.
+ * @param {string} statement
+ * @param {AbortSignal} signal
+ */
+async function tableIn(statement, signal) {
+  const parts = selectedFrom(statement);
+  if (parts.length === 0 || parts.length > 3 || parts.at(-1)?.includes("$")) return undefined;
+  const { rows } = await run("SELECT CATALOG(), DATABASE()", { settings: settings.value, signal });
+  const names = [...rows[0].slice(0, 3 - parts.length).map((one) => one ?? ""), ...parts];
+  const isRelation = ["", "information_schema", "quorate", "sys"].includes(names[1]);
+  return names[0] === INTERNAL || isRelation ? undefined : names;
+}
+
 /**
  * Runs statements up to the first error.
  * @param {string[]} all
@@ -53,6 +83,7 @@ async function runAll(all) {
   const stop = new AbortController();
   running.set(stop);
   outcomes.set([]);
+  await beginning;
   for (const statement of all) {
     /** @type {Outcome} */
     const outcome = { statement, ms: -performance.now() };
@@ -63,6 +94,9 @@ async function runAll(all) {
       outcome.error = stop.signal.aborted
         ? new Error("Stopped. A change may still take effect.")
         : error;
+    }
+    if (isUnsupported(outcome.error)) {
+      outcome.table = await tableIn(statement, stop.signal).catch(() => undefined);
     }
     outcome.ms += performance.now();
     outcomes.set([...outcomes.value, outcome].slice(-RESULTS_MAX));
@@ -82,11 +116,17 @@ function download({ columns, rows }) {
 }
 
 /** @param {Outcome} outcome */
-function shown({ statement, ms, result, error }) {
+function shown({ statement, ms, result, error, table }) {
   const note = html`<span class="statement">${hasSecret(statement) ? statement.split(/['"]/)[0] : statement}</span>`;
   if (!result) {
     const title = error instanceof Refusal ? `Error ${error.code}` : "Error";
-    return card({ title, note }, notice("bad", reason(error)));
+    const ways =
+      table &&
+      html`<div class="inner actions">
+        <a class="button primary" href=${lakeLink(...table, "rows")}>Show the first rows</a>
+        <a class="button" href=${lakeLink(...table, "connect")}>Connect a query engine</a>
+      </div>`;
+    return card({ title, note }, notice("bad", reason(error)), ways);
   }
   const hasRows = result.columns.length > 0;
   const title = `${hasRows ? counted(result.rows.length, "row") : "Done"} in ${Math.round(ms)} ms`;
@@ -98,6 +138,8 @@ function shown({ statement, ms, result, error }) {
 export function Editor({ query, user }) {
   if (owner !== user) {
     [owner, draft.value, outcomes.value, settings.value] = [user, "", [], []];
+    // After a failure the editor begins in default_catalog, as each other client does.
+    beginning = begin().catch(() => {});
   }
   const [text, stop, inForce] = [useShared(draft), useShared(running), useShared(settings)];
   const [history, setHistory] = useState(

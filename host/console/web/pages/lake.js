@@ -1,16 +1,21 @@
 // The page Lake: the tree, and beside it the chosen catalog, database or table.
 
+import { momentOf } from "../core/rights.js";
 import { html } from "../core/view.js";
 import { Catalog, Database, Home } from "./lake/places.js";
 import { Table } from "./lake/table.js";
+import { momentBar } from "./lake/travel.js";
 import { Tree } from "./lake/tree.js";
 
 /** @param {import("../main.js").Place} place */
 export function Lake({ path, query }) {
   const names = path.slice(0, 3);
   const Shown = [Home, Catalog, Database, Table][names.length];
+  const past = momentOf(names[0]).moment && names[0];
   return html`<div class="lake ${names.length > 0 ? "has-choice" : ""}">
-    <${Tree} chosen=${names} search=${query.get("search") ?? ""} />
-    <div class="page" key=${JSON.stringify(names)}><${Shown} names=${names} tab=${path[3]} /></div>
+    <${Tree} key=${past} past=${past} chosen=${names} search=${query.get("search") ?? ""} />
+    <div class="page" key=${JSON.stringify(names)}>
+      ${momentBar(names[0])}<${Shown} names=${names} tab=${path[3]} />
+    </div>
   </div>`;
 }

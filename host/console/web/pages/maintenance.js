@@ -2,10 +2,11 @@
 
 import { bytes, count, counted } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
+import { may } from "../core/rights.js";
 import { objects } from "../core/server.js";
 import { name, text, whole } from "../core/sql.js";
 import { html } from "../core/view.js";
-import { ask } from "../parts/ask.js";
+import { ask, inform } from "../parts/ask.js";
 import {
   badge,
   button,
@@ -17,11 +18,14 @@ import {
   notice,
   when,
 } from "../parts/basics.js";
+import { code } from "../parts/code.js";
 import { grid } from "../parts/grid.js";
 import { Holds, target } from "./lake/holds.js";
 
 /** The number of open tasks, of results and of tables with advice that are listed. */
 const ROWS_MAX = 100;
+/** The form suggests compaction for a table with so many files of less than this mean size. */
+const [MANY_FILES, SMALL_FILE_BYTES] = [5, 64 << 20];
 
 /** @import { Row } from "../core/server.js" */
 
@@ -31,7 +35,7 @@ const TONES = { DONE: "good", RUNNING: "info", PAUSED: "warn", FAILED: "bad" };
 const KINDS = {
   expire: "Expire snapshots",
   clean: "Delete unused files",
-  merge: "Merge small files",
+  merge: "Compact small files",
 };
 
 /** @param {Row} row a task, or the answer to EXECUTE */
@@ -48,8 +52,9 @@ function outcome(row) {
 /**
  * Runs a task for a table now.
  * @param {string[]} names
+ * @param {string} suggested
  */
-export function runTask(names) {
+function runTask(names, suggested) {
   const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
   ask({
     title: `Run a task for ${names.join(".")}`,
@@ -57,7 +62,7 @@ export function runTask(names) {
     verb: "Run task",
     destroys: true,
     fields: [
-      { key: "task", label: "Task", choices: Object.values(KINDS) },
+      { key: "task", label: "Task", value: suggested, choices: Object.values(KINDS) },
       {
         key: "older",
         label: "Older than",
@@ -82,6 +87,42 @@ export function runTask(names) {
     done: "The task is done",
     result: (result) => notice("good", outcome(objects(result)[0]) || "There was nothing to do."),
   });
+}
+
+/** @param {Row} row of quorate.table_health */
+const isFragmented = (row) =>
+  Number(row.DeleteFiles) > 0 ||
+  (Number(row.DataFiles) >= MANY_FILES && Number(row.MeanFileBytes) < SMALL_FILE_BYTES);
+
+/** @param {Row} row of quorate.table_health */
+export function taskButton(row) {
+  const names = [row.Catalog, row.Database, row.Table];
+  const suggested = isFragmented(row) ? KINDS.merge : KINDS.expire;
+  return may("ALTER", names) && button("Run a task", () => runTask(names, suggested), "small");
+}
+
+function explainCompaction() {
+  inform("Set up compaction", [
+    html`<p>No worker has a query engine for this catalog. Install the wheel of Quorate with this extra, and start Quorate again:</p>`,
+    code('pip install "PATH_OF_THE_WHEEL[compaction]"'),
+    html`<p>A worker can also use Spark, Trino or StarRocks. The manual has that under Maintenance.</p>`,
+  ]);
+}
+
+/** @param {Row} row of quorate.table_health */
+export function adviceOf(row) {
+  const lacksEngine = row.MergeWorker === "" && isFragmented(row);
+  return [row.Advice, " ", lacksEngine && button("Set up compaction", explainCompaction, "link")];
+}
+
+/** @param {Row[]} all rows of quorate.table_health that have advice */
+export function attention(all) {
+  const list = grid(all, [
+    ["Table", target, "name"],
+    ["Advice", adviceOf, "wide"],
+    ["", taskButton, "actions"],
+  ]);
+  return all.length > 0 && card({ title: "Tables that need attention" }, list);
 }
 
 /** @param {"Pause" | "Resume"} verb */
@@ -155,24 +196,9 @@ export function Maintenance() {
       ])
     );
   };
-  const advice = (/** @type {Row[]} */ all) =>
-    all.length > 0 &&
-    card(
-      { title: "Tables that need attention" },
-      grid(all, [
-        ["Table", target, "name"],
-        ["Advice", (row) => row.Advice, "wide"],
-        [
-          "",
-          (row) =>
-            button("Run a task", () => runTask([row.Catalog, row.Database, row.Table]), "small"),
-          "actions",
-        ],
-      ]),
-    );
   const off =
     "Maintenance is on for no table. To switch it on, give a catalog the property maintenance = on.";
-  const actions = [
+  const actions = may("OPERATE") && [
     !isPaused && button("Pause", () => switchAll("Pause")),
     // Only tables with maintenance tell whether it is paused.
     (isPaused || first.data?.length === 0) && button("Resume", () => switchAll("Resume")),
@@ -182,7 +208,7 @@ export function Maintenance() {
     ${isPaused && notice("warn", "Maintenance is paused.")}
     ${first.data?.length === 0 && open.data?.length === 0 && notice("info", off)}
     ${loaded(counts, totals)}
-    ${advised.data && advice(advised.data)}
+    ${advised.data && attention(advised.data)}
     ${card(
       { title: "Open tasks" },
       loaded(open, (all) => tasks(all, ["Due", "DueTime"], "No task is open.")),

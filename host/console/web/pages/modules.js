@@ -2,6 +2,7 @@
 
 import { bytes, count } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
+import { may } from "../core/rights.js";
 import { link } from "../core/route.js";
 import { call, isDenied, objects, read } from "../core/server.js";
 import { text } from "../core/sql.js";
@@ -183,7 +184,8 @@ function actionsOf(row, all) {
     "Its clients fail from then on. Its rows stay.",
     `DEACTIVATE MODULE${place}`,
   );
-  return [button("Roll back…", rollBack, "small"), isBeside && stop];
+  const hasOther = all.some((one) => one !== row && one.State !== "RETIRED" && one.Kind !== "rule");
+  return [hasOther && button("Roll back…", rollBack, "small"), isBeside && stop];
 }
 
 /** @param {Row[]} all */
@@ -259,7 +261,7 @@ export function Modules({ path }) {
   const note =
     "The code that executes statements and judges commits. It can be replaced while clients work.";
   return html`<div class="page">
-    ${head({ title: "Modules", note, actions: button("Upload", upload, "primary") })}
+    ${head({ title: "Modules", note, actions: may("PLUGIN") && button("Upload", upload, "primary") })}
     ${tabs([
       { label: "Versions", href: link(["modules"]), isCurrent: !isRules },
       { label: "Commit rules", href: link(["modules", "rules"]), isCurrent: isRules },

@@ -28,7 +28,8 @@ const TOAST_MS = 5000;
  * @typedef {object} Field
  * @property {string} key
  * @property {string} label
- * @property {"password" | "number" | "file"} [type]
+ * @property {"password" | "number" | "file" | "datetime-local"} [type]
+ * @property {(value: string, set: (value: string) => void) => View} [lines] draws several inputs
  * @property {string} [value] the first value
  * @property {string} [hint]
  * @property {boolean} [optional]
@@ -77,13 +78,23 @@ export function report(title, statement, show) {
   const Report = () => {
     const state = useLoad(statement, (signal) => read(statement, signal));
     const all = (/** @type {Result} */ result) => [warnings(result), show(result)];
-    return html`<div class="sheet wide">
-      <h2 id="question">${title}</h2>
-      ${sqlCode(statement)}${loaded(state, all)}
-      <footer>${button("Close", close)}</footer>
-    </div>`;
+    return [sqlCode(statement), loaded(state, all)];
   };
-  asked.set({ view: html`<${Report} />` });
+  inform(title, html`<${Report} />`);
+}
+
+/**
+ * Opens a dialog that only shows something.
+ * @param {string} title
+ * @param {View} content
+ */
+export function inform(title, content) {
+  const view = html`<div class="sheet wide">
+    <h2 id="question">${title}</h2>
+    ${content}
+    <footer>${button("Close", close)}</footer>
+  </div>`;
+  asked.set({ view });
 }
 
 /** @param {Result} result */
@@ -94,7 +105,10 @@ export const warnings = (result) => result.warnings.map((text) => notice("warn",
  * @param {string} value
  * @param {(value: string) => void} set
  */
-function input({ key, label, type, hint, optional, choices, suggestions }, value, set) {
+function input({ key, label, type, hint, optional, choices, suggestions, lines }, value, set) {
+  if (lines) {
+    return html`<fieldset key=${key}><legend>${label}</legend>${lines(value, set)}</fieldset>`;
+  }
   const common = { name: key, id: `field-${key}`, onInput: onText(set), required: !optional };
   const options = (choices ?? suggestions)?.map(
     (one) => html`<option value=${one}>${one}</option>`,
@@ -104,7 +118,7 @@ function input({ key, label, type, hint, optional, choices, suggestions }, value
     : html`<input ...${common} type=${type ?? "text"} spellcheck=${false}
         value=${type === "file" ? undefined : value} min=${type === "number" ? 0 : undefined}
         autocomplete=${type === "password" ? "new-password" : "off"}
-        list=${suggestions && `list-${key}`} />`;
+        step=${type === "datetime-local" ? 1 : undefined} list=${suggestions && `list-${key}`} />`;
   return html`<div class="field" key=${key}>
     <label for=${common.id}>${label}</label>${optional && html`<small>optional</small>`}
     ${control}
@@ -163,7 +177,7 @@ function Question({ action }) {
     edits.set(edits.value + 1);
   };
 
-  const kind = `sheet ${action.plan ? "wide" : ""}`;
+  const kind = `sheet ${action.plan || fields.some((one) => one.lines) ? "wide" : ""}`;
   if (state.end) {
     return html`<div class=${kind}>
       <h2 id="question">${action.done ?? action.title}</h2>

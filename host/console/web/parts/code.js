@@ -40,7 +40,7 @@ function Code({ text, isSql }) {
   };
   const label = copied === text ? "Copied" : "Copy";
   return html`<div class="code">
-    <pre ref=${block}>${isSql ? coloured(text) : text}</pre>
+    <pre ref=${block} tabindex="0">${isSql ? coloured(text) : text}</pre>
     <button type="button" class="plain" onClick=${copy} aria-label=${label} title=${label}>
       ${icon(copied === text ? "done" : "copy")}
     </button>

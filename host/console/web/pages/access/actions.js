@@ -19,6 +19,9 @@ const ON_TABLES = [
   "DROP",
   "ALL",
 ];
+const BUNDLES = ["READER", "WRITER"];
+const BUNDLES_HINT =
+  "A reader reads all tables and views, also later ones. A writer also creates, changes and drops them.";
 const ON_VIEWS = ["SELECT", "ALTER", "DROP", "ALL"];
 const ON_SYSTEM = [
   "OPERATE",
@@ -37,7 +40,10 @@ const ON_SYSTEM = [
 const OBJECTS = {
   "A table": ["TABLE", 3, ON_TABLES],
   "All tables of a database": ["ALL TABLES IN DATABASE", 2, ON_TABLES],
+  "Everything in a database": ["DATABASE", 2, BUNDLES],
+  "Everything in a catalog": ["CATALOG", 1, BUNDLES],
   "A view": ["VIEW", 3, ON_VIEWS],
+  "All views of a database": ["ALL VIEWS IN DATABASE", 2, ON_VIEWS],
   "A materialized view": ["MATERIALIZED VIEW", 3, ["SELECT", "ALTER", "DROP", "REFRESH", "ALL"]],
   "A database": [
     "DATABASE",
@@ -236,7 +242,8 @@ export function grantPrivilege(grantee) {
   });
   /** @type {Field[]} */
   const privileges = Object.entries(OBJECTS).map(([key, [, , choices]]) => {
-    return { key, label: "Privileges", choices, shown: ({ on }) => on === key };
+    const hint = choices === BUNDLES ? BUNDLES_HINT : undefined;
+    return { key, label: "Privileges", choices, hint, shown: ({ on }) => on === key };
   });
   ask({
     title: "Grant a privilege",

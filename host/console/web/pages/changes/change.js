@@ -2,6 +2,7 @@
 
 import { count, difference } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
+import { may, TO_RESTORE } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { positionOf, Refusal, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
@@ -9,7 +10,7 @@ import { html } from "../../core/view.js";
 import { lacksMoment } from "../../core/wording.js";
 import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
 import { definition } from "../lake/definition.js";
-import { databases, INTERNAL, lakeLink } from "../lake/names.js";
+import { atMoment, databases, INTERNAL, lakeLink } from "../lake/names.js";
 import { actionBadge, details } from "./feed.js";
 import { restore } from "./restore.js";
 
@@ -48,6 +49,20 @@ async function asOf(object, isDatabase, lsn, signal) {
   }
 }
 
+/**
+ * @param {string} before
+ * @param {string} after
+ */
+export function definitionDifference(before, after) {
+  const lines = difference(before, after);
+  if (lines.every(({ sign }) => sign === " ")) return empty("The definition stayed the same.");
+  const drawn = lines.map(({ sign, line }) => {
+    const Tag = { "+": "ins", "-": "del", " ": "span" }[sign];
+    return html`<${Tag}>${sign} ${line}<//>`;
+  });
+  return html`<pre class="difference">${drawn}</pre>`;
+}
+
 /** @param {{change: Row}} props */
 function Difference({ change }) {
   const lsn = Number(change.Lsn);
@@ -69,22 +84,21 @@ function Difference({ change }) {
   }
   const [before, after] = state.data ?? [];
   const names = (before ?? after)?.names;
+  const earlier = (/** @type {string[]} */ [catalog, ...inner]) =>
+    lakeLink(atMoment(catalog, positionOf(lsn - 1)), ...inner);
   const actions = [
     after && html`<a class="button small" href=${lakeLink(...after.names)}>Open</a>`,
-    names && button("Restore to before this…", () => restore(names, positionOf(lsn - 1)), "small"),
+    before &&
+      html`<a class="button small" href=${earlier(before.names)}>Time travel to before this</a>`,
+    names &&
+      may(TO_RESTORE, names) &&
+      button("Restore to before this…", () => restore(names, positionOf(lsn - 1)), "small"),
   ];
   const show = () => {
-    const lines = difference(before?.source ?? "", after?.source ?? "");
     const [old, fresh] = [before, after].map((one) => one?.row?.TABLE_ROWS ?? "");
-    const drawn = lines.map(({ sign, line }) => {
-      const Tag = { "+": "ins", "-": "del", " ": "span" }[sign];
-      return html`<${Tag}>${sign} ${line}<//>`;
-    });
     return [
       old !== fresh && facts([["Rows", `${count(old || 0)} → ${count(fresh || 0)}`]]),
-      lines.some(({ sign }) => sign !== " ")
-        ? html`<pre class="difference">${drawn}</pre>`
-        : empty("The definition stayed the same."),
+      definitionDifference(before?.source ?? "", after?.source ?? ""),
     ];
   };
   return card({ title, actions }, loaded(state, show));

@@ -11,6 +11,18 @@ import { grid } from "../../parts/grid.js";
 
 /** @import { Row } from "../../core/server.js" */
 
+/** The details that list names, with the words before the names. */
+const LISTS = {
+  "added-columns": "added",
+  "changed-columns": "changed",
+  "renamed-columns": "renamed a column to",
+  "dropped-columns": "dropped",
+  "created-branches": "new branch",
+  "created-tags": "new tag",
+  "moved-refs": "moved",
+  "dropped-refs": "dropped the branch or tag",
+};
+
 /**
  * Returns the details of a change. Ids of snapshots become texts, which keep all their digits.
  * @param {Row} change
@@ -27,10 +39,11 @@ export function details(change) {
   }
 }
 
-/** @param {string} action */
-export function actionBadge(action) {
+/** @param {string} recorded */
+export function actionBadge(recorded) {
+  const action = recorded.replace("namespace", "database");
   if (/^(drop|purge|erase|delete|truncate)/.test(action)) return badge(action, "bad");
-  if (/^(restore|recover|rule|overwrite)/.test(action)) return badge(action, "warn");
+  if (/^(restore|recover|rollback|rule|overwrite)/.test(action)) return badge(action, "warn");
   if (/^(create|register)/.test(action)) return badge(action, "good");
   return badge(action, action === "append" ? "info" : "");
 }
@@ -42,13 +55,17 @@ function summary(change) {
   const parts = [
     all["added-rows"] && `+${counted(list("added-rows"), "row")}`,
     all["deleted-rows"] && `−${counted(list("deleted-rows"), "row")}`,
-    all["dropped-columns"] && `dropped ${list("dropped-columns")}`,
+    all["equality-deletes"] && counted(list("equality-deletes"), "equality delete"),
+    all["previous-id"] && all["total-rows"] && `now ${counted(list("total-rows"), "row")}`,
+    all["removed-snapshots"] && `removed ${counted(list("removed-snapshots"), "snapshot")}`,
+    ...Object.entries(LISTS).map(([key, words]) => all[key] && `${words} ${list(key)}`),
     all["old-name"] && `was ${all["old-name"]}`,
     all.moment && `to ${all.moment}`,
     all["changed-properties"] &&
       !change.Action.startsWith("create") &&
       `set ${list("changed-properties")}`,
     all.reason,
+    all.text,
   ];
   return parts.filter(Boolean).join(" · ");
 }

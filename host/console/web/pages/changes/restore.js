@@ -2,11 +2,13 @@
 
 import { count, counted } from "../../core/format.js";
 import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
+import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask, warnings } from "../../parts/ask.js";
 import {
+  anchor,
   badge,
   button,
   card,
@@ -21,13 +23,13 @@ import {
 import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { setProperty } from "../lake/definition.js";
-import { databases, icebergCatalogs, kindOf } from "../lake/names.js";
+import { atMoment, databases, icebergCatalogs, kindOf, lakeLink } from "../lake/names.js";
 import { actionBadge } from "./feed.js";
 
 /** @import { Row } from "../../core/server.js" */
 
 /** Time for which the dialog waits for the names that it suggests, in milliseconds. */
-const SUGGESTIONS_MS = 3000;
+export const SUGGESTIONS_MS = 3000;
 
 /**
  * @param {string} statement
@@ -123,17 +125,24 @@ function dropTag(catalog, tag) {
   });
 }
 
+/** @param {Row} [history] a row of quorate.history */
+export function retention(history) {
+  return history?.RetainedSince
+    ? `Each moment is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
+    : "Only the moments of tags are kept.";
+}
+
 /** @param {{catalog: string, history?: Row}} props */
 function TagsOf({ catalog, history }) {
   const acts = (/** @type {Row} */ { Tag }) => [
-    button("Restore…", () => restore([catalog], Tag), "small"),
-    button("Drop", () => dropTag(catalog, Tag), "small danger"),
+    may(TO_RESTORE, [catalog]) && button("Restore…", () => restore([catalog], Tag), "small"),
+    may("ALTER", [catalog]) && button("Drop", () => dropTag(catalog, Tag), "small danger"),
   ];
   const list = loaded(useRows(`SHOW TAGS FROM ${name(catalog)}`, 5 * LIVE_MS), (all) =>
     grid(
       all,
       [
-        ["Tag", (row) => html`<b>${row.Tag}</b>`],
+        ["Tag", (row) => anchor(row.Tag, lakeLink(atMoment(catalog, row.Tag)))],
         ["Time", (row) => row.Time, "minor"],
         ["Position", (row) => mono(row.Position)],
         ["Created by", (row) => row.User, "wide minor"],
@@ -142,18 +151,15 @@ function TagsOf({ catalog, history }) {
       "There is no tag.",
     ),
   );
-  const note = history?.RetainedSince
-    ? `Each moment is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
-    : "Only the moments of tags are kept.";
   const words =
     "Keeps each moment for this time, such as 7d. A shorter time gives up older moments.";
   const retain = () =>
     setProperty([catalog], "history.retention", history?.Retention || "7d", words);
-  const actions = [
+  const actions = may("ALTER", [catalog]) && [
     button("Set retention", retain, "small"),
     button("New tag", () => createTag(catalog), "small"),
   ];
-  return card({ title: catalog, note, actions }, list);
+  return card({ title: catalog, note: retention(history), actions }, list);
 }
 
 export function Tags() {
@@ -244,7 +250,12 @@ export function Bin() {
           (row) => (row.RecoverableUntil ? when(row.RecoverableUntil) : "a tag keeps it"),
           "minor",
         ],
-        ["", (row) => button("Recover…", () => recover(row), "small"), "actions"],
+        [
+          "",
+          (row) =>
+            may(TO_RESTORE, [row.Catalog]) && button("Recover…", () => recover(row), "small"),
+          "actions",
+        ],
       ],
       "The recycle bin is empty.",
     ),

@@ -1,6 +1,7 @@
 // Properties, rules and privileges of a catalog, a database or a table.
 
 import { useLoad } from "../../core/load.js";
+import { may } from "../../core/rights.js";
 import { isDenied, read, rows } from "../../core/server.js";
 import { name, properties, propertiesOf, strings, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
@@ -10,7 +11,7 @@ import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { grantOn } from "../access/actions.js";
 import { bindRule, checkRule } from "../modules/rules.js";
-import { kindOf } from "./names.js";
+import { INTERNAL, kindOf } from "./names.js";
 
 /**
  * Returns the answer to SHOW CREATE.
@@ -51,8 +52,11 @@ export function setProperty(names, key, value, words) {
 export function Properties({ names, isView }) {
   const state = useLoad("definition", (signal) => definition(names, signal, isView));
   if (names.length < 3 && isDenied(state.error)) return null;
+  const mayEdit = !isView && may("ALTER", names);
   const edit = (/** @type {[string, string]} */ [key, value]) =>
-    !isView && button("Edit", () => setProperty(names, key, value), "small");
+    mayEdit &&
+    !(names.length === 1 && key === "type") &&
+    button("Edit", () => setProperty(names, key, value), "small");
   const list = (/** @type {string} */ source) =>
     grid(
       propertiesOf(source),
@@ -63,11 +67,19 @@ export function Properties({ names, isView }) {
       ],
       "There is no property.",
     );
-  const actions = !isView && button("Add", () => setProperty(names), "small");
+  const actions = mayEdit && button("Add", () => setProperty(names), "small");
+  const note =
+    names[0] !== INTERNAL && !isView && "With the types of SQL: Iceberg's long is bigint here.";
   return [
     card({ title: "Properties", actions }, loaded(state, list)),
-    names.length === 3 && state.data && card({ title: "Definition" }, sqlCode(state.data)),
+    names.length === 3 && state.data && card({ title: "Definition", note }, sqlCode(state.data)),
   ];
+}
+
+/** @param {{names: string[]}} props */
+export function ViewQuery({ names }) {
+  const state = useLoad("query", (signal) => definition(names, signal, true));
+  return card({ title: "Query" }, loaded(state, sqlCode));
 }
 
 /**
@@ -127,7 +139,11 @@ export function Rules({ names, isView }) {
   const hidden = state.data?.isWhole === false ? " Your privileges may hide some." : "";
   const note = `Conditions that each change must fulfil.${hidden}`;
   return card(
-    { title: "Commit rules", note, actions: button("Add", () => bindRule(names), "small") },
+    {
+      title: "Commit rules",
+      note,
+      actions: may("ALTER, PLUGIN", names) && button("Add", () => bindRule(names), "small"),
+    },
     list,
   );
 }
@@ -159,7 +175,7 @@ export function Privileges({ names, isView }) {
       "Nobody has a privilege that you can see.",
     ),
   );
-  const actions = button("Grant", () => grantOn(type, names), "small");
+  const actions = may("GRANT", names) && button("Grant", () => grantOn(type, names), "small");
   return card(
     { title: "Privileges", note: "The roles root and db_admin need none.", actions },
     list,

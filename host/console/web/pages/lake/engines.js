@@ -10,6 +10,7 @@ import { code } from "../../parts/code.js";
  * @typedef {object} Target
  * @property {string} uri
  * @property {string} catalog has only letters, digits and `_`
+ * @property {string} warehouse the catalog, or one of its moments
  * @property {string[]} table database and name, or nothing
  * @property {boolean} needsLogin
  */
@@ -22,50 +23,50 @@ const levels = ([database, table]) => [...database.split("."), table];
 
 /** @type {Record<string, (target: Target) => (string | false)[][]>} */
 const ENGINES = {
-  PyIceberg: ({ uri, catalog, table, needsLogin }) => [
+  PyIceberg: ({ uri, catalog, warehouse, table, needsLogin }) => [
     [
       "from pyiceberg.catalog import load_catalog",
       "",
-      `catalog = load_catalog("${catalog}", uri="${uri}", warehouse="${catalog}"${needsLogin ? ', token="TOKEN"' : ""})`,
+      `catalog = load_catalog("${catalog}", uri="${uri}", warehouse="${warehouse}"${needsLogin ? ', token="TOKEN"' : ""})`,
       table.length > 0 &&
         `table = catalog.load_table((${levels(table)
           .map((part) => JSON.stringify(part))
           .join(", ")}))`,
     ],
   ],
-  DuckDB: ({ uri, catalog, table, needsLogin }) => [
+  DuckDB: ({ uri, catalog, warehouse, table, needsLogin }) => [
     [
       "INSTALL iceberg; LOAD iceberg;",
       needsLogin && "CREATE SECRET quorate (TYPE iceberg, TOKEN 'TOKEN');",
-      `ATTACH '${catalog}' (TYPE iceberg, ENDPOINT '${uri}', ${needsLogin ? "SECRET quorate" : "AUTHORIZATION_TYPE 'none'"}, REMOVE_FILES_ON_DELETE false);`,
+      `ATTACH '${warehouse}'${warehouse === catalog ? "" : ` AS ${catalog}`} (TYPE iceberg, ENDPOINT '${uri}', ${needsLogin ? "SECRET quorate" : "AUTHORIZATION_TYPE 'none'"}, REMOVE_FILES_ON_DELETE false);`,
       table.length > 0 && `SELECT * FROM ${standard(catalog, ...table)} LIMIT 10;`,
     ],
   ],
-  Trino: ({ uri, catalog, table, needsLogin }) => [
+  Trino: ({ uri, catalog, warehouse, table, needsLogin }) => [
     [
       `# etc/catalog/${catalog}.properties`,
       "connector.name=iceberg",
       "iceberg.catalog.type=rest",
       `iceberg.rest-catalog.uri=${uri}`,
-      `iceberg.rest-catalog.warehouse=${catalog}`,
+      `iceberg.rest-catalog.warehouse=${warehouse}`,
       needsLogin && "iceberg.rest-catalog.security=OAUTH2",
       needsLogin && "iceberg.rest-catalog.oauth2.credential=USER:TOKEN",
     ],
     [table.length > 0 && `SELECT * FROM ${standard(catalog, ...table)} LIMIT 10;`],
   ],
-  Spark: ({ uri, catalog, table, needsLogin }) => [
+  Spark: ({ uri, catalog, warehouse, table, needsLogin }) => [
     [
       "# conf/spark-defaults.conf",
       `spark.sql.catalog.${catalog}=org.apache.iceberg.spark.SparkCatalog`,
       `spark.sql.catalog.${catalog}.type=rest`,
       `spark.sql.catalog.${catalog}.uri=${uri}`,
-      `spark.sql.catalog.${catalog}.warehouse=${catalog}`,
+      `spark.sql.catalog.${catalog}.warehouse=${warehouse}`,
       `spark.sql.catalog.${catalog}.rest-catalog-purge=true`,
       needsLogin && `spark.sql.catalog.${catalog}.credential=USER:TOKEN`,
     ],
     [table.length > 0 && `SELECT * FROM ${name(catalog, ...levels(table))} LIMIT 10;`],
   ],
-  StarRocks: ({ uri, catalog, table, needsLogin }) => [
+  StarRocks: ({ uri, catalog, warehouse, table, needsLogin }) => [
     [
       `CREATE EXTERNAL CATALOG ${name(catalog)} PROPERTIES (`,
       '  "type" = "iceberg",',
@@ -73,7 +74,7 @@ const ENGINES = {
       needsLogin && '  "iceberg.catalog.security" = "oauth2",',
       needsLogin && '  "iceberg.catalog.oauth2.credential" = "USER:TOKEN",',
       `  "iceberg.catalog.uri" = "${uri}",`,
-      `  "iceberg.catalog.warehouse" = "${catalog}"`,
+      `  "iceberg.catalog.warehouse" = "${warehouse}"`,
       ");",
       table.length > 0 && `SELECT * FROM ${name(catalog, ...table)} LIMIT 10;`,
     ],
@@ -90,7 +91,8 @@ function advice(problem, setting) {
 }
 
 /** @param {{names: string[]}} props */
-export function Engines({ names: [catalog, ...table] }) {
+export function Engines({ names: [warehouse, ...table] }) {
+  const catalog = warehouse.replace(/\W/g, "_");
   const [engine, setEngine] = useState("PyIceberg");
   const [cluster, { address }] = [useShared(about), useShared(frontend)];
   if (!cluster?.catalog_url && !cluster?.rest_port) {
@@ -105,7 +107,7 @@ export function Engines({ names: [catalog, ...table] }) {
   const uri = cluster.catalog_url ?? own;
   const isGuess = !cluster.catalog_url && !cluster.frontends.includes(location.host);
   const doubt = isGuess ? " If engines need another address, set public_catalog_url." : "";
-  const blocks = ENGINES[engine]({ uri, catalog, table, needsLogin: !cluster.open })
+  const blocks = ENGINES[engine]({ uri, catalog, warehouse, table, needsLogin: !cluster.open })
     .map((lines) => lines.filter((line) => line !== false).join("\n"))
     .filter(Boolean);
   const choices = Object.keys(ENGINES).map(

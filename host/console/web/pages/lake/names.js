@@ -13,17 +13,27 @@ export const OF_USERS = "TABLE_SCHEMA <> 'information_schema'";
 export const lakeLink = (...names) => link(["lake", ...names]);
 
 /**
- * Returns the catalogs, those of Iceberg first.
+ * @param {string} catalog
+ * @param {string} moment empty for the present
+ */
+export const atMoment = (catalog, moment) => (moment ? `${catalog}@${moment}` : catalog);
+
+/**
+ * Returns the catalogs of Iceberg, and then the internal one unless that is empty.
  * @param {AbortSignal} signal
  */
 export async function catalogs(signal) {
   const all = await rows("SHOW CATALOGS", signal);
-  return all.sort((a, b) => Number(a.Catalog === INTERNAL) - Number(b.Catalog === INTERNAL));
+  const internal = all.find((row) => row.Catalog === INTERNAL);
+  const lake = all.filter((row) => row !== internal);
+  return internal && (await databases(INTERNAL, signal)).length > 0 ? [...lake, internal] : lake;
 }
 
 /** @param {AbortSignal} signal */
 export async function icebergCatalogs(signal) {
-  return (await catalogs(signal)).map((row) => row.Catalog).filter((one) => one !== INTERNAL);
+  return (await rows("SHOW CATALOGS", signal))
+    .map((row) => row.Catalog)
+    .filter((one) => one !== INTERNAL);
 }
 
 /**

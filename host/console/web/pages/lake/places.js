@@ -2,29 +2,22 @@
 
 import { bytes, count } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
+import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
-import {
-  anchor,
-  badge,
-  button,
-  card,
-  head,
-  loaded,
-  mono,
-  muted,
-  when,
-} from "../../parts/basics.js";
+import { anchor, badge, button, card, head, loaded, muted, when } from "../../parts/basics.js";
 import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { Feed } from "../changes/feed.js";
-import { restore } from "../changes/restore.js";
 import { Properties, Rules } from "./definition.js";
 import { Engines } from "./engines.js";
 import { catalogs, databases, INTERNAL, lakeLink, OF_USERS } from "./names.js";
+import { newTable } from "./new-table.js";
+import { ClusterProblems, Totals } from "./totals.js";
+import { pastActions, travelButton } from "./travel.js";
 
 /** The number of tables that the view of a database lists. The tree has all. */
 const TABLES_MAX = 200;
@@ -94,7 +87,10 @@ function welcome(all) {
       false,
       [
         sqlCode(table),
-        html`<a class="button primary" href=${link(["sql"], { text: table })}>Open in SQL</a>`,
+        html`<div class="actions">
+          ${button("New table", () => newTable([lake, shop]), "primary")}
+          <a class="button" href=${link(["sql"], { text: table })}>Open in SQL</a>
+        </div>`,
       ],
     ],
   ];
@@ -124,10 +120,24 @@ export function Home() {
       ["Catalog", (one) => anchor(one.name, lakeLink(one.name))],
       ["Type", (one) => badge(one.type)],
       ["Databases", (one) => count(one.databases.length), "number"],
-      ["Comment", (one) => muted(one.comment), "wide minor"],
+      [
+        "Comment",
+        (one) =>
+          muted(
+            one.name === INTERNAL
+              ? "StarRocks' own tables. Iceberg clients do not see them."
+              : one.comment,
+          ),
+        "wide minor",
+      ],
+      ["", (one) => one.name !== INTERNAL && travelButton(one.name, "small"), "actions"],
     ]);
     return [
-      head({ title: "Lake", actions: button("New catalog", createCatalog) }),
+      head({
+        title: "Lake",
+        actions: may("CREATE EXTERNAL CATALOG") && button("New catalog", createCatalog),
+      }),
+      html`<${ClusterProblems} /><${Totals} />`,
       card({ title: "Catalogs" }, list),
       card(
         { title: "Latest changes", actions: anchor("All changes", link(["changes"])) },
@@ -143,8 +153,8 @@ export function Catalog({ names }) {
   const isIceberg = catalog !== INTERNAL;
   const state = useLoad(catalog, (signal) => databases(catalog, signal));
   const actions = [
-    isIceberg && button("Restore…", () => restore(names)),
-    button("New database", () => createDatabase(catalog)),
+    pastActions(names),
+    may("CREATE DATABASE", names) && button("New database", () => createDatabase(catalog)),
   ];
   const list = (/** @type {string[]} */ all) =>
     grid(
@@ -157,7 +167,9 @@ export function Catalog({ names }) {
     loaded(state, (all) => [
       card({ title: "Databases" }, list(all)),
       isIceberg &&
-        html`<${Properties} names=${names} /><${Rules} names=${names} /><${Engines} names=${names} />`,
+        !momentOf(catalog).moment &&
+        html`<${Properties} names=${names} /><${Rules} names=${names} />`,
+      isIceberg && html`<${Engines} names=${names} />`,
     ]),
   ];
 }
@@ -180,7 +192,7 @@ export function Database({ names }) {
         ["Size", (row) => bytes(row.DATA_LENGTH), "number"],
         ["Changed", (row) => when(row.UPDATE_TIME), "minor"],
       ],
-      ["There is no table. Create one with an engine, or with ", mono("CREATE TABLE"), "."],
+      "There is no table.",
     ),
   );
   const note = state.data?.length === TABLES_MAX && `The first ${TABLES_MAX}. The tree has all.`;
@@ -190,8 +202,16 @@ export function Database({ names }) {
     [catalog, lakeLink(catalog)],
   ];
   return [
-    head({ title: database, path, actions: isIceberg && button("Restore…", () => restore(names)) }),
+    head({
+      title: database,
+      path,
+      actions: [
+        pastActions(names),
+        isIceberg && may("CREATE TABLE", names) && button("New table", () => newTable(names)),
+      ],
+    }),
     card({ title: "Tables", note }, list),
-    isIceberg && html`<${Properties} names=${names} /><${Rules} names=${names} />`,
+    isIceberg && html`<${Properties} names=${names} />`,
+    isIceberg && !momentOf(catalog).moment && html`<${Rules} names=${names} />`,
   ];
 }

@@ -83,7 +83,7 @@ export function columns(table) {
       (field) => [muted(field.path.slice(0, -field.name.length)), html`<b>${field.name}</b>`],
     ],
     ["Type", (field) => mono(typeText(field.type))],
-    ["Marks", marks],
+    ["Attributes", marks],
     ["Comment", (field) => muted(field.doc), "wide"],
   ]);
 }
@@ -98,7 +98,7 @@ export function SummaryColumns({ names }) {
       ["Column", (row) => html`<b>${row.Field}</b>`],
       ["Type", (row) => mono(row.Type)],
       [
-        "Marks",
+        "Attributes",
         (row) => [
           row.Key === "YES" && badge("key", "info"),
           row.Null === "NO" && badge("not null"),

@@ -1,7 +1,8 @@
 // The view of a table.
 
-import { bytes, count, millis } from "../../core/format.js";
-import { useLoad, useRows } from "../../core/load.js";
+import { bytes, count, rowCount } from "../../core/format.js";
+import { useLoad } from "../../core/load.js";
+import { may, momentOf } from "../../core/rights.js";
 import { read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
@@ -16,26 +17,20 @@ import {
   figures,
   head,
   loaded,
-  mono,
   notice,
   tabs,
   when,
 } from "../../parts/basics.js";
-import { chart } from "../../parts/chart.js";
-import { grid, resultGrid } from "../../parts/grid.js";
-import { actionBadge, Feed } from "../changes/feed.js";
-import { restore } from "../changes/restore.js";
-import { runTask } from "../maintenance.js";
-import { Privileges, Properties, Rules, setProperty } from "./definition.js";
+import { resultGrid } from "../../parts/grid.js";
+import { Feed } from "../changes/feed.js";
+import { adviceOf, taskButton } from "../maintenance.js";
+import { Privileges, Properties, Rules, setProperty, ViewQuery } from "./definition.js";
 import { Engines } from "./engines.js";
 import { Holds } from "./holds.js";
 import { INTERNAL, lakeLink } from "./names.js";
 import { columnHistory, columns, metadata, partitioning, SummaryColumns } from "./schemas.js";
-
-/** The number of newest snapshots that are shown. */
-const SNAPSHOTS_MAX = 1000;
-/** Pause between two looks at the table, in milliseconds. */
-const REFRESH_MS = 10_000;
+import { growth, REFRESH_MS, Snapshots, useSnapshots } from "./snapshots.js";
+import { pastActions } from "./travel.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -50,7 +45,7 @@ async function summary([catalog, database, table], signal) {
   const row = found.find((one) => one.TABLE_NAME === table && one.TABLE_SCHEMA === database);
   const isView = row?.TABLE_TYPE === "VIEW";
   const isIceberg = catalog !== INTERNAL && !isView;
-  if (!row || !isIceberg) return { row, isView, isIceberg };
+  if (!row || !isIceberg || momentOf(catalog).moment) return { row, isView, isIceberg };
   const own = `\`Catalog\` = ${text(catalog)} AND \`Database\` = ${text(database)}`;
   const health = await rows(
     `SELECT * FROM quorate.table_health WHERE ${own} AND \`Table\` = ${text(table)}`,
@@ -59,64 +54,21 @@ async function summary([catalog, database, table], signal) {
   return { row, isView, isIceberg, health: health.find((one) => one.Table === table) };
 }
 
-/** @param {string[]} names */
-function useSnapshots([catalog, database, table]) {
-  const from = name(catalog, database, `${table}$snapshots`);
-  const order = `ORDER BY lsn DESC, committed_at DESC LIMIT ${SNAPSHOTS_MAX}`;
-  return useRows(`SELECT * FROM ${from} ${order}`, REFRESH_MS);
-}
-
-/** @param {{names: string[]}} props */
-function Growth({ names }) {
-  const state = useSnapshots(names);
-  const draw = (
-    /** @type {Row[]} */ all,
-    /** @type {string} */ title,
-    /** @type {number} */ colour,
-  ) => {
-    // A time has whole seconds, and the newest snapshot of each second stands for it.
-    const last = new Map(all.toReversed().map((row) => [millis(row.committed_at), row]));
-    const points = [...last].sort(([a], [b]) => a - b);
-    const totals = points.map(([, row]) => row[`total_${title.toLowerCase()}`]);
-    return chart({
-      label: `${title} of the table over its snapshots`,
-      times: points.map(([time]) => time),
-      series: [{ name: title, values: totals.map((total) => (total ? Number(total) : null)) }],
-      format: count,
-      steps: true,
-      colour,
-    });
-  };
-  const charts = loaded(state, (all) =>
-    all.length === 0
-      ? empty([
-          "No engine has written to this table. ",
-          anchor("Connect one", lakeLink(...names, "connect")),
-        ])
-      : html`<div class="charts">${draw(all, "Rows", 0)}${draw(all, "Files", 1)}</div>`,
-  );
-  return card({ title: "Rows and files over time" }, charts);
-}
-
-/** @param {{names: string[]}} props */
-function Snapshots({ names }) {
-  const list = loaded(useSnapshots(names), (all) =>
-    grid(
-      all,
-      [
-        ["Time", (row) => row.committed_at],
-        ["Operation", (row) => actionBadge(row.operation)],
-        ["Added", (row) => count(row.added_rows), "number"],
-        ["Deleted", (row) => count(row.deleted_rows), "number"],
-        ["Rows", (row) => count(row.total_rows), "number"],
-        ["Files", (row) => count(row.total_files), "number"],
-        ["User", (row) => row.user, "wide"],
-        ["Id", (row) => mono(row.snapshot_id), "minor"],
-      ],
-      "The table has no snapshot.",
-    ),
-  );
-  return card({ title: "Snapshots" }, list);
+/** @param {{names: string[], row: Row, state?: Row}} props a moment has no `state` of health */
+function Content({ names, row, state }) {
+  const main = useSnapshots(names, "WHERE is_current_ancestor = 1");
+  const [current] = main.data ?? [];
+  const unsized = html`<span class="muted" title="The writer states no size in its snapshots.">not reported</span>`;
+  return [
+    figures([
+      ["Rows", rowCount(row.TABLE_ROWS, state?.RowsExact ?? current?.rows_exact)],
+      ["Size", current && !row.DATA_LENGTH ? unsized : bytes(row.DATA_LENGTH)],
+      ["Data files", count(current?.total_files || state?.DataFiles)],
+      state ? ["Snapshots", count(state.Snapshots)] : ["Last operation", current?.operation ?? "–"],
+      ["Last change", when(row.UPDATE_TIME)],
+    ]),
+    loaded(main, (all) => growth(names, all)),
+  ];
 }
 
 /**
@@ -128,14 +80,14 @@ function health(names, row) {
   const words =
     "With maintenance on, old snapshots expire, and files that no table needs are deleted.";
   const toggle = () => setProperty(names, "maintenance", isOn ? "off" : "on", words);
-  const actions = button("Run a task", () => runTask(names), "small");
+  const actions = taskButton(row);
   const state = [
     badge(row.Maintenance.toLowerCase(), row.Maintenance === "ON" ? "good" : ""),
-    button(isOn ? "Switch off" : "Switch on", toggle, "link"),
+    may("ALTER", names) && button(isOn ? "Switch off" : "Switch on", toggle, "link"),
   ];
   return card(
     { title: "Health", actions },
-    row.Advice ? notice("warn", row.Advice) : notice("good", "Nothing needs attention."),
+    row.Advice ? notice("warn", adviceOf(row)) : notice("good", "Nothing needs attention."),
     facts([
       ["Maintenance", state],
       ["Mean size of a file", bytes(row.MeanFileBytes)],
@@ -167,30 +119,27 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
       return html`<${SummaryColumns} names=${names} />`;
     return loaded({ data: table.data }, columns);
   };
+  const isNow = !momentOf(names[0]).moment;
   const isLake = names[0] !== INTERNAL;
   /** @type {Record<string, false | (() => import("../../core/view.js").View)>} */
   const sections = {
     Overview: () => [
-      state &&
-        figures([
-          ["Rows", count(row.TABLE_ROWS)],
-          ["Size", bytes(row.DATA_LENGTH)],
-          ["Data files", count(state.DataFiles)],
-          ["Snapshots", count(state.Snapshots)],
-          ["Last change", when(row.UPDATE_TIME)],
-        ]),
-      isIceberg && html`<${Growth} names=${names} />`,
+      isIceberg && html`<${Content} names=${names} row=${row} state=${state} />`,
+      isView && html`<${ViewQuery} names=${names} />`,
       beside(card({ title: "Columns" }, fields()), state && health(names, state)),
-      isIceberg && html`<${Holds} names=${names} />`,
+      isIceberg && isNow && html`<${Holds} names=${names} />`,
     ],
-    History: () => [
-      isIceberg &&
-        card(
-          { title: "History of the columns" },
-          loaded(table, (one) => one && columnHistory(one)),
-        ),
-      card({ title: "Changes" }, html`<${Feed} exactly=${names.join(".")} size=${10} />`),
-    ],
+    History:
+      (isNow || isIceberg) &&
+      (() => [
+        isIceberg &&
+          card(
+            { title: "History of the columns" },
+            loaded(table, (one) => one && columnHistory(one)),
+          ),
+        isNow &&
+          card({ title: "Changes" }, html`<${Feed} exactly=${names.join(".")} size=${10} />`),
+      ]),
     Snapshots: isIceberg && (() => html`<${Snapshots} names=${names} />`),
     Partitions:
       !isView &&
@@ -199,8 +148,8 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
           ? loaded(table, (one) => one && partitioning(one))
           : html`<${Partitions} names=${names} />`),
     Properties: () => html`<${Properties} names=${names} isView=${isView} />`,
-    Rules: isLake && (() => html`<${Rules} names=${names} isView=${isView} />`),
-    Privileges: () => html`<${Privileges} names=${names} isView=${isView} />`,
+    Rules: isNow && isLake && (() => html`<${Rules} names=${names} isView=${isView} />`),
+    Privileges: isNow && (() => html`<${Privileges} names=${names} isView=${isView} />`),
     Connect: isIceberg && (() => html`<${Engines} names=${names} />`),
   };
   const offered = Object.keys(sections).filter((label) => sections[label]);
@@ -226,14 +175,19 @@ export function Table({ names, tab }) {
   ];
   const kind = isView ? "View" : isIceberg ? `Iceberg v${row?.VERSION}` : row?.ENGINE;
   const note = row && [badge(kind), " ", row.TABLE_COMMENT];
-  const actions = row && catalog !== INTERNAL && button("Restore…", () => restore(names));
-  const missing = "There is no such table, or you have no privilege on it. ";
+  const actions = pastActions(names);
+  const missing = momentOf(catalog).moment
+    ? "This moment has no such table, or you have no privilege on it."
+    : [
+        "There is no such table, or you have no privilege on it. ",
+        anchor("See the recycle bin", "#/changes/bin"),
+      ];
   return [
     head({ title: table, path, note, actions }),
     loaded(state, (about) =>
       about.row
         ? html`<${Sections} names=${names} tab=${tab} about=${about} row=${about.row} />`
-        : empty([missing, anchor("See the recycle bin", "#/changes/bin")]),
+        : empty(missing),
     ),
   ];
 }

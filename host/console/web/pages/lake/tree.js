@@ -26,12 +26,30 @@ const SPARE_LINES = 8;
 /** Time after which the open branches and the index are loaded again, in milliseconds. */
 const REFRESH_MS = 60_000;
 
-/** @typedef {{names: string[], icon: import("../../parts/icons.js").Icon, isOpen?: boolean}} Line */
+/** @typedef {{names: string[], icon: import("../../parts/icons.js").Icon, isOpen?: boolean, around?: string[]}} Line */
 /** @typedef {{names: string[], text: string}} Entry a table with its full name in lower case */
 /** @typedef {Map<string, Line[]>} Branches the children of each open line, by its key */
 
 /** @param {string[]} names */
 const keyOf = (names) => JSON.stringify(names);
+
+/**
+ * Returns the lines of databases. Each follows the databases `around` it, whose names begin its own.
+ * @param {string} catalog
+ * @param {string[]} all
+ * @returns {Line[]}
+ */
+function nested(catalog, all) {
+  const order = (/** @type {string} */ one) => one.replaceAll(".", "\0");
+  let path = /** @type {string[]} */ ([]);
+  return all
+    .sort((a, b) => (order(a) < order(b) ? -1 : 1))
+    .map((one) => {
+      const around = path.filter((outer) => one.startsWith(`${outer}.`));
+      path = [...around, one];
+      return { names: [catalog, one], icon: "database", around };
+    });
+}
 
 /**
  * @param {string[]} names
@@ -44,7 +62,7 @@ async function children(names, signal) {
   }
   if (names.length === 1) {
     const found = await databases(names[0], signal);
-    return found.map((one) => ({ names: [...names, one], icon: "database" }));
+    return nested(names[0], found);
   }
   const { rows } = await read(`SHOW FULL TABLES FROM ${name(...names)}`, signal);
   return rows.map(([one, type]) => ({
@@ -74,22 +92,24 @@ async function branches(isOpen, known, signal) {
 /**
  * Loads the names of all tables, so that each key of a search needs no statement.
  * @param {AbortSignal} signal
+ * @param {string} past
  */
-async function index(signal) {
+async function index(signal, past) {
   const list = async (/** @type {string} */ catalog) => {
     const from = name(catalog, "information_schema", "tables");
     const statement = `SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${OF_USERS}`;
     return (await read(statement, signal)).rows.map((row) => [catalog, ...row]);
   };
-  const lake = read("SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names", signal).then(
-    (result) => result.rows,
-    async (error) => {
-      // Catalogs before release 0.3.0 lack the relation.
-      if (!isUnknownTable(error)) throw error;
-      return (await Promise.all((await icebergCatalogs(signal)).map(list))).flat();
-    },
-  );
-  return (await Promise.all([lake, list(INTERNAL)])).flat().map((row) => {
+  const lake = () =>
+    read("SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names", signal).then(
+      (result) => result.rows,
+      async (error) => {
+        // Catalogs before release 0.3.0 lack the relation.
+        if (!isUnknownTable(error)) throw error;
+        return (await Promise.all((await icebergCatalogs(signal)).map(list))).flat();
+      },
+    );
+  return (await Promise.all(past ? [list(past)] : [lake(), list(INTERNAL)])).flat().map((row) => {
     const names = row.map((part) => part ?? "");
     return { names, text: names.join(".").toLowerCase() };
   });
@@ -98,14 +118,15 @@ async function index(signal) {
 /**
  * Returns the index while it is wanted. The next search uses it again, unless it is old.
  * @param {boolean} isWanted
+ * @param {string} past
  */
-function useIndex(isWanted) {
+function useIndex(isWanted, past) {
   const last = useRef({ edit: -1, until: 0, tables: /** @type {Entry[]} */ ([]) });
   return useLoad(String(isWanted), async (signal) => {
     if (!isWanted) return undefined;
     const edit = edits.value;
     if (last.current.edit !== edit || Date.now() > last.current.until) {
-      last.current = { edit, tables: await index(signal), until: Date.now() + REFRESH_MS };
+      last.current = { edit, tables: await index(signal, past), until: Date.now() + REFRESH_MS };
     }
     return last.current.tables;
   });
@@ -132,8 +153,11 @@ function matches(tables, search) {
   return { lines, total };
 }
 
-/** @param {{chosen: string[], search: string}} props */
-export function Tree({ chosen, search }) {
+/**
+ * With `past`, a catalog at a moment, the tree has only that catalog.
+ * @param {{chosen: string[], search: string, past: string}} props
+ */
+export function Tree({ chosen, search, past }) {
   const [switched, setSwitched] = useState(/** @type {Map<string, boolean>} */ (new Map()));
   const isOpen = (/** @type {Line} */ { names }) =>
     switched.get(keyOf(names)) ?? (names.length === 1 && names[0] !== INTERNAL);
@@ -151,6 +175,7 @@ export function Tree({ chosen, search }) {
     key,
     async (signal) => {
       const kept = known.current.key === key ? new Map() : known.current.branches;
+      if (past) kept.set(keyOf([]), [{ names: [past], icon: "catalog" }]);
       known.current = { key, branches: await branches(isOpen, kept, signal) };
       return known.current.branches;
     },
@@ -158,17 +183,20 @@ export function Tree({ chosen, search }) {
   );
   const shown = known.current.branches;
   const lines = useMemo(() => {
-    /** @type {(names: string[]) => Line[]} */
-    const below = (names) =>
+    /** @type {(names: string[], around?: string[]) => Line[]} */
+    const below = (names, around) =>
       (shown.get(keyOf(names)) ?? []).flatMap((line) => {
-        if (line.names.length === 3) return line;
-        return [{ ...line, isOpen: isOpen(line) }, ...(isOpen(line) ? below(line.names) : [])];
+        if (line.names.length === 3) return around?.length ? { ...line, around } : line;
+        return [
+          { ...line, isOpen: isOpen(line) },
+          ...(isOpen(line) ? below(line.names, line.around) : []),
+        ];
       });
     return below([]);
   }, [shown, switched]);
 
   const words = search.trim();
-  const tables = useIndex(words !== "");
+  const tables = useIndex(words !== "", past);
   const found = useMemo(() => tables.data && matches(tables.data, words), [tables.data, words]);
 
   const list = (/** @type {Line[]} */ some) =>
@@ -267,16 +295,18 @@ function Lines({ lines, chosen, search, open }) {
   const visible = lines.slice(first, first + Math.ceil(innerHeight / LINE) + 2 * SPARE_LINES);
   const drawn = visible.map((line, offset) => {
     const [at, depth] = [first + offset, line.names.length];
-    const label = line.names[depth - 1];
+    const [full, outer] = [line.names[depth - 1], depth === 2 && line.around?.at(-1)];
+    const label = outer ? full.slice(outer.length + 1) : full;
+    const style = { top: `${at * LINE}px`, marginLeft: `${line.around?.length ?? 0}em` };
     const toggle = () => {
       setCursor(at);
       if (line.isOpen !== undefined) open([line.names], !line.isOpen);
     };
     return html`<div role="treeitem" id="line-${at}" key=${at} aria-level=${depth}
       aria-expanded=${line.isOpen} aria-selected=${at === chosenAt}
-      class=${at === cursor ? "cursor" : ""} style=${{ top: `${at * LINE}px` }}>
+      class=${at === cursor ? "cursor" : ""} style=${style}>
       <span class="twist" onClick=${toggle}>${line.isOpen !== undefined && icon("next")}</span>
-      <a href=${address(line)} tabindex="-1" title=${label}>${icon(line.icon)}<span>${label}</span></a>
+      <a href=${address(line)} tabindex="-1" title=${full}>${icon(line.icon)}<span>${label}</span></a>
     </div>`;
   });
   return html`<div role="tree" ref=${box} tabindex="0" aria-label="Tables" onKeyDown=${press}
