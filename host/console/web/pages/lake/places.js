@@ -5,7 +5,7 @@ import { useLoad, useRows } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
 import { link } from "../../core/route.js";
 import { rows } from "../../core/server.js";
-import { name, properties, text } from "../../core/sql.js";
+import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { anchor, badge, button, card, head, loaded, muted, when } from "../../parts/basics.js";
@@ -15,6 +15,7 @@ import { Feed } from "../changes/feed.js";
 import { Properties, Rules } from "./definition.js";
 import { Engines } from "./engines.js";
 import { catalogs, databases, INTERNAL, lakeLink, OF_USERS } from "./names.js";
+import { newCatalog } from "./new-catalog.js";
 import { newTable } from "./new-table.js";
 import { ClusterProblems, Totals } from "./totals.js";
 import { pastActions, travelButton } from "./travel.js";
@@ -23,23 +24,6 @@ import { pastActions, travelButton } from "./travel.js";
 const TABLES_MAX = 200;
 /** Pause between two looks at a lake without tables, in milliseconds. */
 const EMPTY_PAUSE_MS = 5000;
-
-function createCatalog() {
-  ask({
-    title: "New catalog",
-    text: "A catalog keeps Iceberg tables in a part of a bucket, or in a folder that all frontends see.",
-    verb: "Create catalog",
-    fields: [
-      { key: "name", label: "Name", value: "lake" },
-      { key: "url", label: "Warehouse", hint: "Such as s3://bucket/lake or file:///mnt/lake" },
-    ],
-    statement: (values) => {
-      const all = properties({ type: "iceberg", "iceberg.catalog.warehouse": values.url });
-      return `CREATE EXTERNAL CATALOG ${name(values.name)} PROPERTIES ${all}`;
-    },
-    done: "The catalog was created",
-  });
-}
 
 /** @param {string} catalog */
 function createDatabase(catalog) {
@@ -76,7 +60,7 @@ function welcome(all) {
   const table = `CREATE TABLE ${name(lake, shop, "orders")} (id BIGINT NOT NULL, total DOUBLE)`;
   /** @type {[string, unknown, unknown][]} */
   const steps = [
-    ["Create a catalog", catalog, button("New catalog", createCatalog, "primary")],
+    ["Create a catalog", catalog, button("New catalog", newCatalog, "primary")],
     [
       "Create a database",
       catalog?.databases.length,
@@ -135,7 +119,7 @@ export function Home() {
     return [
       head({
         title: "Lake",
-        actions: may("CREATE EXTERNAL CATALOG") && button("New catalog", createCatalog),
+        actions: may("CREATE EXTERNAL CATALOG") && button("New catalog", newCatalog),
       }),
       html`<${ClusterProblems} /><${Totals} />`,
       card({ title: "Catalogs" }, list),

@@ -28,6 +28,7 @@ import { Privileges, Properties, Rules, setProperty, ViewQuery } from "./definit
 import { Engines } from "./engines.js";
 import { Holds } from "./holds.js";
 import { INTERNAL, lakeLink } from "./names.js";
+import { Rows } from "./rows.js";
 import { columnHistory, columns, metadata, partitioning, SummaryColumns } from "./schemas.js";
 import { growth, REFRESH_MS, Snapshots, useSnapshots } from "./snapshots.js";
 import { pastActions } from "./travel.js";
@@ -129,6 +130,7 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
       beside(card({ title: "Columns" }, fields()), state && health(names, state)),
       isIceberg && isNow && html`<${Holds} names=${names} />`,
     ],
+    Rows: isIceberg && (() => html`<${Rows} names=${names} />`),
     History:
       (isNow || isIceberg) &&
       (() => [
