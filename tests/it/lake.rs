@@ -19,9 +19,9 @@ fn pyiceberg_and_duckdb_do_all_their_work_through_different_frontends_at_the_sam
     let warehouse = crate::folder();
     let cluster = Cluster::start(3);
     lake::create(&cluster, warehouse.path());
-    let python = Python::of(&cluster);
+    let python = Python::of(&cluster).with(lake::tools(&cluster));
     thread::scope(|scope| {
-        for module in ["test_tables", "test_rows", "test_duckdb"] {
+        for module in ["test_tables", "test_rows", "test_duckdb", "test_counts"] {
             let python = &python;
             scope.spawn(move || run(python, &[module]));
         }

@@ -162,6 +162,15 @@ impl Change {
         serde_json::from_str(json).map_err(|error| format!("cannot read the change: {error}"))
     }
 
+    /// Returns the number of rows that the snapshots [delete](Snapshot::deleted_rows), less those
+    /// that they add. A compaction loses none. A rollback has no snapshots: see `rollback`.
+    pub fn lost_rows(&self) -> u64 {
+        let writes = || self.snapshots.iter().filter(|one| one.operation != "replace");
+        let added = writes().filter_map(|one| one.count("added-records"));
+        let deleted = writes().map(Snapshot::deleted_rows).fold(0, u64::saturating_add);
+        added.fold(deleted, u64::saturating_sub)
+    }
+
     /// Returns a change for tests: the user `jack` creates the table `lake.shop.orders`, with the
     /// column `id` and without properties. Set its fields, or call the `with_` methods.
     pub fn example() -> Self {
@@ -240,12 +249,36 @@ impl Snapshot {
     pub fn count(&self, key: &str) -> Option<u64> {
         self.summary.get(key)?.parse().ok()
     }
+
+    /// Returns the number of rows that the snapshot removes. Unlike `deleted-records`, the number
+    /// includes delete files and deletion vectors. An equality delete counts as one row, although
+    /// it may match none or many.
+    pub fn deleted_rows(&self) -> u64 {
+        let count = |key| self.count(key).unwrap_or(0);
+        let stated = count("deleted-records").saturating_add(count("added-position-deletes"));
+        let stated = stated.saturating_sub(count("removed-position-deletes"));
+        self.count("deleted-rows").unwrap_or(stated).saturating_add(count("added-equality-deletes"))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+
+    #[test]
+    fn rows_are_lost_with_data_files_and_through_delete_files() {
+        let lost = |operation, summary: &[_]| {
+            Change::example().with_snapshot(operation, summary).lost_rows()
+        };
+        let positions = ("added-position-deletes", 9);
+        assert_eq!(lost("delete", &[positions, ("deleted-records", 1)]), 10);
+        assert_eq!(lost("delete", &[positions, ("removed-position-deletes", 7)]), 2);
+        assert_eq!(lost("delete", &[positions, ("deleted-rows", 3)]), 3);
+        assert_eq!(lost("overwrite", &[positions, ("added-records", 9)]), 0);
+        assert_eq!(lost("delete", &[("added-equality-deletes", 4)]), 4);
+        assert_eq!(lost("replace", &[("deleted-records", 9), ("added-records", 1)]), 0);
+    }
 
     #[test]
     fn a_change_is_read_whole_and_members_of_later_releases_are_ignored() {

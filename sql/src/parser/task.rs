@@ -56,7 +56,7 @@ impl Parser<'_> {
             Some(_) => self.rewrite_data_files()?,
             None if self.peek(0).kind == TokenKind::Word => {
                 let reason = format!(
-                    "this procedure is not supported: there are {};",
+                    "this procedure is not supported: there are {}, rollback_to_snapshot;",
                     PROCEDURES.join(", ")
                 );
                 return Err(self.error(ErrorKind::Unsupported, reason));

@@ -198,7 +198,6 @@ ALTER TABLE lake.shop.orders ADD PARTITION COLUMN month(placed);
 ALTER TABLE lake.shop.orders DROP PARTITION COLUMN day(placed);
 ALTER TABLE lake.shop.orders REPLACE PARTITION COLUMN day(placed) WITH month(placed);
 ALTER TABLE lake.shop.orders CREATE BRANCH b AS OF VERSION 1;
-ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot(98765);
 CREATE VIEW recent SECURITY INVOKER AS SELECT 1;
 ALTER VIEW recent SET SECURITY NONE;
 

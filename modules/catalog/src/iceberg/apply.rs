@@ -14,7 +14,7 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::answer;
 use crate::iceberg::state::appends::count_conflict;
-use crate::iceberg::state::changes::{self, Event};
+use crate::iceberg::state::changes::{self, Details, Event};
 use crate::iceberg::state::command::{Action, Client, Command, Named};
 use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::holds::Observed;
@@ -321,12 +321,23 @@ impl<'a> Change<'a> {
         name: Option<&str>,
         event: &Event<'_>,
     ) {
-        let rest = dotted(levels, name);
+        self.tell_details(on, warehouse, &dotted(levels, name), event, &Details::default());
+    }
+
+    /// Tells of a change with its details. `rest` is the name in the warehouse.
+    fn tell_details(
+        &mut self,
+        on: Securable,
+        warehouse: &Warehouse,
+        rest: &str,
+        event: &Event<'_>,
+        details: &Details,
+    ) {
         let object = match rest.is_empty() {
             true => warehouse.name.clone(),
             false => format!("{}.{rest}", warehouse.name),
         };
         let who = (self.stamp, self.context.caller.name.as_str());
-        changes::tell(self.store, who, (on, object), event);
+        changes::tell_details(self.store, who, (on, object), event, details);
     }
 }

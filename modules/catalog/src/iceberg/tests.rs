@@ -12,6 +12,7 @@ mod folders;
 mod grants;
 mod guards;
 mod hints;
+mod history;
 mod hostile;
 mod idempotency;
 mod leniency;

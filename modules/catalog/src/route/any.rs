@@ -13,6 +13,7 @@ use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::restore::large::{self, Way};
+use crate::iceberg::front::sql::rollback;
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
 use crate::iceberg::state::restore::large::LargeStep;
@@ -126,6 +127,9 @@ pub fn evaluate(
         }
         if let Some(evaluation) = batch::evaluate(scope, text)? {
             return Ok(converted(evaluation, of_batch));
+        }
+        if let Some(evaluation) = rollback::evaluate(scope, text)? {
+            return Ok(converted(evaluation, AnyCommand::from));
         }
         if let Some(way) = large::evaluate(scope, text)? {
             return Ok(match way {

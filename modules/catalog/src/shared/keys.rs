@@ -130,6 +130,10 @@ pub mod tag {
     pub const LEDGERS: u8 = 103;
     pub const USED: u8 = 104;
     pub const RETIRED: u8 = 105;
+
+    // The tables in `iceberg/state/history/notes.rs`.
+    pub const SNAPSHOT_NOTES: u8 = 106;
+    pub const BRANCHES: u8 = 107;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

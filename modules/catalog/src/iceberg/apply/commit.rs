@@ -6,8 +6,9 @@ use super::folders::Claimant;
 use super::{Change, Event, Place};
 use crate::iceberg::format::metadata::properties::is_essential;
 use crate::iceberg::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
-use crate::iceberg::format::names;
+use crate::iceberg::format::names::{self, dotted};
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::changes::Details;
 use crate::iceberg::state::command::{Swap, Target};
 use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::holds::ledger::Passage;
@@ -48,7 +49,11 @@ impl Change<'_> {
         let passage =
             Passage { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
         let (place, before) = (&place, before.as_ref());
-        let commit = AcceptedCommit { place, passage, before, after: &after, is_replaced, upkeep };
+        let continued = old.as_ref().zip(before).filter(|_| !is_replaced);
+        let details = Details::of_commit(self.store, continued, &summary);
+        let counts = &details.counts;
+        let commit =
+            AcceptedCommit { place, passage, before, after: &after, counts, is_replaced, upkeep };
         let object = lifecycle::committed(context, self.store, commit, |store| {
             let Object { id, kind, ref name, ref uuid, .. } = new;
             let is_empty = summary.effects.is_some() && effects.snapshots == 0;
@@ -66,7 +71,8 @@ impl Change<'_> {
         for summary in &of_requests(&summary, &effects) {
             let (table, summary) = (Some(&object), Some(&**summary));
             let event = Event { action, object: table, summary, ..Event::default() };
-            self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
+            let name = dotted(&place.namespace.levels, Some(&object.name));
+            self.tell_details(on, &place.warehouse, &name, &event, &details);
         }
         Ok(object)
     }

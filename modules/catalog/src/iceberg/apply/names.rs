@@ -2,7 +2,7 @@
 
 use quorate_guest::{HttpAnswer, ReadStore};
 
-use super::{Change, Event, Place};
+use super::{Change, Details, Event, Place};
 use crate::iceberg::format::names::{check_levels, dotted};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{
@@ -71,7 +71,9 @@ impl Change<'_> {
         self.set_retention(&warehouse, &names)?;
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         self.configure((warehouse.id, warehouse.id), &set, remove);
-        self.tell_of_catalog(&warehouse, "alter catalog");
+        let event = Event { action: "alter catalog", ..Event::default() };
+        let details = Details::of_properties(names.iter().map(String::as_str));
+        self.tell_details(Securable::catalog(warehouse.id), &warehouse, "", &event, &details);
         Ok(())
     }
 
@@ -185,7 +187,8 @@ impl Change<'_> {
         self.configure((warehouse.id, namespace.id), &set, remove);
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);
-        self.tell(on, &warehouse, &namespace.levels, None, &event);
+        let details = Details::of_properties(set.keys().map(String::as_str).chain(removed));
+        self.tell_details(on, &warehouse, &dotted(&namespace.levels, None), &event, &details);
         Ok(answer)
     }
 

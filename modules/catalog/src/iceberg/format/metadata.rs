@@ -17,6 +17,7 @@
 //! clients rely on it. The texts of errors are also the ones that clients know.
 
 mod additions;
+pub(crate) mod annex;
 mod append;
 mod change;
 pub(in crate::iceberg) mod columns;

@@ -4,6 +4,7 @@ use quorate_guest::Table;
 
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::appends::Counts;
+use crate::iceberg::state::history::notes::{Branches, Note};
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
     OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
@@ -86,6 +87,8 @@ impl<'a> Check<'a> {
                 self.row_of_tasks(tag, stored, value)
             }
             tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
+            tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
+            tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),
         }
@@ -174,6 +177,11 @@ impl<'a> Check<'a> {
         let commit: Option<Commit> = self.audit.read(&HISTORY.stored_key(&(history, number)))?;
         let matches = commit.is_some_and(|commit| commit.snapshot.id == id);
         ensure(matches, || format!("the index has snapshot {id}, which is in no history"))
+    }
+
+    fn note(&self, key: (u64, i64)) -> Verdict {
+        let number: Option<u64> = self.audit.read(&SNAPSHOTS.stored_key(&key))?;
+        ensure(number.is_some(), || format!("a note on snapshot {}, which is in no history", key.1))
     }
 
     fn draft(&self, (number, id): (u64, u64), draft: &Stored) -> Verdict {

@@ -173,9 +173,14 @@ impl<'a> Metadata<'a> {
     }
 
     fn summary(&self, old: Option<&Self>) -> Result<Summary, Refusal> {
+        let of_table = |old, new| {
+            let mut summary = Summary::of_table(old, new)?;
+            summary.attach(old, new, false);
+            Ok::<_, Refusal>(summary)
+        };
         Ok(match (self, old) {
-            (Self::Table(new), Some(Self::Table(old))) => Summary::of_table(Some(old), new)?,
-            (Self::Table(new), _) => Summary::of_table(None, new)?,
+            (Self::Table(new), Some(Self::Table(old))) => of_table(Some(old), new)?,
+            (Self::Table(new), _) => of_table(None, new)?,
             (Self::View(new), Some(Self::View(old))) => Summary::of_view(Some(old), new)?,
             (Self::View(new), _) => Summary::of_view(None, new)?,
         })

@@ -16,6 +16,7 @@ use crate::iceberg::format::metadata::outline::{
 use crate::iceberg::format::metadata::properties::is_compressed;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::state::command::Target;
+use crate::iceberg::state::history::notes::BRANCHES;
 use crate::iceberg::state::keys::RECENT;
 use crate::iceberg::state::model::{Object, Warehouse};
 use crate::shared::digest::digest;
@@ -106,6 +107,22 @@ impl<'a> Scope<'a> {
     /// Returns the next document of `object`, with the content `new`. The host splices that of a
     /// thin source, unless the change reaches into its cold items.
     pub(super) fn exchange<'m>(
+        &self,
+        (warehouse, object): (&Warehouse, &Object),
+        source: &Source<'_, 'm>,
+        new: &Metadata<'m>,
+        random: &mut Random,
+    ) -> Passed<NextDocument> {
+        let mut next = self.next_document((warehouse, object), source, new, random)?;
+        if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)
+            && !BRANCHES.contains(self.store, &object.history.0)
+        {
+            next.swap.summary.attach(Some(old), new, true);
+        }
+        Ok(next)
+    }
+
+    fn next_document<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
         source: &Source<'_, 'm>,

@@ -5,6 +5,7 @@
 
 use quorate_guest::WriteStore;
 
+pub(crate) use self::details::Details;
 use super::model::Object;
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
@@ -12,6 +13,8 @@ use crate::shared::changes::Change;
 pub use crate::shared::changes::{CHANGES_MAX, record};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
+
+mod details;
 
 /// The number of columns and of properties that an event names, and the length of a name in it, in
 /// characters.
@@ -27,7 +30,18 @@ pub fn tell(
     (on, object): (Securable, String),
     event: &Event<'_>,
 ) {
-    let details = event.json(user);
+    tell_details(store, (at, user), (on, object), event, &Details::default());
+}
+
+/// Works as [`tell`], with further members.
+pub(crate) fn tell_details(
+    store: &mut dyn WriteStore,
+    (at, user): (Stamp, &str),
+    (on, object): (Securable, String),
+    event: &Event<'_>,
+    details: &Details,
+) {
+    let details = event.json(user, details);
     store.emit(TOPIC, object.as_bytes(), details.as_bytes());
     let action = event.action.to_owned();
     record(store, &Change { at, user: user.to_owned(), object, on, action, details });
@@ -51,7 +65,7 @@ pub struct Event<'a> {
 }
 
 impl Event<'_> {
-    fn json(&self, user: &str) -> String {
+    fn json(&self, user: &str, details: &Details) -> String {
         let mut out = Output::default();
         out.open('{');
         out.field("action").string(self.action);
@@ -72,14 +86,18 @@ impl Event<'_> {
             out.field("metadata-location").string(&object.metadata.location);
         }
         if let Some(summary) = self.summary {
-            write_summary(&mut out, summary);
+            write_summary(&mut out, summary, details);
+        }
+        for (member, names) in &details.names {
+            write_names(&mut out, member, names.iter());
         }
         out.close('}');
         out.finish()
     }
 }
 
-fn write_summary(out: &mut Output, summary: &Summary) {
+fn write_summary(out: &mut Output, summary: &Summary, details: &Details) {
+    let deleted = |id: i64| details.counts.get(&id).copied().unwrap_or_default();
     let count = |out: &mut Output, name: &str, count: Option<u64>| {
         if let Some(count) = count {
             out.field(name).number(i64::try_from(count).unwrap_or(i64::MAX));
@@ -93,13 +111,23 @@ fn write_summary(out: &mut Output, summary: &Summary) {
         out.field("operation").string(&snapshot.operation);
         // An overwrite of PyIceberg is one commit with a snapshot that deletes and one that
         // appends.
-        let sum = |number: fn(&SnapshotSummary) -> Option<u64>| {
+        let sum = |number: &dyn Fn(&SnapshotSummary) -> Option<u64>| {
             summary.added.iter().filter_map(number).reduce(u64::saturating_add)
         };
-        count(out, "added-rows", sum(|snapshot| snapshot.added_records));
-        count(out, "deleted-rows", sum(|snapshot| snapshot.deleted_records));
-        count(out, "total-rows", snapshot.total_records);
-        count(out, "added-files", sum(|snapshot| snapshot.added_files));
+        count(out, "added-rows", sum(&|one| one.added_records));
+        count(out, "deleted-rows", sum(&|one| deleted(one.id).deleted_rows(one)));
+        count(out, "total-rows", deleted(snapshot.id).total_rows(snapshot));
+        count(out, "added-files", sum(&|one| one.added_files));
+        let equalities = sum(&|one| Some(deleted(one.id).stated.added_equalities));
+        count(out, "equality-deletes", equalities.filter(|count| *count > 0));
+    }
+    if let Some(id) = details.previous {
+        out.field("previous-id").number(id);
+    }
+    count(out, "total-rows", details.rows);
+    let counted = summary.added.last().map(|one| one.id).or(details.rows.and(summary.current));
+    if counted.is_some_and(|id| !deleted(id).is_exact()) {
+        out.field("rows-exact").flag(false);
     }
     if !summary.removed.is_empty() {
         let removed = u64::try_from(summary.removed.len()).ok();

@@ -2,9 +2,13 @@
 
 use quorate_guest::{ReadStore, Table, WriteStore};
 
+use self::notes::{BRANCHES, NOTES};
 use super::keys::{HISTORY, SNAPSHOTS};
 use super::model::Commit;
 use crate::shared::keys::tag;
+
+pub(crate) mod notes;
+pub(crate) mod rows;
 
 /// The times at which snapshots were last a head, by history and snapshot id.
 pub(crate) const USED: Table<(u64, i64), u64> = Table::new(tag::USED);
@@ -15,6 +19,7 @@ pub fn add(store: &mut dyn WriteStore, history: u64, number: u64, commit: &Commi
     let id = (history, commit.snapshot.id);
     if let Some(expired) = SNAPSHOTS.get(store, &id) {
         HISTORY.delete(store, &(history, expired));
+        NOTES.delete(store, &id);
     }
     SNAPSHOTS.put(store, &id, &number);
     HISTORY.put(store, &(history, number), commit);
@@ -34,6 +39,7 @@ pub fn remove(store: &mut dyn WriteStore, history: u64, ids: &[i64], end: u64) {
         if let Some(number) = SNAPSHOTS.get(store, &id).filter(|number| *number < end) {
             SNAPSHOTS.delete(store, &id);
             USED.delete(store, &id);
+            NOTES.delete(store, &id);
             HISTORY.delete(store, &(history, number));
         }
     }
@@ -45,7 +51,9 @@ pub fn remove_first(store: &mut dyn WriteStore, history: u64, rows_max: usize) -
     for (key, commit) in &rows {
         SNAPSHOTS.delete(store, &(history, commit.snapshot.id));
         USED.delete(store, &(history, commit.snapshot.id));
+        NOTES.delete(store, &(history, commit.snapshot.id));
         HISTORY.delete(store, key);
     }
+    BRANCHES.delete(store, &history);
     rows.len() == rows_max
 }

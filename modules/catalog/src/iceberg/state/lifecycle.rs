@@ -10,6 +10,7 @@ use quorate_guest::{Context, WriteStore};
 
 use super::appends::{self, COUNTS};
 use super::changes::Event;
+use super::history::rows::NewCounts;
 use super::holds::ledger::{Ledger, Passage};
 use super::holds::{self, retired};
 use super::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, OWNERS, RECENT};
@@ -41,6 +42,7 @@ pub struct AcceptedCommit<'a> {
     pub passage: Passage<'a>,
     pub before: Option<&'a Definition>,
     pub after: &'a Definition,
+    pub counts: &'a NewCounts,
     /// True if it begins a new history.
     pub is_replaced: bool,
     pub upkeep: Upkeep,
@@ -62,9 +64,10 @@ pub enum Upkeep {
 pub fn committed(
     context: &Context,
     store: &mut dyn WriteStore,
-    AcceptedCommit { place, passage, before, after, is_replaced, upkeep }: AcceptedCommit<'_>,
+    commit: AcceptedCommit<'_>,
     take_folders: impl FnOnce(&mut dyn WriteStore) -> Result<Vec<String>, Refusal>,
 ) -> Result<Object, Refusal> {
+    let AcceptedCommit { place, passage, before, after, counts, is_replaced, upkeep } = commit;
     let Passage { old, new, summary, .. } = passage;
     let (id, warehouse, now) = (new.id, place.warehouse.id, Stamp::of(context));
     if let Some(old) = old {
@@ -99,6 +102,7 @@ pub fn committed(
         history::add(store, object.history.0, object.history.1, &commit);
         object.history.1 += 1;
     }
+    history::notes::record(store, &object, summary, counts);
     // The holds read the expired snapshots before these leave the history.
     let around = Settings::of(store, &place.warehouse, &place.namespace);
     let settings = around.with(id, Cow::Borrowed(&after.properties));

@@ -60,7 +60,8 @@ pub struct Summary {
     pub properties: Vec<PropertyChange>,
     /// The partition spec, which only the catalog 1.0.0 has logged.
     pub partition: Option<String>,
-    /// The sort order, which only the catalog 1.0.0 has logged.
+    /// The sort order in a summary without effects, as the catalog 1.0.0 has logged it. Otherwise
+    /// the packed annex: see `annex.rs`.
     pub sort: Option<String>,
     /// The dialects in which a view has its query. Empty for tables.
     pub dialects: Vec<String>,
@@ -163,7 +164,7 @@ impl Summary {
     }
 
     /// Leaves out the oldest snapshots until the summary fits into a command.
-    fn fit_snapshots(&mut self) {
+    pub(super) fn fit_snapshots(&mut self) {
         if self.columns.as_deref().is_some_and(columns::is_long) {
             self.added.drain(..self.added.len().saturating_sub(SNAPSHOTS_WIDE_MAX));
         }

@@ -8,6 +8,7 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::prepare::appends::is_merging;
 use crate::iceberg::state::appends::COUNTS;
 use crate::iceberg::state::history;
+use crate::iceberg::state::history::rows::Totals;
 use crate::iceberg::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
 use crate::iceberg::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
 use crate::iceberg::state::maintenance::queue::{FAILING, control};
@@ -66,7 +67,10 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let cells = cells.chain(numbers.map(|number| number.map_or(Value::Null, int)));
     let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
     let cells = cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int));
-    Some(cells.chain([offers::worker(store, &warehouse).into()]).collect())
+    let cells = cells.chain([offers::worker(store, &warehouse).into()]);
+    let Totals { rows, is_exact, bytes } = Totals::of(store, object);
+    let totals = [rows, is_exact.map(u64::from), bytes];
+    Some(cells.chain(totals.map(|number| number.map_or(Value::Null, int))).collect())
 }
 
 fn advice(

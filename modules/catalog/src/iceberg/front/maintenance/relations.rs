@@ -69,6 +69,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
             ("Maintenance Advice", Text),
             ("SampledConflicts MergedAppends UncheckedAppends", Int),
             ("MergeWorker", Text),
+            ("TotalRows RowsExact TotalBytes", Int),
         ],
         health::page,
     ),

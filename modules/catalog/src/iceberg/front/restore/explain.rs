@@ -13,8 +13,9 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
 use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::keys::{DEFINITIONS, HISTORY, SNAPSHOTS};
-use crate::iceberg::state::model::{Kind, Object, Warehouse};
+use crate::iceberg::state::history::rows::Totals;
+use crate::iceberg::state::keys::DEFINITIONS;
+use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{self, Past};
 use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::restore::answer::with_warnings;
@@ -26,6 +27,7 @@ use crate::shared::model::Stamp;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::list::SHOW;
+use crate::shared::sql::table_rows::number;
 
 /// The number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
@@ -170,21 +172,16 @@ fn row(
         Some(_) => return None,
     };
     let may_read = scope.access().may(ObjectPrivilege::Select, now.securable(past.warehouse));
-    let rows = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
-        let count = object.filter(|_| may_read).and_then(|object| total_rows(scope.store, object));
-        count.map_or(Value::Null, Value::Int)
+    let totals = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
+        object.filter(|_| may_read).map(|it| Totals::of(scope.store, it)).unwrap_or_default()
     });
+    if totals.iter().any(|one| one.is_exact == Some(false)) {
+        details.push("row counts are estimates".to_owned());
+    }
+    let rows = totals.map(|one| number(one.rows));
     let [name, kind, change, details] =
         [&item.name(), now.kind.name(), change, &details.join("; ")].map(Value::from);
     Some([name, kind, change].into_iter().chain(rows).chain([details]).collect())
-}
-
-/// Returns the number of rows that the current snapshot of a table states.
-fn total_rows(store: &dyn ReadStore, object: &Object) -> Option<i64> {
-    let history = Some(object.history.0).filter(|_| object.kind == Kind::Table)?;
-    let Some(current) = object.current else { return Some(0) };
-    let number = SNAPSHOTS.get(store, &(history, current))?;
-    HISTORY.get(store, &(history, number))?.snapshot.total_records?.try_into().ok()
 }
 
 /// Names the columns that come back, that go, and that get another definition.

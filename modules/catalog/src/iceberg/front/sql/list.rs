@@ -152,15 +152,15 @@ fn name_and_type(visited: &Visited<'_>, rows: &mut Vec<Row>) {
 fn status(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let Some(object) = visited.object() else { return };
     let comment = comment(visited.definition());
-    let snapshot = visited.snapshot(&object).unwrap_or_default();
+    let totals = visited.totals(&object);
     let status = StatusRow {
         name: visited.name(),
         is_table: object.kind == Kind::Table,
         engine: "Iceberg",
         version: Some(object.format),
-        rows: snapshot.total_records,
+        rows: totals.rows,
         row_bytes: None,
-        data_bytes: snapshot.total_bytes,
+        data_bytes: totals.bytes,
         data_bytes_max: None,
         created_us: object.created.time_us,
         changed_us: object.changed.time_us,

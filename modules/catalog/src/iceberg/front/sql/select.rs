@@ -2,51 +2,44 @@
 //! table as `orders$snapshots`.
 
 use quorate_guest::{
-    Codec as _, ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName,
-    RelationPage, Value, errors,
+    ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, errors,
 };
 use quorate_sql::ObjectPrivilege;
 
 use super::columns::comment;
+use super::history::{MetadataTable, Subject};
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
 use super::{column_search, names, warehouse};
-use crate::iceberg::state::keys::{self, HISTORY, RECENT, SNAPSHOTS as SNAPSHOT_IDS};
-use crate::iceberg::state::model::{Commit, Kind, Warehouse};
+use crate::iceberg::state::history::rows::Totals;
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::{Kind, Warehouse};
 use crate::iceberg::state::moments::shown::Shown;
-use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::page::{Page, Row};
-use crate::shared::sql::relations;
 use crate::shared::sql::table_rows::{TableRow, number, schema_row, view_row};
+use crate::shared::sql::{filter, relations};
 
 /// The end of the name of a table's history.
 const SNAPSHOTS: &str = "$snapshots";
 /// The metadata tables of StarRocks that are not in the state of the catalog.
-const IN_FILES: [&str; 6] =
-    ["$history", "$metadata_log_entries", "$manifests", "$partitions", "$files", "$refs"];
-/// The columns of a table's history. The first four are those of StarRocks.
-const SNAPSHOT_COLUMNS: [(&str, ColumnType); 14] = [
-    ("committed_at", ColumnType::Timestamp),
-    ("snapshot_id", ColumnType::Int),
-    ("parent_id", ColumnType::Int),
-    ("operation", ColumnType::Text),
-    ("added_rows", ColumnType::Int),
-    ("deleted_rows", ColumnType::Int),
-    ("total_rows", ColumnType::Int),
-    ("added_files", ColumnType::Int),
-    ("deleted_files", ColumnType::Int),
-    ("total_files", ColumnType::Int),
-    ("total_bytes", ColumnType::Int),
-    ("user", ColumnType::Text),
-    ("lsn", ColumnType::UInt),
-    ("missing_snapshots", ColumnType::Int),
+const IN_FILES: [&str; 4] = ["$metadata_log_entries", "$manifests", "$partitions", "$files"];
+/// The relation of information_schema by which a client compares two moments, and its columns.
+const VERSIONS: &str = "iceberg_tables";
+const VERSION_COLUMNS: [(&str, ColumnType); 9] = [
+    ("TABLE_SCHEMA", ColumnType::Text),
+    ("TABLE_NAME", ColumnType::Text),
+    ("TABLE_TYPE", ColumnType::Text),
+    ("TABLE_ID", ColumnType::Int),
+    ("CHANGE_LSN", ColumnType::Int),
+    ("SNAPSHOT_ID", ColumnType::Int),
+    ("TABLE_ROWS", ColumnType::Int),
+    ("ROWS_EXACT", ColumnType::Int),
+    ("DATA_LENGTH", ColumnType::Int),
 ];
-/// The maximum number of snapshots in a page.
-const PAGE_SNAPSHOTS: usize = 500;
 
 /// Describes a relation of an external catalog. Returns `None` if there is no such catalog.
 ///
@@ -62,6 +55,12 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
     access.check_seen(Securable::catalog(warehouse.id), &warehouse.name)?;
     let unknown = || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{name}'"));
     if is_information_schema(&name.schema) {
+        if name.name.eq_ignore_ascii_case(VERSIONS) {
+            let catalog = Some(warehouse.name);
+            let name = RelationName { catalog, ..RelationName::new(INFORMATION_SCHEMA, VERSIONS) };
+            let columns = VERSION_COLUMNS.map(|(name, kind)| RelationColumn::new(name, kind));
+            return Ok(Some(Relation { name, columns: columns.into() }));
+        }
         let found = relations::find(&name.name).ok_or_else(unknown)?;
         let mut relation = found.describe();
         relation.name.catalog = Some(warehouse.name);
@@ -75,22 +74,21 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
             Kind::View => refusal::no_rows(name),
         });
     }
-    if let Some(missing) = IN_FILES.iter().find(|end| name.name.ends_with(**end)) {
+    if let Some(table) = IN_FILES.iter().find_map(|end| name.name.strip_suffix(end)) {
         let message = format!(
-            "'{name}' is not supported: only engines read the files with the {}. '{SNAPSHOTS}' has \
-             the history of a table",
-            missing.trim_start_matches('$')
+            "'{name}' is not supported: its rows come from files in the warehouse. Read it in a \
+             query engine, such as Spark or Trino. The catalog has `{table}$history`, \
+             `{table}$refs`, and `{table}{SNAPSHOTS}` with the number and size of the files"
         );
         return Err(Failure::of(errors::UNSUPPORTED, message));
     }
-    let table = name.name.strip_suffix(SNAPSHOTS).ok_or_else(unknown)?;
+    let (found, table) = MetadataTable::named(&name.name).ok_or_else(unknown)?;
     let object = keys::object(store, namespace.id, table).ok_or_else(unknown)?;
     access.check(ObjectPrivilege::Select, object.securable(warehouse.id), table)?;
     if object.kind != Kind::Table {
         return Err(refusal::wrong_object(table, "BASE TABLE"));
     }
-    let columns = SNAPSHOT_COLUMNS.map(|(name, kind)| RelationColumn::new(name, kind));
-    Ok(Some(Relation { name: name.clone(), columns: columns.into() }))
+    Ok(Some(Relation { name: name.clone(), columns: found.columns() }))
 }
 
 /// Returns the refusal for `SELECT` from a table, which says who can read it.
@@ -124,7 +122,16 @@ pub fn scan(
     match name.schema.as_str() {
         SHOW => super::list::scan(access, &warehouse, &name.name, cursor),
         INFORMATION_SCHEMA => system(access, &warehouse, &name.name, constraints, cursor),
-        database => snapshots(access, &warehouse, database, &name.name, cursor),
+        database => {
+            let (store, name) = (access.store, &name.name);
+            let missing = || refusal::no_table(&format!("{}.{database}.{name}", warehouse.name));
+            let namespace = names::namespace(store, warehouse.id, database).ok_or_else(missing)?;
+            let (found, name) = MetadataTable::named(name).ok_or_else(missing)?;
+            let table = &keys::object(store, namespace.id, name).ok_or_else(missing)?;
+            access.check(ObjectPrivilege::Select, table.securable(warehouse.id), name)?;
+            let past = shown.as_ref().map(|shown| &shown.past);
+            (found.page)(&Subject { store, past, table, cursor })
+        }
     }
 }
 
@@ -138,6 +145,7 @@ fn system(
     let rows = match name {
         "schemata" => Rows::Databases(schemata),
         "tables" => Rows::Objects(tables),
+        VERSIONS => Rows::Objects(versions),
         "columns" => Rows::Columns,
         "views" => Rows::Objects(views),
         // StarRocks' own tables have keys, indexes and partitions that the catalog knows.
@@ -145,7 +153,7 @@ fn system(
     };
     let (schema, table, column) = match relations::find(name) {
         Some(relation) => relation.wanted(constraints),
-        None => return Err(refusal::no_table(name)),
+        None => [Some(0), Some(1), None].map(|at| filter::name(constraints, at)).into(),
     };
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     Page::build(cursor, &|_| true, |page| match column_search::replaces(&walk, &page.start) {
@@ -161,7 +169,7 @@ fn schemata(visited: &Visited<'_>) -> Row {
 fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let object = visited.object();
     let comment = comment(visited.definition());
-    let snapshot = object.as_ref().and_then(|object| visited.snapshot(object)).unwrap_or_default();
+    let totals = object.as_ref().map(|object| visited.totals(object)).unwrap_or_default();
     let engine = match object.as_ref().map(|object| object.kind) {
         None => "MEMORY",
         Some(Kind::Table) => "Iceberg",
@@ -175,9 +183,9 @@ fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         engine,
         version: object.as_ref().map(|object| object.format),
         row_format: None,
-        rows: snapshot.total_records,
+        rows: totals.rows,
         row_bytes: None,
-        data_bytes: snapshot.total_bytes,
+        data_bytes: totals.bytes,
         created_us: object.as_ref().map(|object| object.created.time_us),
         changed_us: object.as_ref().map(|object| object.changed.time_us),
         comment: &comment,
@@ -192,64 +200,20 @@ fn views(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     }
 }
 
-/// Returns snapshots in the order in which they were committed. Each row tells how many
-/// others only the document has, unless the catalog 1.0.0 made the last commit.
-fn snapshots(
-    access: &Access<'_>,
-    warehouse: &Warehouse,
-    database: &str,
-    name: &str,
-    cursor: Option<&[u8]>,
-) -> Result<RelationPage, Failure> {
-    let store = access.store;
-    let missing = || refusal::no_table(&format!("{}.{database}.{name}", warehouse.name));
-    let namespace = names::namespace(store, warehouse.id, database).ok_or_else(missing)?;
-    let table = name.strip_suffix(SNAPSHOTS).ok_or_else(missing)?;
-    let object = keys::object(store, namespace.id, table).ok_or_else(missing)?;
-    access.check(ObjectPrivilege::Select, object.securable(warehouse.id), table)?;
-    let (history, end) = object.history;
-    let (from, unlisted) = match cursor {
-        None => {
-            let listed = SNAPSHOT_IDS.scan_prefix(store, &history);
-            let recent = RECENT.get(store, &object.id);
-            (0, recent.map(|recent| recent.snapshots.saturating_sub(listed.count() as u64)))
-        }
-        Some(bytes) => <(u64, Option<u64>)>::unpack(bytes).map_err(|_| missing())?,
-    };
-    let mut page = RelationPage::default();
-    for ((_, number), commit) in
-        HISTORY.scan_from(store, &(history, from), &HISTORY.prefix(&history))
-    {
-        // A moment has none of the later ones.
-        if number >= end {
-            break;
-        } else if page.rows.len() == PAGE_SNAPSHOTS {
-            page.next = Some((number, unlisted).pack());
-            break;
-        }
-        page.rows.push(snapshot_row(commit, unlisted));
-    }
-    Ok(page)
-}
-
-fn snapshot_row(Commit { snapshot, user, at }: Commit, unlisted: Option<u64>) -> Row {
-    let committed_us = u64::try_from(snapshot.timestamp_ms).unwrap_or(0).saturating_mul(1000);
-    vec![
-        timestamp_text(committed_us).into(),
-        Value::Int(snapshot.id),
-        snapshot.parent_id.into(),
-        snapshot.operation.into(),
-        number(snapshot.added_records),
-        number(snapshot.deleted_records),
-        number(snapshot.total_records),
-        number(snapshot.added_files),
-        number(snapshot.deleted_files),
-        number(snapshot.total_files),
-        number(snapshot.total_bytes),
-        user.into(),
-        Value::UInt(at.lsn),
-        number(unlisted),
-    ]
+fn versions(visited: &Visited<'_>, rows: &mut Vec<Row>) {
+    let Some(object) = visited.object() else { return };
+    let totals = Totals::of(visited.store, &object);
+    rows.push(vec![
+        visited.schema.into(),
+        visited.name().into(),
+        table_type(visited).into(),
+        number(Some(object.id)),
+        number(Some(object.changed.lsn)),
+        object.current.filter(|_| object.kind == Kind::Table).into(),
+        number(totals.rows),
+        number(totals.is_exact.map(u64::from)),
+        number(totals.bytes),
+    ]);
 }
 
 /// Calls [`relation`].

@@ -6,10 +6,9 @@ use std::ops::ControlFlow;
 use quorate_guest::{Codec, ReadStore};
 
 use super::columns::stored;
-use crate::iceberg::format::metadata::SnapshotSummary;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::front::search::{NamedNamespace, Search};
-use crate::iceberg::state::history;
+use crate::iceberg::state::history::rows::Totals;
 use crate::iceberg::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::iceberg::state::model::{Definition, Entry, Namespace, Object, Warehouse};
 use crate::shared::grants::Access;
@@ -81,10 +80,9 @@ impl Visited<'_> {
         }
     }
 
-    /// Returns the current snapshot of a table.
-    pub fn snapshot(&self, object: &Object) -> Option<SnapshotSummary> {
-        let commit = history::find(self.store, object.history.0, object.current?);
-        commit.map(|commit| commit.snapshot)
+    /// Returns the size of a table, which is unknown before its first snapshot.
+    pub fn totals(&self, object: &Object) -> Totals {
+        object.current.map(|_| Totals::of(self.store, object)).unwrap_or_default()
     }
 }
 

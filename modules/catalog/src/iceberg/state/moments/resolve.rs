@@ -48,7 +48,11 @@ pub fn resolve(
                 "it is before the retention, which reaches back to {} UTC",
                 timestamp_text(journal.earliest_us(now.time_us))
             ),
-            None => format!("the catalog keeps only the moments of tags. Set '{RETENTION}'"),
+            None => format!(
+                "the catalog keeps only the moments of tags. Set '{RETENTION}' to keep all moments \
+                 from now on. To get the earlier rows of a table t, find their snapshot in \
+                 `t$snapshots`, and run ALTER TABLE t EXECUTE rollback_to_snapshot(id)"
+            ),
         })
     };
     let future = || missing("it is in the future".to_owned());

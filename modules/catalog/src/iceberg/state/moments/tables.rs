@@ -207,6 +207,11 @@ pub fn held_until(store: &dyn ReadStore, warehouse: u64, dropped: &Dropped) -> O
     (!is_tagged).then_some(at.time_us + journal.retention_us)
 }
 
+/// Returns the branches and tags of a table at a moment, or `None` if they are the same now.
+pub(crate) fn refs_at(past: &Past<'_>, then: &Object) -> Option<Refs> {
+    part(past, &key(then, REFS))
+}
+
 /// Returns a table as it was at a moment. `then` is its record there, and `table` is the document
 /// of its [`newest`] record. The result must not be stored, because its counters went back.
 ///

@@ -40,7 +40,7 @@ pub fn is_layered(key: &[u8]) -> bool {
             | tag::HELD
             | tag::SWITCHES
             | tag::BINDINGS..=tag::GUARDS
-            | tag::TENURES..=tag::RETIRED
+            | tag::TENURES..=tag::BRANCHES
     )
 }
 

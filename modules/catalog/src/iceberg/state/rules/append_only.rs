@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::{Check, FullCase, FullRule, Values};
+use crate::iceberg::format::metadata::annex::Deletes;
 use crate::iceberg::format::metadata::{Need, SnapshotSummary, Summary};
 use crate::iceberg::state::history;
+use crate::iceberg::state::history::notes::NOTES;
 use crate::iceberg::state::model::Kind;
 
 /// The number of stored snapshots over which `main` can advance at once.
@@ -31,7 +33,8 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
         let why = || "another history would replace the rows".to_owned();
         return case.object.current.map_or(Ok(()), |_| Err(why()));
     }
-    summary.added.iter().try_for_each(keeps_rows)?;
+    let deletes = BTreeMap::from_iter(summary.annex().deletes);
+    summary.added.iter().try_for_each(|one| keeps_rows(one, deletes.get(&one.id).copied()))?;
     match case.object.current {
         old if old == summary.current && jumps(summary) => {
             Err("a branch cannot go back or to another line".to_owned())
@@ -50,9 +53,10 @@ pub(super) fn jumps(summary: &Summary) -> bool {
     updates && summary.added.iter().all(is_plain)
 }
 
-fn keeps_rows(snapshot: &SnapshotSummary) -> Result<(), String> {
+fn keeps_rows(snapshot: &SnapshotSummary, deletes: Option<Deletes>) -> Result<(), String> {
     let SnapshotSummary { id, operation, deleted_records, .. } = snapshot;
-    match (operation.as_str(), deleted_records.unwrap_or(0)) {
+    let by_files = deletes.map_or(0, |it| it.added_positions.saturating_add(it.added_equalities));
+    match (operation.as_str(), deleted_records.unwrap_or(0).saturating_add(by_files)) {
         ("append", 0) | ("replace", _) => Ok(()),
         ("append", rows) => Err(format!("snapshot {id} deletes {rows} rows")),
         _ => Err(format!("snapshot {id} has the operation {operation}, and may remove rows")),
@@ -74,7 +78,8 @@ fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), Stri
                 let Some(found) = history::find(case.store, case.object.history.0, id) else {
                     break;
                 };
-                keeps_rows(&found.snapshot)?;
+                let note = NOTES.get(case.store, &(case.object.history.0, id));
+                keeps_rows(&found.snapshot, note.map(|note| note.deleted.stated))?;
                 found.snapshot.parent_id
             }
         };

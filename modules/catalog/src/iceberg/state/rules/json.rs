@@ -3,6 +3,7 @@
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::format::metadata::{Column, Extent, SnapshotSummary, Summary};
+use crate::iceberg::state::history::rows::{self, Deleted};
 
 /// The size of the columns and of the properties of one side, in bytes.
 const COLUMNS_BYTES_MAX: usize = 64 << 10;
@@ -51,7 +52,10 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
     });
     out.field("rollback").flag(append_only::jumps(summary));
     let omitted = summary.added.len().saturating_sub(SNAPSHOTS_MAX);
-    out.field("snapshots").objects(&summary.added[omitted..], snapshot);
+    let counts = rows::of_commit(case.store, (!case.is_replaced).then_some(case.object), summary);
+    out.field("snapshots").objects(&summary.added[omitted..], |out, one| {
+        snapshot(out, one, counts.get(&one.id).copied().unwrap_or_default());
+    });
     count(out.field("omitted-snapshots"), omitted as u64);
     out.close('}');
     out.finish()
@@ -109,10 +113,10 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     out.close('}');
 }
 
-fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
+fn snapshot(out: &mut Output, snapshot: &SnapshotSummary, deleted: Deleted) {
     out.field("operation").string(&snapshot.operation);
     out.field("summary").open('{');
-    for (name, number) in [
+    let of_data = [
         ("added-records", snapshot.added_records),
         ("deleted-records", snapshot.deleted_records),
         ("total-records", snapshot.total_records),
@@ -120,7 +124,17 @@ fn snapshot(out: &mut Output, snapshot: &SnapshotSummary) {
         ("deleted-data-files", snapshot.deleted_files),
         ("total-data-files", snapshot.total_files),
         ("total-files-size", snapshot.total_bytes),
-    ] {
+    ];
+    let of_deletes = (deleted != Deleted::default()).then_some([
+        ("added-position-deletes", Some(deleted.stated.added_positions)),
+        ("removed-position-deletes", Some(deleted.stated.removed_positions)),
+        ("total-position-deletes", deleted.stated.positions),
+        ("added-equality-deletes", Some(deleted.stated.added_equalities)),
+        ("total-equality-deletes", deleted.stated.equalities),
+        ("deleted-rows", deleted.deleted_rows(snapshot).or(Some(0))),
+        ("total-rows", deleted.total_rows(snapshot)),
+    ]);
+    for (name, number) in of_data.into_iter().chain(of_deletes.into_iter().flatten()) {
         if let Some(number) = number {
             out.field(name).string(&number.to_string());
         }

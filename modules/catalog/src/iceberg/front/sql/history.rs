@@ -1,0 +1,266 @@
+//! The metadata tables `orders$snapshots`, `orders$history` and `orders$refs`. They read no
+//! document. Their first columns are those of StarRocks and Spark.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::ColumnType::{self, Int, Text, Timestamp, UInt};
+use quorate_guest::{
+    Codec, Failure, Key, ReadStore, RelationColumn, RelationPage, Value, codec, errors,
+};
+
+use crate::iceberg::format::metadata::annex::{REFS_BYTES_MAX, RefList};
+use crate::iceberg::state::history::notes::{BRANCHES, NOTES, noted_from};
+use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
+use crate::iceberg::state::model::{Commit, Object};
+use crate::iceberg::state::moments::{Past, refs_at};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::table_rows::number;
+
+/// The number of snapshots in a page, and of the shorter rows of `$history`.
+const PAGE_SNAPSHOTS: u32 = 500;
+const PAGE_MOVES: usize = 5000;
+/// The number of newest snapshots among which the ancestors of the current one are sought.
+const TRACED_MAX: usize = 20_000;
+/// The number of other snapshots between these that a cursor lists.
+const ASIDE_MAX: usize = 5000;
+
+/// A relation that each table has.
+pub struct MetadataTable {
+    suffix: &'static str,
+    /// The names of columns that follow each other, separated by spaces, and their type.
+    columns: &'static [(&'static str, ColumnType)],
+    pub page: fn(&Subject<'_>) -> Result<RelationPage, Failure>,
+}
+
+const TABLES: [MetadataTable; 3] = [
+    MetadataTable {
+        suffix: "$snapshots",
+        columns: &[
+            ("committed_at", Timestamp),
+            ("snapshot_id parent_id", Int),
+            ("operation", Text),
+            ("added_rows deleted_rows total_rows", Int),
+            ("added_files deleted_files total_files total_bytes", Int),
+            ("user", Text),
+            ("lsn", UInt),
+            ("missing_snapshots sequence_number", Int),
+            ("refs", Text),
+            ("is_current is_current_ancestor rows_exact", Int),
+            ("position_deletes equality_deletes ordinal", Int),
+        ],
+        page: snapshots,
+    },
+    MetadataTable {
+        suffix: "$history",
+        columns: &[
+            ("made_current_at", Timestamp),
+            ("snapshot_id parent_id is_current_ancestor", Int),
+            ("lsn", UInt),
+        ],
+        page: moves,
+    },
+    MetadataTable {
+        suffix: "$refs",
+        columns: &[
+            ("name type", Text),
+            ("snapshot_id max_reference_age_in_ms", Int),
+            ("min_snapshots_to_keep max_snapshot_age_in_ms", Int),
+        ],
+        page: refs,
+    },
+];
+
+impl MetadataTable {
+    /// Returns the metadata table with this name, and the name of its table.
+    pub fn named(name: &str) -> Option<(Self, &str)> {
+        TABLES.into_iter().find_map(|one| name.strip_suffix(one.suffix).map(|table| (one, table)))
+    }
+
+    pub fn columns(&self) -> Vec<RelationColumn> {
+        let columns = self.columns.iter().flat_map(|(names, kind)| {
+            names.split(' ').map(|name| RelationColumn::new(name, *kind))
+        });
+        columns.collect()
+    }
+}
+
+/// The table and the page that a scan reads.
+pub struct Subject<'a> {
+    pub store: &'a dyn ReadStore,
+    /// The moment that the store shows, if any.
+    pub past: Option<&'a Past<'a>>,
+    pub table: &'a Object,
+    pub cursor: Option<&'a [u8]>,
+}
+
+/// A snapshot with its number in the history.
+struct Traced {
+    number: u64,
+    commit: Commit,
+    is_ancestor: bool,
+}
+
+impl Subject<'_> {
+    fn cursor<C: Codec>(&self) -> Result<Option<C>, Failure> {
+        self.cursor.map(C::unpack).transpose().map_err(|why| invalid(format!("cursor: {why}")))
+    }
+
+    /// Returns the branches and tags, unless only the document has them.
+    fn refs(&self) -> Option<RefList> {
+        let (history, snapshots) = self.table.history;
+        let earlier = self.past.and_then(|past| refs_at(past, self.table)).map(RefList::of_moment);
+        let list = earlier.or_else(|| Some(BRANCHES.get(self.store, &history)?.list));
+        list.or((snapshots == 0).then(RefList::default))
+    }
+
+    /// Returns the last snapshots, the newest first. A registered document may list a parent after
+    /// its child.
+    fn traced(&self) -> Vec<Traced> {
+        let (low, mut all) = (HISTORY.prefix(&self.table.history.0), Vec::new());
+        let mut next = Some(HISTORY.stored_key(&self.table.history));
+        while let Some(high) = next.filter(|_| all.len() < TRACED_MAX) {
+            let page = self.store.scan(&low, &high, true, PAGE_SNAPSHOTS);
+            all.extend(page.pairs.iter().map(|(key, value)| Traced {
+                number: u64::decode_key(&mut &key[low.len()..]).expect("stored keys decode"),
+                commit: Commit::unpack(value).expect("stored values decode"),
+                is_ancestor: false,
+            }));
+            next = page.next;
+        }
+        let mut unseen: BTreeMap<_, _> =
+            all.iter_mut().map(|one| (one.commit.snapshot.id, one)).collect();
+        let mut id = self.table.current;
+        while let Some(found) = id.and_then(|id| unseen.remove(&id)) {
+            (found.is_ancestor, id) = (true, found.commit.snapshot.parent_id);
+        }
+        all
+    }
+}
+
+/// The cursor of `$snapshots`, with the facts that the first page has found.
+struct Survey {
+    next: u64,
+    /// The number of snapshots that only the document has. The catalog 1.0.0 did not count them.
+    unlisted: Option<u64>,
+    /// The first number from which each snapshot is either an ancestor or `aside`.
+    traced_from: u64,
+    /// The numbers of snapshots that are no ancestors of the current one, in ascending order.
+    aside: Vec<u64>,
+}
+codec!(struct Survey { next, unlisted, traced_from, aside });
+
+impl Survey {
+    fn of(subject @ &Subject { store, table, .. }: &Subject<'_>) -> Self {
+        let listed = || SNAPSHOTS.scan_prefix(store, &table.history.0).count() as u64;
+        let unlisted = RECENT.get(store, &table.id).map(|it| it.snapshots.saturating_sub(listed()));
+        let (mut traced_from, mut aside) = (0, Vec::new());
+        for Traced { number, is_ancestor, .. } in subject.traced() {
+            traced_from = number;
+            aside.extend((!is_ancestor).then_some(number));
+            if aside.len() == ASIDE_MAX {
+                break;
+            }
+        }
+        aside.reverse();
+        Self { next: 0, unlisted, traced_from, aside }
+    }
+}
+
+/// Returns the snapshots of all branches, in the order in which they were committed.
+fn snapshots(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
+    let Subject { store, table, .. } = *subject;
+    let survey = subject.cursor()?.unwrap_or_else(|| Survey::of(subject));
+    let mut heads = BTreeMap::<i64, Vec<String>>::new();
+    for (name, found) in subject.refs().unwrap_or_default().with_main(table.current) {
+        heads.entry(found.snapshot).or_default().push(name);
+    }
+    let ((history, end), mut page) = (table.history, RelationPage::default());
+    let noted_from = if table.format == 1 { 0 } else { noted_from(store, table) };
+    let all = HISTORY.scan_from(store, &(history, survey.next), &HISTORY.prefix(&history));
+    // A moment has none of the later snapshots.
+    for ((_, ordinal), Commit { snapshot, user, at }) in all.take_while(|(key, _)| key.1 < end) {
+        if page.rows.len() == PAGE_SNAPSHOTS as usize {
+            page.next = Some(Survey { next: ordinal, ..survey }.pack());
+            break;
+        }
+        let note = NOTES.get(store, &(history, snapshot.id));
+        let is_known = note.is_some() || ordinal >= noted_from;
+        let deleted = note.unwrap_or_default().deleted;
+        let is_ancestor = survey.aside.binary_search(&ordinal).is_err();
+        page.rows.push(vec![
+            time(snapshot.timestamp_ms),
+            Value::Int(snapshot.id),
+            snapshot.parent_id.into(),
+            snapshot.operation.as_str().into(),
+            number(snapshot.added_records),
+            number(deleted.deleted_rows(&snapshot)),
+            number(deleted.total_rows(&snapshot)),
+            number(snapshot.added_files),
+            number(snapshot.deleted_files),
+            number(snapshot.total_files),
+            number(snapshot.total_bytes),
+            user.into(),
+            Value::UInt(at.lsn),
+            number(survey.unlisted),
+            snapshot.sequence_number.into(),
+            heads.get(&snapshot.id).map(|names| serde_json::json!(names).to_string()).into(),
+            i64::from(table.current == Some(snapshot.id)).into(),
+            (ordinal >= survey.traced_from).then_some(i64::from(is_ancestor)).into(),
+            snapshot.total_records.map(|_| i64::from(is_known && deleted.is_exact())).into(),
+            number(deleted.stated.positions.filter(|_| is_known)),
+            number(deleted.stated.equalities.filter(|_| is_known)),
+            number(Some(ordinal)),
+        ]);
+    }
+    Ok(page)
+}
+
+/// Returns the moves of `main`, the oldest first. Earlier releases did not record moves, so the
+/// ancestors of the current snapshot stand for theirs.
+fn moves(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
+    let Subject { store, table, .. } = *subject;
+    let (traced, noted_from, mut moves) = (subject.traced(), noted_from(store, table), Vec::new());
+    for one @ Traced { commit: Commit { snapshot, at, .. }, .. } in traced.iter().rev() {
+        let note = NOTES.get(store, &(table.history.0, snapshot.id)).unwrap_or_default();
+        let was_current = !note.is_staged && (one.is_ancestor || one.number >= noted_from);
+        let times = was_current.then_some((at.lsn, snapshot.timestamp_ms)).into_iter();
+        let times = times.chain(note.times).filter(|(lsn, _)| *lsn <= table.changed.lsn);
+        moves.extend(times.map(|at| (at, one)));
+    }
+    moves.sort_by_key(|(at, _)| *at);
+    let page: u64 = subject.cursor()?.unwrap_or(0);
+    let mut pages = moves.chunks(PAGE_MOVES).skip(page as usize);
+    let rows = pages.next().unwrap_or_default().iter().map(|&((lsn, time_ms), one)| {
+        let (snapshot, is_ancestor) = (&one.commit.snapshot, i64::from(one.is_ancestor).into());
+        let (id, parent) = (snapshot.id.into(), snapshot.parent_id.into());
+        vec![time(time_ms), id, parent, is_ancestor, Value::UInt(lsn)]
+    });
+    Ok(RelationPage { rows: rows.collect(), next: pages.next().map(|_| (page + 1).pack()) })
+}
+
+/// Returns the branches and tags, by name.
+fn refs(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
+    let Object { name, current, .. } = subject.table;
+    let unlisted = |why: &str| {
+        let message = format!("The catalog has no list of the branches and tags of {name}: {why}");
+        Failure::of(errors::UNSUPPORTED, message)
+    };
+    let early = "an earlier release made the last commit. The next commit records the list, for \
+                 example one that sets a property";
+    let list = subject.refs().ok_or_else(|| unlisted(early))?;
+    if list.is_too_long {
+        let why = format!("the list has over {REFS_BYTES_MAX} bytes. Read it in a query engine");
+        return Err(unlisted(&why));
+    }
+    let rows = list.with_main(*current).into_iter().map(|(name, found)| {
+        let names = [name.into(), if found.is_tag { "TAG" } else { "BRANCH" }.into()];
+        let numbers = [Some(found.snapshot), found.ref_age_ms, found.keep, found.snapshot_age_ms];
+        names.into_iter().chain(numbers.map(Value::from)).collect()
+    });
+    Ok(RelationPage { rows: rows.collect(), next: None })
+}
+
+fn time(time_ms: i64) -> Value {
+    timestamp_text(u64::try_from(time_ms).unwrap_or(0).saturating_mul(1000)).into()
+}

@@ -1,0 +1,109 @@
+//! `ALTER TABLE .. EXECUTE rollback_to_snapshot(id)`. The statement becomes the commit that an
+//! engine would send, so the same privileges, rules and turns hold.
+
+use quorate_guest::parts::{self, Reading};
+use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
+use quorate_sql::{ObjectName, ObjectPrivilege};
+use serde_json::json;
+
+use super::{Lake, broken};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::{Commit, Table};
+use crate::iceberg::prepare;
+use crate::iceberg::prepare::appends::Company;
+use crate::iceberg::state::command::{Client, Command};
+use crate::iceberg::state::model::Kind;
+use crate::shared::names::CATALOG;
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+
+/// Evaluates a rollback. Returns `None` for any other statement.
+///
+/// # Errors
+/// Fails if the table lacks the snapshot, if the caller lacks `UPDATE`, or if a rule objects.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
+    let tokens = &mut Tokens::new(text);
+    let Some(name) = table_name(tokens) else { return Ok(None) };
+    tokens.expect("(")?;
+    let _is_named = tokens.accept("snapshot_id =>") || tokens.accept("snapshot_id =");
+    let id = tokens.number()?;
+    tokens.expect(")")?;
+    tokens.end()?;
+    let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+    if catalog.eq_ignore_ascii_case(CATALOG) {
+        let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
+    Lake::open(scope, catalog)?.roll_back(&name, id).map(Some)
+}
+
+/// Reads the statement up to the name of the procedure.
+fn table_name(tokens: &mut Tokens<'_>) -> Option<ObjectName> {
+    tokens.accept("ALTER TABLE").then_some(())?;
+    let mut parts = vec![tokens.name().ok()?];
+    while parts.len() < 3 && tokens.accept(".") {
+        parts.push(tokens.name().ok()?);
+    }
+    tokens.accept("EXECUTE rollback_to_snapshot").then_some(())?;
+    Some(ObjectName { name: parts.pop()?, database: parts.pop(), catalog: parts.pop() })
+}
+
+impl Lake<'_> {
+    fn roll_back(&self, name: &ObjectName, id: i64) -> Result<Evaluation<Command>, Failure> {
+        self.check_seen()?;
+        let (object, prepare) = (self.object(name)?, prepare::Scope::of(self.scope));
+        if object.kind != Kind::Table {
+            return Err(refusal::wrong_object(&self.full_name(name), "BASE TABLE"));
+        }
+        let on = object.securable(self.warehouse.id);
+        self.scope.access().check(ObjectPrivilege::Update, on, &object.name)?;
+        if object.current == Some(id) {
+            return Ok(Evaluation::Reply(Reply::done()));
+        }
+        let impossible = |why: &str| {
+            let table = &object.name;
+            let message = format!(
+                "Cannot roll {table} back to snapshot {id}: {why}. Choose another one from \
+                 `{table}$snapshots`"
+            );
+            Failure::of(errors::NOT_FOUND, message)
+        };
+        // The document decides: the history lacks very old snapshots, and loses expired ones later.
+        let list = match prepare.metadata(&object.metadata)? {
+            None => return Ok(Evaluation::Read(vec![prepare.to_read(&object)])),
+            Some(json) => {
+                let table = Table::parse(&json).map_err(broken)?;
+                if table.snapshots.iter().all(|one| one.id != id) {
+                    return Err(impossible("the snapshot has expired, or never existed"));
+                }
+                table.list_of(id).and_then(|list| folders::resolve(&list).ok())
+            }
+        };
+        // A registered document can name a snapshot whose files an expiry has deleted since.
+        if let Some(list) = list.filter(|list| folders::is_in(list, &object.location)) {
+            let proof = format!("{}{list}", parts::MISSING);
+            let Some(answer) = self.document(&proof) else {
+                let how = Reading { is_held: true, optional_bytes_max: Some(0) };
+                parts::read_as(self.store(), &proof, how);
+                return Ok(Evaluation::Read(vec![proof]));
+            };
+            if answer.content.is_some() {
+                return Err(impossible(&format!("its manifest list {list} no longer exists")));
+            }
+        }
+        let body = json!({
+            "requirements": [
+                { "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": object.current },
+            ],
+            "updates": [{
+                "action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
+                "snapshot-id": id,
+            }],
+        });
+        let (body, namespace) = (body.to_string(), self.namespace(name.database.as_deref())?);
+        let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
+        let target = (self.warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
+        let prepared = prepare.commit(Kind::Table, target, &commit, &Company::of(1))?;
+        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+    }
+}

@@ -1,0 +1,100 @@
+//! Finds the details of a change that only a comparison with the state shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::ReadStore;
+
+use super::NAMES_MAX;
+use crate::iceberg::format::metadata::annex::RefList;
+use crate::iceberg::format::metadata::{Column, Extent, Summary, columns};
+use crate::iceberg::state::history::find;
+use crate::iceberg::state::history::notes::BRANCHES;
+use crate::iceberg::state::history::rows::{self, NewCounts};
+use crate::iceberg::state::model::{Definition, Object};
+
+/// The members of an event besides those of an [`Event`](super::Event).
+#[derive(Default)]
+pub struct Details {
+    pub counts: NewCounts,
+    /// The snapshot that a rollback leaves.
+    pub(super) previous: Option<i64>,
+    /// The number of rows after a rollback.
+    pub(super) rows: Option<u64>,
+    /// Lists of names, by member.
+    pub(super) names: BTreeMap<&'static str, Vec<String>>,
+}
+
+impl Details {
+    /// Names the changed properties of a warehouse or namespace.
+    pub fn of_properties<'n>(names: impl Iterator<Item = &'n str>) -> Self {
+        let mut details = Self::default();
+        names.for_each(|name| details.add("changed-properties", name));
+        details
+    }
+
+    /// Compares a commit with the table or view whose history the commit continues.
+    pub fn of_commit(
+        store: &dyn ReadStore,
+        old: Option<(&Object, &Definition)>,
+        summary: &Summary,
+    ) -> Self {
+        let counts = rows::of_commit(store, old.map(|(object, _)| object), summary);
+        let mut details = Self { counts, ..Self::default() };
+        let Some((object, definition)) = old else { return details };
+        let (history, snapshots) = object.history;
+        if summary.operation == "rollback" {
+            details.previous = object.current;
+            details.rows = summary.current.map_or(Some(0), |id| {
+                let deleted = details.counts.get(&id).copied().unwrap_or_default();
+                deleted.total_rows(&find(store, history, id)?.snapshot)
+            });
+        }
+        // To compare a long list would take too much of the fuel.
+        if let Some(new) = summary.columns.as_ref().filter(|new| !columns::is_long(new))
+            && matches!(definition.extent, Extent::Whole | Extent::Unknown)
+        {
+            details.compare_columns(&definition.columns, new, &summary.renamed);
+        }
+        if let Some(new) = summary.annex().refs.filter(|new| !new.is_too_long) {
+            let old = BRANCHES.get(store, &history).map(|found| found.list);
+            let old = old.or((snapshots == 0).then(RefList::default));
+            if let Some(old) = old.filter(|old| !old.is_too_long) {
+                details.compare_refs(old, new);
+            }
+        }
+        details
+    }
+
+    fn compare_columns(&mut self, old: &[Column], new: &[Column], renamed: &[(String, String)]) {
+        let old: BTreeMap<_, _> = old.iter().map(|column| (&column.name, column)).collect();
+        let renamed: BTreeSet<_> = renamed.iter().map(|(_, name)| name).collect();
+        renamed.iter().for_each(|name| self.add("renamed-columns", name));
+        for column in new.iter().filter(|column| !renamed.contains(&column.name)) {
+            match old.get(&column.name) {
+                None => self.add("added-columns", &column.name),
+                Some(old) if *old != column => self.add("changed-columns", &column.name),
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn compare_refs(&mut self, old: RefList, new: RefList) {
+        let mut old = old.with_main(None);
+        for (name, new) in new.with_main(None) {
+            match old.remove(&name) {
+                None if new.is_tag => self.add("created-tags", &name),
+                None => self.add("created-branches", &name),
+                Some(old) if old.snapshot != new.snapshot => self.add("moved-refs", &name),
+                Some(_) => {}
+            }
+        }
+        old.keys().for_each(|name| self.add("dropped-refs", name));
+    }
+
+    fn add(&mut self, member: &'static str, name: &str) {
+        let names = self.names.entry(member).or_default();
+        if names.len() < NAMES_MAX {
+            names.push(name.to_owned());
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Counts the rows of snapshots without those that delete files remove.
+//!
+//! `total-records` counts the rows of data files. To subtract `total-position-deletes` is wrong
+//! after a compaction, which applies the deletes and may leave their files *dangling*. So each
+//! snapshot continues the count of its parent. Only the files can tell how many rows an equality
+//! delete removes, or whether two files delete the same row. So a count is an estimate while the
+//! snapshot has any delete file.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::{ReadStore, codec};
+
+use super::find;
+use super::notes::{NOTES, noted_from};
+use crate::iceberg::format::metadata::annex::{DESCRIBED_MAX, Deletes};
+use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
+use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
+use crate::iceberg::state::model::{Kind, Object};
+
+/// The effect of the delete files of a snapshot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Deleted {
+    /// The counts of the writer. Totals that the writer has left out continue those of the parent.
+    pub stated: Deletes,
+    /// The number of rows in the data files that position deletes hide.
+    hidden: u64,
+    /// The same number in the parent.
+    hidden_before: u64,
+}
+codec!(struct Deleted { stated, hidden, hidden_before });
+
+impl Default for Deleted {
+    fn default() -> Self {
+        Self { stated: Deletes::NONE, hidden: 0, hidden_before: 0 }
+    }
+}
+
+impl Deleted {
+    /// Continues the counts of the parent, if these are known.
+    fn after(parent: Option<Self>, snapshot: &SnapshotSummary, mut stated: Deletes) -> Self {
+        let Deletes { added_positions: added, removed_positions: removed, .. } = stated;
+        let before = parent.unwrap_or_default().stated;
+        let plus = |total: Option<u64>, more| total.unwrap_or(0).saturating_add(more);
+        let positions =
+            *stated.positions.get_or_insert(plus(before.positions, added).saturating_sub(removed));
+        stated.equalities.get_or_insert(plus(before.equalities, stated.added_equalities));
+
+        let [written, dropped] =
+            [snapshot.added_records, snapshot.deleted_records].map(|rows| rows.unwrap_or(0));
+        let records = snapshot.total_records.unwrap_or(u64::MAX);
+        let kept = records.saturating_sub(written);
+        // More deletes than rows must be dangling.
+        let guessed = Some(positions.saturating_add(removed).saturating_sub(added));
+        let guessed = guessed.filter(|rows| *rows <= kept.saturating_add(dropped)).unwrap_or(0);
+        let hidden_before = parent.map_or(guessed, |parent| parent.hidden);
+        let hidden = if snapshot.operation == "replace" {
+            hidden_before.saturating_add(written).saturating_sub(dropped)
+        } else if dropped == 0 {
+            // A deletion vector repeats the one that it replaces. Other removed deletes dangled.
+            hidden_before.saturating_add(added.saturating_sub(removed))
+        } else {
+            hidden_before.saturating_sub(removed).min(kept).saturating_add(added)
+        };
+        Self { stated, hidden: hidden.min(positions).min(records), hidden_before }
+    }
+
+    /// Returns the number of rows that readers get.
+    pub fn total_rows(&self, snapshot: &SnapshotSummary) -> Option<u64> {
+        Some(snapshot.total_records?.saturating_sub(self.hidden))
+    }
+
+    /// Returns the number of rows that the snapshot removes, with data files or by position.
+    pub fn deleted_rows(&self, snapshot: &SnapshotSummary) -> Option<u64> {
+        let dropped = snapshot.deleted_records.or((self.hidden > self.hidden_before).then_some(0));
+        Some(dropped?.saturating_add(self.hidden).saturating_sub(self.hidden_before))
+    }
+
+    /// Returns whether the snapshot has no deletes.
+    pub fn is_exact(&self) -> bool {
+        [self.stated.positions, self.stated.equalities] == [Some(0); 2]
+    }
+}
+
+/// The counts that a commit brings, by snapshot. A new snapshot without an entry has no deletes.
+pub type NewCounts = BTreeMap<i64, Deleted>;
+
+/// Counts the snapshots of a commit. `table` is the record whose history the commit continues.
+pub fn of_commit(store: &dyn ReadStore, table: Option<&Object>, summary: &Summary) -> NewCounts {
+    let added = summary.added.iter().rev().take(DESCRIBED_MAX);
+    let added: BTreeMap<_, _> = added.map(|one| (one.id, one)).collect();
+    let noted = |id: i64| Some(NOTES.get(store, &(table?.history.0, id))?.deleted);
+    let mut counts = NewCounts::new();
+    for (id, stated) in summary.annex().deletes {
+        let after_parent = |snapshot: &SnapshotSummary| {
+            let parent = snapshot.parent_id.and_then(|id| counts.get(&id).copied().or(noted(id)));
+            Deleted::after(parent, snapshot, stated)
+        };
+        let stored = || Some(after_parent(&find(store, table?.history.0, id)?.snapshot));
+        let deleted = match added.get(&id) {
+            Some(snapshot) => Some(after_parent(snapshot)),
+            None if stated == Deletes::NONE => Some(Deleted::default()),
+            None => noted(id).or_else(stored),
+        };
+        counts.extend(deleted.map(|deleted| (id, deleted)));
+    }
+    counts
+}
+
+/// The size of a table, as far as its writers have stated it.
+#[derive(Clone, Copy, Default)]
+pub struct Totals {
+    pub rows: Option<u64>,
+    /// False if the number of rows is an estimate, and `None` if there is no number.
+    pub is_exact: Option<bool>,
+    pub bytes: Option<u64>,
+}
+
+impl Totals {
+    /// Returns the size of a table at its current snapshot. A view has none.
+    pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
+        match (object.kind, object.current) {
+            (Kind::View, _) => Self::default(),
+            (Kind::Table, None) => Self { rows: Some(0), is_exact: Some(true), bytes: Some(0) },
+            (Kind::Table, Some(id)) => Self::at(store, object, id).unwrap_or_default(),
+        }
+    }
+
+    fn at(store: &dyn ReadStore, table: &Object, id: i64) -> Option<Self> {
+        let number = SNAPSHOTS.get(store, &(table.history.0, id))?;
+        let snapshot = HISTORY.get(store, &(table.history.0, number))?.snapshot;
+        let deleted = NOTES.get(store, &(table.history.0, id)).map(|note| note.deleted);
+        let is_plain = || match noted_from(store, table) {
+            _ if table.format == 1 => true,
+            u64::MAX => {
+                RECENT.get(store, &table.id).and_then(|it| it.size?.delete_files) == Some(0)
+            }
+            first => first <= number,
+        };
+        let rows = deleted.unwrap_or_default().total_rows(&snapshot);
+        let is_exact = rows.map(|_| deleted.map_or_else(is_plain, |one| one.is_exact()));
+        Some(Self { rows, is_exact, bytes: snapshot.total_bytes })
+    }
+}
