@@ -14,6 +14,8 @@ import { atMoment, databases, INTERNAL, lakeLink } from "./names.js";
 
 /** @import { Values } from "../../parts/ask.js" */
 
+/** The age of the time that the picker suggests. The log may not have reached the present. */
+const SUGGESTED_AGE_MS = 60_000;
 const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A position in the log", "Now"];
 
 /** @param {Values} values */
@@ -52,7 +54,7 @@ export async function pickMoment(catalog, address) {
         key: "time",
         label: "Time in UTC",
         type: "datetime-local",
-        value: timeText(Date.now()).replace(" ", "T"),
+        value: timeText(Date.now() - SUGGESTED_AGE_MS).replace(" ", "T"),
         shown: only(TIME),
       },
       {
