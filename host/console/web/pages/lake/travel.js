@@ -54,6 +54,7 @@ export async function pickMoment(catalog, address) {
         key: "time",
         label: "Time in UTC",
         type: "datetime-local",
+        hint: "For a time after the last change, choose Now.",
         value: timeText(Date.now() - SUGGESTED_AGE_MS).replace(" ", "T"),
         shown: only(TIME),
       },
