@@ -58,9 +58,12 @@ test: test-build  ## all tests but those of the other targets that begin with te
 	@$(target)/debug/proof precompile
 	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
 
-lint: setup       ## formatting and lints of Rust, Python and the console
+lint: setup       ## formatting, lints and types of Rust, Python and the console
 	cargo fmt --check
 	ruff=$$(xtask/setup.sh ruff) && "$$ruff" check --no-cache && "$$ruff" format --no-cache --check
+	tools=$$(xtask/setup.sh wheel) && clients=$$(xtask/setup.sh lake-tools) && \
+		PYTHONPATH=$$(echo "$$tools"/lib/python3*/site-packages) "$$clients/bin/python" -m mypy \
+		--config-file python/mypy.ini --cache-dir $(target)/mypy python/quorate
 	xtask/setup.sh console && cd host/console && npm run --silent lint
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
@@ -108,6 +111,9 @@ test-console: test-build  ## the console in Chromium, on three frontends and beh
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js
+
+test-wheel: $(if $(PROGRAM),,test-build)  ## the wheel in a new environment: sample, compaction, pytest fixtures, the README's commands
+	@tests/wheel/run.sh $(or $(PROGRAM),$(quorate)) $(args)
 
 test-chart:       ## the Helm chart on a real API server of Kubernetes, and the Compose file
 ifeq ($(shell command -v micromamba),)
@@ -162,8 +168,12 @@ endif
 package: production  ## the same as a Debian package and as a tarball, in target/package
 	$(call say,making the packages)
 	@xtask/setup.sh package
-	@rm -f $(target)/package/quorate[-_]*
+	@rm -f $(target)/package/quorate_*.deb $(target)/package/quorate-*.tar.gz
 	@xtask/package.sh $(target)/package/production/quorate $(target)/package
+
+wheel: $(if $(PROGRAM),,production)  ## the same as a wheel for pip, in target/package
+	$(call say,making the wheel)
+	@xtask/wheel.sh $(or $(PROGRAM),$(target)/package/production/quorate) $(target)/package
 
 test-package: production  ## installs, starts, upgrades and removes the Debian package; needs root
 	@xtask/setup.sh package

@@ -14,6 +14,7 @@
 #   component  `cargo component`, with which authors can build modules (compiles for four minutes)
 #   python     Python 3.10 or later. Prints its name
 #   ruff       the linter for Python. Prints its path
+#   wheel      wheel, auditwheel and mypy. Prints their folder
 #   deny       cargo-deny, which checks the dependencies
 #   console    the linter, type checker and browser driver of the console, with Node.js. Links them
 #              as host/console/node_modules
@@ -302,6 +303,21 @@ setup_ruff() {
             --only-binary :all: "ruff==$version" >&2 || die "pip could not install ruff $version"
     fi
     printf '%s\n' "$folder/bin/ruff"
+}
+
+# Installs the packages of xtask/wheel.txt into a virtual environment that all clones share.
+setup_wheel() {
+    local pins="$root/xtask/wheel.txt" folder python
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/wheel-$(sha256sum "$pins" | cut -c 1-12)
+    if [ ! -f "$folder/complete" ]; then
+        python=$(setup_python)
+        say "installing wheel, auditwheel and mypy"
+        "$python" -m venv --clear "$folder"
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input \
+            --no-compile --only-binary :all: -r "$pins" >&2 || die "pip could not install $pins"
+        : >"$folder/complete"
+    fi
+    printf '%s\n' "$folder"
 }
 
 # Installs the packages of host/console/package-lock.json into a folder that all clones share. Other
@@ -610,6 +626,7 @@ for part in "${parts[@]}"; do
     kubernetes) setup_kubernetes ;;
     python) setup_python ;;
     ruff) setup_ruff ;;
+    wheel) setup_wheel ;;
     deny) setup_cargo_command deny 0.19.0 ;;
     console) setup_console ;;
     node) setup_node ;;

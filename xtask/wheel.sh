@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Makes a wheel of a built program and of python/, and prints its path.
+#
+# Usage: xtask/wheel.sh [--draft] PROGRAM OUT
+#
+# The wheel replaces earlier wheels in the folder OUT. A draft, for tests, has no licence texts of
+# libraries.
+set -euo pipefail
+
+die() {
+    printf 'wheel: %s\n' "$*" >&2
+    exit 1
+}
+
+draft=
+[ "${1:-}" != --draft ] || { draft=yes && shift; }
+[ $# = 2 ] || die "usage: xtask/wheel.sh [--draft] PROGRAM OUT"
+program=$(realpath "$1")
+[ -x "$program" ] || die "$program is not a program"
+mkdir -p "$2"
+out=$(realpath "$2")
+cd "$(dirname "$0")/.."
+tools=$(xtask/setup.sh package wheel)/bin
+
+needs=$(objdump --private-headers "$program")
+[[ $needs != *libstdc++* ]] ||
+    die "the program needs a shared libstdc++: install libstdc++.a, and build the program again"
+glibc=$(grep -oE 'GLIBC_2\.[0-9]+' <<<"$needs" | cut -d . -f 2 | sort -n | tail -n 1)
+platform=manylinux_2_${glibc}_$(uname -m)
+version=$("$program" --version | cut -d ' ' -f 2)
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+scripts=$work/files/quorate-$version.data/scripts
+info=$work/files/quorate-$version.dist-info
+mkdir -p "$scripts"
+# Crash reports need the names of functions. `strip` would remove what `precompile` adds.
+strip --strip-debug -o "$work/stripped" "$program"
+"$work/stripped" precompile "$scripts/quorate"
+install -D -m 644 -t "$work/files/quorate" python/quorate/*.py python/quorate/py.typed
+install -D -m 644 -t "$info" python/dist-info/*
+install -D -m 644 -t "$info/licenses" LICENSE
+[ -n "$draft" ] || xtask/licences.sh >"$info/licenses/libraries.txt"
+sed -i -e "s/@version@/$version/" -e "s/@platform@/$platform/" "$info"/{METADATA,WHEEL}
+
+# Equal programs and sources give equal wheels.
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)} \
+    "$tools/wheel" pack "$work/files" --dest-dir "$work" >/dev/null
+wheel=quorate-$version-py3-none-$platform.whl
+audited=$("$tools/auditwheel" show --json "$work/$wheel" |
+    "$tools/python" -c 'import json, sys; print(json.load(sys.stdin)["overall_tag"])')
+[ "$audited" = "$platform" ] || die "auditwheel finds the platform $audited instead of $platform"
+rm -f "$out"/quorate-*.whl
+mv "$work/$wheel" "$out"
+printf '%s\n' "$out/$wheel"
