@@ -64,9 +64,9 @@ class Played:
             case "metadata":
                 return json.dumps(requests.get(self.url).json()["metadata"])
             case {"read": path}:
-                return Path(path.removeprefix("file://")).read_bytes()
+                return Path(path.removeprefix("file:")).read_bytes()
             case {"create": path}:
-                file = Path(path.removeprefix("file://"))
+                file = Path(path.removeprefix("file:"))
                 file.parent.mkdir(parents=True, exist_ok=True)
                 with file.open("xb") as out:
                     out.write(*contents)

@@ -48,8 +48,9 @@ class Cluster:
     def __init__(self, program, folder, merges, seed):
         self.program, self.folder, self.random = program, folder, Random(f"caches {seed}")
         self.processes, self.numbers, self.generation = {}, itertools.count(), 1
-        engine = f"type = trino\nurl = {os.environ['TRINO_URL']}" if merges else "type = none"
-        (folder / "engines.conf").write_text(f"[*]\n{engine}\n")
+        # The first worker has Trino, if that runs. All others find the compactor by themselves.
+        engine = f"[*]\ntype = trino\nurl = {os.environ['TRINO_URL']}\n"
+        (folder / "engines.conf").write_text(engine if merges else "")
 
     def data(self, frontend):
         return self.folder / f"frontend-{frontend}"
@@ -63,8 +64,9 @@ class Cluster:
                 "ballast_bytes": 0,
                 "document_cache_bytes": self.random.choice(CACHE_BYTES),
                 "storage_keys_from_metadata": "false",
-                "lake_engines_file": self.folder / "engines.conf",
             }
+            if frontend == 0:
+                keys["lake_engines_file"] = self.folder / "engines.conf"
             if frontend in MEMBERS:
                 keys["initial_members"] = ",".join(address(n, "edit_log_port") for n in MEMBERS)
             command = [self.program, "start", *(f"--set={key}={keys[key]}" for key in keys)]

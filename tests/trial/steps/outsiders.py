@@ -163,8 +163,7 @@ def weak_borrow(history):
     def borrow():
         snapshot = new_snapshot(version.snapshots[version.head]["manifest-list"])
         db.commit(name, snapshot, move_main(1), auth=LOGIN)
-        if "trino" in history.options.engines:
-            as_weak_user(history, f"ALTER TABLE lake.play.{name} EXECUTE rewrite_data_files()")
+        as_weak_user(history, f"ALTER TABLE lake.play.{name} EXECUTE rewrite_data_files()")
 
     with playground(history) as (db, name):
         history.change(borrow)

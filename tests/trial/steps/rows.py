@@ -6,7 +6,8 @@ import checks
 from history import Skip
 from model import Excepted, Finding
 from rest import main_is, move_main
-from servers import ATTEMPTS
+from servers import ATTEMPTS, insist
+from tools import sql
 
 from steps import step
 
@@ -80,7 +81,23 @@ def roll_back(history):
     def commit():
         history.db.commit(table.name, move_main(target), requirements=[main_is(head)])
 
-    history.write(commit, table, replaced[table.uuid, target].rows)
+    def statement():
+        history.say("in SQL")
+        sql(f"ALTER TABLE lake.db.{table.name} EXECUTE rollback_to_snapshot({target})")
+
+    history.write(history.choose([commit, statement]), table, replaced[table.uuid, target].rows)
+
+
+@step(3)
+def count_rows(history):
+    """A count that the catalog calls exact is the number of rows that engines read."""
+    table = history.table()
+    query = f"SELECT * FROM lake.db.`{table.name}$snapshots` WHERE is_current = 1"
+    for head in insist(query, frontend=history.frontend):
+        counted, is_exact = head["total_rows"], head["rows_exact"] == "1"
+        history.say("has" if is_exact else "has about", counted)
+        if is_exact and counted != str(len(table.rows)):
+            raise Finding(f"{table.name} has {len(table.rows)} rows, but the catalog shows {head}")
 
 
 @step(6)

@@ -2,12 +2,14 @@
 
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from model import Excepted, without
 from stores import below, local
 from tools import sql
 
 from steps import step
+from steps.rows import some_rows
 from steps.tables import alter
 
 
@@ -56,9 +58,29 @@ def compact(history):
 
 @step(2)
 def run_task(history):
-    table, tasks = history.table(), ["expire_snapshots", "remove_orphan_files"]
-    if "trino" in history.options.engines and table.format == 2:
-        tasks.append("rewrite_data_files")
-    task = history.choose(tasks)
+    table, task = history.table(), history.choose(["expire_snapshots", "remove_orphan_files"])
     history.say(task)
     history.change(lambda: sql(f"ALTER TABLE lake.db.{table.name} EXECUTE {task}()"))
+
+
+def order_merge(table):
+    return sql(f"ALTER TABLE lake.db.{table.name} EXECUTE rewrite_data_files()")[0]["Message"]
+
+
+@step(3)
+def merge(history):
+    """A worker compacts a table, with the wheel's compactor or with Trino."""
+    table = history.table(formats=[2])
+    history.change(lambda: history.say(order_merge(table)))
+
+
+@step(1)
+def merge_beside_delete(history):
+    """An engine deletes rows while a worker compacts their files."""
+    table = history.table(formats=[2])
+    engine, (rows, ids) = history.engine("delete", table.format), some_rows(history, table)
+    with ThreadPoolExecutor() as pool:
+        merged = pool.submit(order_merge, table)
+        time.sleep(history.random.uniform(0, 3))
+        history.write(lambda: engine.delete(table.name, ids), table, table.rows - rows)
+        history.succeeds(lambda: history.say(merged.result()))
