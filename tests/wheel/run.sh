@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Packs a program as a wheel, installs the wheel into a new environment outside the checkout, and
+# runs the tests of this folder there.
+#
+# Usage: tests/wheel/run.sh PROGRAM [ARGUMENT OF PYTEST]...
+set -euo pipefail
+program=$(realpath "${1:?usage: tests/wheel/run.sh PROGRAM [ARGUMENT OF PYTEST]...}")
+root=$(cd "$(dirname "$0")/../.." && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+python=$("$root/xtask/setup.sh" python)
+clients=$("$root/xtask/setup.sh" lake)
+QUORATE_NODE=$("$root/xtask/setup.sh" console chromium node)
+echo 'making the wheel (a minute)'
+QUORATE_WHEEL=$("$root/xtask/wheel.sh" --draft "$program" "$work")
+export QUORATE_NODE QUORATE_WHEEL
+
+"$python" -m venv environment
+SECONDS=0
+environment/bin/pip install --quiet --disable-pip-version-check --no-input --only-binary :all: \
+    --constraint "$root/xtask/lake.txt" --constraint "$root/xtask/wheel.txt" \
+    "$QUORATE_WHEEL[clients,compaction]" pytest
+echo "pip installed the wheel with its extras in $SECONDS s"
+
+# DuckDB finds its extensions in this home, and downloads nothing.
+cp -a "$clients/home" home
+env -u PYTHONPATH HOME="$work/home" PATH="$work/environment/bin:$PATH" \
+    python -B -m pytest -p no:cacheprovider --durations 10 "$root/tests/wheel" "${@:2}"
