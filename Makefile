@@ -107,7 +107,7 @@ test-console: test-build  ## the console in Chromium, on three frontends and beh
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
-		nginx=$$(xtask/setup.sh nginx) && QUORATE_NGINX=$$nginx \
+		nginx=$$(xtask/setup.sh nginx) && spark=$$(xtask/setup.sh spark) && QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js

@@ -1,0 +1,156 @@
+// The rows that the console shows, compared with those of the engines, and the guards of its files.
+//
+// SPARK_FOLDER names the folder with Spark.
+
+import assert from "node:assert/strict";
+import { readdirSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { launch, Tab } from "./browser.js";
+import { Cluster, python } from "./cluster.js";
+
+const cluster = new Cluster();
+const store = () => `http://127.0.0.1:${cluster.port + 5}`;
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** @type {Tab} */
+let tab;
+
+before(async () => {
+  await cluster.start(1, () => {
+    for (const name of Object.keys(process.env)) {
+      if (name.startsWith("AWS_")) delete process.env[name];
+    }
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL: store(),
+      AWS_ACCESS_KEY_ID: "key",
+      AWS_SECRET_ACCESS_KEY: "secret",
+      AWS_REGION: "us-east-1",
+      AWS_ALLOW_HTTP: "true",
+      AWS_EC2_METADATA_DISABLED: "true",
+      NO_PROXY: "127.0.0.1",
+      no_proxy: "127.0.0.1",
+    });
+    return ["lake_worker = false"];
+  });
+  await cluster.sql("CREATE DATABASE lake.shop");
+  browser = await launch();
+  tab = await Tab.open(browser, cluster.urls[0]);
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster.stop();
+});
+
+/**
+ * Opens the rows of a table, and returns what the page shows.
+ * @param {string} table
+ */
+async function shown(table, query = "", catalog = "lake") {
+  const view = tab.page.locator(".rows");
+  await tab.go("sql");
+  await view.waitFor({ state: "detached" });
+  await tab.page.goto(`${tab.url}#/lake/${catalog}/shop/${table}/rows?${query}`);
+  await view.locator("table, .notice, .empty").first().waitFor();
+  const rows = await view
+    .locator("tbody tr")
+    .evaluateAll((all) =>
+      all.map((row) =>
+        [...row.children].map((one) => (one.querySelector(".null") ? null : one.textContent)),
+      ),
+    );
+  const note = (await view.locator(".notice, .empty").allInnerTexts()).join();
+  return { note, columns: await view.locator("th").allTextContents(), rows: rows.sort() };
+}
+
+/** @param {string} engine */
+async function compare(engine, catalog = "lake") {
+  const script = fileURLToPath(new URL("rows.py", import.meta.url));
+  const printed = await python(script, engine, `http://127.0.0.1:${cluster.port + 4}`);
+  const cases = JSON.parse(printed.slice(printed.lastIndexOf("\n") + 1));
+  assert.notEqual(cases.length, 0);
+  for (const { table, query, columns, rows } of cases) {
+    const found = await shown(table, query, catalog);
+    assert.deepEqual({ table, ...found }, { table, note: "", columns, rows: rows.sort() });
+  }
+  tab.assertQuiet();
+}
+
+/**
+ * Calls a route of the console. All users have the password of root.
+ * @param {string} user
+ * @param {string} path
+ * @param {object} [body]
+ */
+function call(user, path, body) {
+  const login = `Basic ${btoa(`${user}:${cluster.password}`)}`;
+  const headers = { Authorization: login, "Content-Type": "application/json" };
+  const sent = body && { method: "POST", body: JSON.stringify(body) };
+  return fetch(`${cluster.urls[0]}api/v1/console/${path}`, { headers, ...sent });
+}
+
+/** @param {string} table */
+async function folderOf(table) {
+  const answer = await call("root", `table?catalog=lake&namespace=shop&table=${table}`);
+  return fileURLToPath((await answer.json()).metadata.location);
+}
+
+test("PyIceberg's rows have exact values, also after changes of the columns", async () => {
+  await compare("pyiceberg");
+  await shown("zstd");
+  await tab.shoot("rows");
+  await shown("evolved");
+  await tab.page.getByLabel("Branch or tag").selectOption("twice");
+  await tab.sees("All 4 rows");
+});
+
+test("the first rows of a large file need only its first pages", async () => {
+  await tab.page.evaluate(() => performance.clearResourceTimings());
+  assert.equal((await shown("large")).rows.length, 100);
+  const sizes = await tab.page.evaluate(() =>
+    performance.getEntriesByType("resource").map((one) => one.toJSON().decodedBodySize),
+  );
+  const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  // The first page is a dictionary of 4 MB.
+  assert.ok(bytes > 10_000 && bytes < 6_000_000, `${bytes} bytes of 10 MB`);
+});
+
+test("rows that DuckDB has deleted or updated are gone", () => compare("duckdb"));
+
+test("old rows get the defaults of new columns, and a variant is left out", async () => {
+  const { note, rows } = await shown("newer");
+  assert.match(note, /leaves out: anything$/);
+  assert.deepEqual(rows, [
+    ["0.1", "2024-01-02 03:04:05.123456789", "9007199254740993", "2020-01-01 00:00:00.500000"],
+  ]);
+});
+
+test("Spark's position deletes, deletion vectors and equality deletes apply", async () => {
+  await compare("spark");
+  assert.equal((await shown("equal")).rows.length, 3);
+  assert.match((await shown("orc")).note, /has the format ORC, not Parquet/);
+});
+
+test("a moment has the rows of a table that was dropped since", async () => {
+  const then = await shown("gzip");
+  await cluster.sql(
+    "CREATE TAG earlier ON CATALOG lake",
+    "DROP TABLE lake.shop.gzip",
+    "CREATE TABLE lake.shop.gzip (id INT)",
+  );
+  assert.equal((await shown("gzip")).note, "There are no rows.");
+  assert.deepEqual(await shown("gzip", "", "lake@earlier"), then);
+});
+
+test("a damaged delete file or an unknown snapshot gives a reason and no row", async () => {
+  assert.match((await shown("duck2", "snapshot=5")).note, /has no snapshot 5/);
+  const folder = await folderOf("duck3");
+  for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
+    if (name.endsWith(".puffin")) truncateSync(join(folder, name), 20);
+  }
+  const { note, rows } = await shown("duck3");
+  assert.match(note, /puffin is shorter than it should be/);
+  assert.deepEqual(rows, []);
+});
