@@ -3,12 +3,12 @@
 // SPARK_FOLDER names the folder with Spark.
 
 import assert from "node:assert/strict";
-import { readdirSync, truncateSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch, Tab } from "./browser.js";
-import { Cluster, python } from "./cluster.js";
+import { Cluster, eventually, python, setting } from "./cluster.js";
 
 const cluster = new Cluster();
 const store = () => `http://127.0.0.1:${cluster.port + 5}`;
@@ -153,4 +153,118 @@ test("a damaged delete file or an unknown snapshot gives a reason and no row", a
   const { note, rows } = await shown("duck3");
   assert.match(note, /puffin is shorter than it should be/);
   assert.deepEqual(rows, []);
+});
+
+test("the form tests a bucket and creates a catalog there, whose rows can be read", async () => {
+  const server = join(setting("CLIENTS"), "bin/moto_server");
+  cluster.run("sh", [
+    "-c",
+    'exec "$0" -H 127.0.0.1 -p "$1" 2>/dev/null',
+    server,
+    `${cluster.port + 5}`,
+  ]);
+  await eventually(() => fetch(`${store()}/bucket`, { method: "PUT" }));
+  await tab.go("lake");
+  await tab.press("New catalog");
+  await tab.type("Name", "far", tab.dialog);
+  for (const [url, result] of [
+    ["s3://missing/far", "NoSuchBucket"],
+    ["s3://bucket/far", "can write, read and delete"],
+  ]) {
+    await tab.type("Warehouse", url, tab.dialog);
+    await tab.sees(url, tab.dialog);
+    await tab.press("Test the access");
+    await tab.sees(result, tab.dialog);
+  }
+  assert.doesNotMatch(await (await fetch(`${store()}/bucket`)).text(), /<Key>/);
+  await tab.shoot("new-catalog");
+  await tab.answer(
+    { "Endpoint for engines": store() },
+    "Create catalog",
+    "The catalog was created",
+  );
+  assert.match(`${await cluster.sql("SHOW CREATE CATALOG far")}`, /history.retention. = .7d/);
+  await compare("bucket", "far");
+});
+
+test("an operator can switch the rows off", async () => {
+  await cluster.sql("ADMIN SET FRONTEND CONFIG ('console_rows' = 'false')");
+  await eventually(async () => assert.match((await shown("zstd")).note, /console_rows is false/));
+  await cluster.sql("ADMIN SET FRONTEND CONFIG ('console_rows' = 'true')");
+  await eventually(async () => assert.equal((await shown("zstd")).rows.length, 3));
+});
+
+test("a user gets ranges of the files of own tables as downloads, and no other file", async () => {
+  await cluster.sql("ALTER USER root IDENTIFIED BY 'a long secret'");
+  cluster.password = "a long secret";
+  await cluster.sql(
+    `CREATE USER jack IDENTIFIED BY '${cluster.password}'`,
+    "CREATE TABLE lake.shop.own (id INT)",
+    "CREATE TABLE lake.shop.wages (id INT)",
+    "GRANT SELECT ON TABLE lake.shop.own TO USER jack",
+    "GRANT INSERT ON TABLE lake.shop.wages TO USER jack",
+    "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack",
+  );
+  const [own, wages] = [await folderOf("own"), await folderOf("wages")];
+  const [page, secret] = [`${own}/page.html`, `${wages}/secret`];
+  writeFileSync(page, "<h1>own</h1>");
+  writeFileSync(secret, "secret");
+  symlinkSync(secret, `${own}/file`);
+  symlinkSync(wages, `${own}/folder`);
+  mkdirSync(`${own}/empty`);
+  const get = (/** @type {string} */ location, more = {}, user = "jack") => {
+    const asked = { catalog: "lake", namespace: "shop", table: "own", location, ...more };
+    return call(user, `file?${new URLSearchParams(asked)}`);
+  };
+  const part = await get(page, { offset: 4, length: 3 });
+  assert.equal(await part.text(), "own");
+  const headers = [
+    "content-type",
+    "content-disposition",
+    "x-content-type-options",
+    "cache-control",
+  ];
+  assert.deepEqual(
+    headers.map((name) => part.headers.get(name)),
+    ["application/octet-stream", "attachment", "nosniff", "no-store"],
+  );
+  assert.equal((await get(page, {}, "nobody")).status, 401);
+  /** @type {[number, string, object?][]} */
+  const refused = [
+    [403, secret],
+    [403, secret, { table: "wages" }],
+    [403, join(cluster.folder, "fe1/fe.pid")],
+    [400, `${own}/../${basename(wages)}/secret`],
+    [404, `${own}/%2e%2e/${basename(wages)}/secret`],
+    [400, `${own}/file`],
+    [400, `${own}/folder/secret`],
+    [404, `${own}/empty`],
+    [400, page, { length: (8 << 20) + 1 }],
+    [400, page, { offset: 2n ** 64n - 1n }],
+  ];
+  for (const [status, location, more] of refused) {
+    assert.equal((await get(location, more)).status, status, location);
+  }
+
+  await cluster.sql("DROP TABLE lake.shop.wages");
+  const placed = `PROPERTIES ('location' = 'file://${wages}')`;
+  const statement = `CREATE TABLE lake.shop.wages (id INT) ${placed}`;
+  assert.equal((await (await call("jack", "statement", { statement })).json()).error, undefined);
+  await cluster.sql("GRANT SELECT ON TABLE lake.shop.wages TO USER jack");
+  assert.match(await (await get(secret, { table: "wages" })).text(), /files of other tables/);
+});
+
+test("only a creator of catalogs may test a store, and only a permitted one", async () => {
+  const tested = async (/** @type {string} */ user, /** @type {object} */ body) =>
+    (await call(user, "store", body)).json();
+  const location = `file://${cluster.folder}/new`;
+  assert.equal((await tested("jack", { location })).code, 5203);
+  assert.deepEqual(await tested("root", { location }), {});
+  assert.deepEqual(readdirSync(join(cluster.folder, "new")), []);
+  assert.match(
+    (await tested("root", { location: `file://${cluster.folder}/fe1` })).error,
+    /overlaps/,
+  );
+  assert.match((await tested("root", { location: store() })).error, /must begin with/);
+  assert.match((await tested("root", { location, endpoint: store() })).error, /unknown field/);
 });
