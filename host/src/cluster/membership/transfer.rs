@@ -55,7 +55,7 @@ impl Operations {
     }
 
     /// Transfers leadership to a follower. Waits until a leader is known, and asks the new leader
-    /// if leadership moves meanwhile. Without `force`, a follower that misses its turn gets another.
+    /// if leadership moves meanwhile. Without `force`, a missed turn is repeated.
     ///
     /// # Errors
     /// The reason of a refusal, or no leader before the deadline.
