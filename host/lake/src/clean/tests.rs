@@ -98,6 +98,18 @@ fn a_purged_table_goes_whole_also_after_a_failed_deletion() {
 }
 
 #[test]
+fn later_commits_of_a_purged_table_without_its_document_count_as_an_unknown_table() {
+    let mut lake = Lake::new();
+    lake.add("t", Purged, &[("t/data/1", 1)]);
+    lake.write(("t", "t"), 4, &[("t/data/4", 1)]);
+    lake.delete(DOCUMENT);
+    assert_eq!(cleaned(&lake, &usual()).1.unknown_tables, 1);
+    assert!(lake.has("t/data/4") && !lake.has("t/data/1"));
+    cleaned(&lake, &Wanted { unknown_tables: true, ..usual() });
+    assert!(!lake.has("t/data/4"));
+}
+
+#[test]
 fn a_purged_table_goes_whole_after_a_moment_has_kept_its_earlier_self() {
     let mut lake = Lake::new();
     lake.add("t", Purged, &[("t/data/2", 1)]);
