@@ -20,8 +20,8 @@ export QUORATE_NODE QUORATE_WHEEL
 "$python" -m venv environment
 SECONDS=0
 environment/bin/pip install --quiet --disable-pip-version-check --no-input --only-binary :all: \
-    --constraint "$root/xtask/lake.txt" --constraint "$root/xtask/wheel.txt" \
-    "$QUORATE_WHEEL[clients,compaction]" pytest
+    --constraint "$root/xtask/lake.txt" "$QUORATE_WHEEL[clients,compaction]" \
+    "$(grep '^pytest==' "$root/xtask/wheel.txt")"
 echo "pip installed the wheel with its extras in $SECONDS s"
 
 # DuckDB finds its extensions in this home, and downloads nothing.
