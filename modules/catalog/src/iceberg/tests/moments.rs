@@ -134,6 +134,17 @@ fn a_prefix_stays_with_its_moment_and_only_reads() {
 }
 
 #[test]
+fn a_relation_shows_the_newest_state_at_a_time_after_the_last_entry() {
+    let mut client = with_snapshots(1);
+    let later = "lake@2026-01-02.shop.orders$snapshots";
+    let refusal = client.harness.rows(later, &[]).unwrap_err().message;
+    assert!(refusal.contains("only the moments of tags"), "{refusal}");
+    client.run_as_root(&[RETAIN]);
+    grow(&mut client, 2..=2);
+    assert_eq!(client.harness.rows(later, &[]).unwrap().len(), 2);
+}
+
+#[test]
 fn a_moment_exists_only_while_it_is_retained() {
     let mut client = with_snapshots(1);
     let why = |client: &mut Client, moment: &str| {

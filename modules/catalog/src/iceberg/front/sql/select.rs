@@ -48,7 +48,7 @@ const VERSION_COLUMNS: [(&str, ColumnType); 9] = [
 /// of the catalog, which have no rows here.
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     let Some(catalog) = &name.catalog else { return Ok(None) };
-    let shown = Shown::open(access.context, access.store, catalog)?;
+    let shown = Shown::for_relation(access, catalog)?;
     let store = shown.as_ref().map_or(access.store, |shown| shown);
     let access = &Access::new(access.context, store);
     let Some(warehouse) = keys::warehouse(store, catalog) else { return Ok(None) };
@@ -116,7 +116,7 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let catalog = name.catalog.as_deref().unwrap_or_default();
-    let shown = Shown::open(access.context, access.store, catalog)?;
+    let shown = Shown::for_relation(access, catalog)?;
     let access = &Access::new(access.context, shown.as_ref().map_or(access.store, |shown| shown));
     let warehouse = warehouse(access.store, catalog)?;
     match name.schema.as_str() {

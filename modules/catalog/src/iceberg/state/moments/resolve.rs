@@ -20,12 +20,33 @@ pub struct Moment {
     pub tag: Option<String>,
 }
 
-/// Returns the moment that a tag, a time or a position names. Only for `evaluate`, `relation` and
-/// `scan`. The caller must see the warehouse.
+/// The source of the time in a context.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Clock {
+    /// The clock of the frontend, in `evaluate`. A later time is in the future.
+    Frontend,
+    /// The last applied entry, in `relation` and `scan`. In an idle cluster a later time may be
+    /// long past, so such a time names the newest state.
+    Log,
+}
+
+/// Returns the moment that a tag, a time or a position names. Only for `evaluate`. The caller must
+/// see the warehouse.
 ///
 /// # Errors
 /// Fails if the text is none of these, or if the moment is not kept.
 pub fn resolve(
+    context: &Context,
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    text: &str,
+) -> Result<Moment, Refusal> {
+    resolve_by(Clock::Frontend, context, store, warehouse, text)
+}
+
+/// Works as [`resolve`], in any read-only call.
+pub(super) fn resolve_by(
+    clock: Clock,
     context: &Context,
     store: &dyn ReadStore,
     warehouse: &Warehouse,
@@ -72,7 +93,7 @@ pub fn resolve(
         );
         return Err(Refusal::new(Reason::Invalid, message));
     };
-    if time_us > now.time_us {
+    if time_us > now.time_us && clock == Clock::Frontend {
         return Err(future());
     }
     let journal = retained.as_ref().filter(|journal| journal.earliest_us(now.time_us) <= time_us);

@@ -3,6 +3,7 @@
 use quorate_guest::{Codec, Context, Key, Page, ReadStore, requests};
 use quorate_sql::ObjectPrivilege;
 
+use super::resolve::{Clock, resolve_by};
 use super::undo::decoded;
 use super::{Moment, Past, newest, resolve, table_at};
 use crate::iceberg::format::metadata::Table;
@@ -41,11 +42,25 @@ impl<'a> Shown<'a> {
         store: &'a dyn ReadStore,
         name: &str,
     ) -> Result<Option<Self>, Refusal> {
+        Self::open_by(Clock::Frontend, context, store, name)
+    }
+
+    /// Works as [`open`](Self::open) for `relation` and `scan`, which have no clock.
+    pub(crate) fn for_relation(access: &Access<'a>, name: &str) -> Result<Option<Self>, Refusal> {
+        Self::open_by(Clock::Log, access.context, access.store, name)
+    }
+
+    fn open_by(
+        clock: Clock,
+        context: &'a Context,
+        store: &'a dyn ReadStore,
+        name: &str,
+    ) -> Result<Option<Self>, Refusal> {
         let Some((mut warehouse, text, tag)) = split(store, name) else { return Ok(None) };
         let on = Securable::catalog(warehouse.id);
         Access::new(context, store).check_seen(on, &warehouse.name)?;
         let tagged = tag.map(|tag| resolve(context, store, &warehouse, tag)).transpose()?;
-        let moment = resolve(context, store, &warehouse, &text);
+        let moment = resolve_by(clock, context, store, &warehouse, &text);
         if let Some(Moment { at, tag: Some(tag) }) = tagged
             && !moment.as_ref().is_ok_and(|moment| moment.at.lsn == at.lsn)
         {
