@@ -200,6 +200,9 @@ fn a_rollback_needs_the_privilege_the_consent_of_rules_and_the_files() {
     assert!(refusal.contains("rollback_to_snapshot"), "{refusal}");
     assert!(client.sql_refused(&back_to(1)).contains("has expired"));
     assert!(client.sql_refused(&back_to(2)).contains("lost.avro no longer exists"));
+    let moved = format!("{}-moved", client.get(ORDERS).text("/metadata/location"));
+    client.done("POST", ORDERS, &update(json!({ "action": "set-location", "location": moved })));
+    assert!(client.sql_refused(&back_to(2)).contains("lost.avro no longer exists"));
     client.run_for_jack(&["GRANT SELECT, INSERT, ALTER ON TABLE lake.shop.orders TO jack"]);
     assert!(client.sql_refused(&back_to(3)).contains("UPDATE"));
     client.run_for_jack(&["GRANT UPDATE ON TABLE lake.shop.orders TO jack"]);

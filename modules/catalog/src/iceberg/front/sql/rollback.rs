@@ -1,16 +1,14 @@
 //! `ALTER TABLE .. EXECUTE rollback_to_snapshot(id)`. The statement becomes the commit that an
 //! engine would send, so the same privileges, rules and turns hold.
 
-use quorate_guest::parts::{self, Reading};
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::{ObjectName, ObjectPrivilege};
 use serde_json::json;
 
 use super::{Lake, broken};
-use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::{Commit, Table};
 use crate::iceberg::prepare;
-use crate::iceberg::prepare::appends::Company;
+use crate::iceberg::prepare::appends::{Appends, Company, Halt};
 use crate::iceberg::state::command::{Client, Command};
 use crate::iceberg::state::model::Kind;
 use crate::shared::names::CATALOG;
@@ -76,19 +74,18 @@ impl Lake<'_> {
                 if table.snapshots.iter().all(|one| one.id != id) {
                     return Err(impossible("the snapshot has expired, or never existed"));
                 }
-                table.list_of(id).and_then(|list| folders::resolve(&list).ok())
+                table.list_of(id)
             }
         };
         // A registered document can name a snapshot whose files an expiry has deleted since.
-        if let Some(list) = list.filter(|list| folders::is_in(list, &object.location)) {
-            let proof = format!("{}{list}", parts::MISSING);
-            let Some(answer) = self.document(&proof) else {
-                let how = Reading { is_held: true, optional_bytes_max: Some(0) };
-                parts::read_as(self.store(), &proof, how);
-                return Ok(Evaluation::Read(vec![proof]));
-            };
-            if answer.content.is_some() {
-                return Err(impossible(&format!("its manifest list {list} no longer exists")));
+        let company = &Company::of(1);
+        if let Some(list) = list {
+            match Appends::of(&prepare, (&self.warehouse, &object), company).check_list(&list) {
+                Ok(()) => {}
+                Err(Halt::Read(wanted)) => return Ok(Evaluation::Read(wanted)),
+                Err(_) => {
+                    return Err(impossible(&format!("its manifest list {list} no longer exists")));
+                }
             }
         }
         let body = json!({
@@ -103,7 +100,7 @@ impl Lake<'_> {
         let (body, namespace) = (body.to_string(), self.namespace(name.database.as_deref())?);
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
-        let prepared = prepare.commit(Kind::Table, target, &commit, &Company::of(1))?;
+        let prepared = prepare.commit(Kind::Table, target, &commit, company)?;
         Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
     }
 }

@@ -59,6 +59,12 @@ impl Appends<'_> {
         self.need(self.suspects(commit).iter().filter(|one| one.is_old))
     }
 
+    /// Fails if the list of an existing snapshot is missing from a folder of the table.
+    pub(crate) fn check_list(&self, location: &str) -> Result<(), Halt> {
+        let url = self.files(0, 0).own(location).filter(|_| is_plain(location));
+        self.need(url.map(|url| Suspect { url, is_old: true }).iter())
+    }
+
     /// Fails if the store answers that it lacks one of these lists.
     pub(super) fn need<'s>(&self, lists: impl Iterator<Item = &'s Suspect>) -> Result<(), Halt> {
         let read = |url: &str| self.scope.documents.iter().find(|one| one.location == url);
