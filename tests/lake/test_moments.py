@@ -111,6 +111,14 @@ class Reading(Case):
         described = sql(f"DESC `{moments[0]}`.{self.name('t')}")
         self.assertEqual([row["Field"] for row in described], ["id", "total"])
 
+    def test_sql_lists_a_time_after_the_last_change(self):
+        self.keep_history()
+        self.create("t")
+        [row] = sql(f"SHOW TABLES FROM `lake@{now():%Y-%m-%dT%H:%M:%S.%fZ}`.{self.space}")
+        self.assertEqual(list(row.values()), ["t"])
+        with self.assertRaisesRegex(SqlError, "in the future"):
+            sql("SHOW DATABASES FROM `lake@2201-01-01`")
+
     def test_engines_cannot_write_to_a_moment(self):
         before = self.create("t", 1).metadata_location
         moment, name = self.tag(), self.name("t")
