@@ -5,11 +5,17 @@ from tools import sql
 
 
 class Counts(Case):
-    def test_counts_follow_deletes_and_a_rollback(self) -> None:
+    def test_counts_follow_delete_files(self) -> None:
+        self.delete_and_roll_back(2)
+
+    def test_counts_follow_deletion_vectors(self) -> None:
+        self.delete_and_roll_back(3)
+
+    def delete_and_roll_back(self, version: int) -> None:
         connection, table = duck(0), f"lake.{self.name('t')}"
 
         def assert_rows(rows: int) -> None:
-            self.assertEqual(connection.sql(f"SELECT count(*) FROM {table}").fetchone(), (rows,))
+            self.assertEqual(connection.sql(f"SELECT count(*) FROM {table}").fetchall(), [(rows,)])
             [status] = sql(f"SHOW TABLE STATUS FROM lake.{self.space}")
             self.assertEqual(status["Rows"], str(rows))
 
@@ -17,7 +23,8 @@ class Counts(Case):
             rows = sql(f"SELECT {name} FROM lake.{self.space}.`t${relation}`")
             return [row[name] for row in rows]
 
-        connection.sql(f"CREATE TABLE {table} AS SELECT range AS id FROM range(800)")
+        connection.sql(f"CREATE TABLE {table} (id bigint) WITH ('format-version' = '{version}')")
+        connection.sql(f"INSERT INTO {table} FROM range(800)")
         connection.sql(f"UPDATE {table} SET id = -id WHERE id < 5")
         assert_rows(800)
         [good] = column("snapshot_id", "refs")

@@ -30,6 +30,7 @@ mod queue;
 mod replace;
 mod tentative;
 
+pub(crate) use check::Checked;
 pub use merge::Merged;
 pub use queue::{Company, Waiting};
 

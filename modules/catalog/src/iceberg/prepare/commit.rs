@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::appends::{self, Appends, Company, Halt, Merged};
+use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::metadata::Metadata;
 use super::source::Source;
 use super::{Documents, Place, Prepared, Scope, obsolete_documents};
@@ -28,7 +28,6 @@ use crate::iceberg::format::metadata::{
 };
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::appends::Appended;
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::holds::list::Hold;
@@ -292,7 +291,7 @@ impl<'r> Committing<'r> {
             return self.write(source, &new, Vec::new(), common, random);
         };
         let checked = self.check(old, table)?;
-        let (lists, appended) = merged.map_or((Vec::new(), checked), |merged| {
+        let (lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
             let count = old.snapshot_count() + merged.lists.len() as u64;
             assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
             (merged.lists, Some(merged.appended))
@@ -302,7 +301,11 @@ impl<'r> Committing<'r> {
         let is_repartitioned =
             old.default_spec_id != table.default_spec_id || last(old) < last(table);
         let effects = Effects { appended, earlier, is_repartitioned, ..common };
-        self.write(source, &new, lists, effects, random)
+        let mut prepared = self.write(source, &new, lists, effects, random)?;
+        if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
+            swap.summary.attach_listed(&checked.deletes);
+        }
+        Ok(prepared)
     }
 
     /// Returns the new metadata and the privileges that it needs, which the caller has.
@@ -336,11 +339,12 @@ impl<'r> Committing<'r> {
         Ok((Metadata::Table(new), needs))
     }
 
-    /// Returns the facts about the appends, if any were checked.
-    fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<Option<Appended>> {
+    /// Returns the findings in the manifest lists.
+    fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<Checked> {
         self.scope.check_lists(Some(self.object.id), new, self.commit)?;
         self.appends.map(|all| all.check_replaces(self.commit, new)).transpose()?;
-        Ok(self.appends.map(|all| all.check(self.commit, old, new)).transpose()?.flatten())
+        let checked = self.appends.map(|all| all.check_and_count(self.commit, old, new));
+        Ok(checked.transpose()?.unwrap_or_default())
     }
 
     /// Returns the values that the commit replaces, if the catalog keeps moments.

@@ -42,9 +42,11 @@ pub struct Deletes {
     pub positions: Option<u64>,
     pub added_equalities: u64,
     pub equalities: Option<u64>,
+    /// The entries of all live delete files by the manifest list, if the catalog has read the list.
+    pub listed: Option<u64>,
 }
 codec!(struct Deletes {
-    added_positions, removed_positions, positions, added_equalities, equalities,
+    added_positions, removed_positions, positions, added_equalities, equalities, listed,
 });
 
 impl Deletes {
@@ -55,6 +57,7 @@ impl Deletes {
         positions: Some(0),
         added_equalities: 0,
         equalities: Some(0),
+        listed: None,
     };
 
     fn of(facts: &SnapshotFacts) -> Self {
@@ -65,7 +68,15 @@ impl Deletes {
             positions: facts.count("total-position-deletes").or(none),
             added_equalities: facts.count("added-equality-deletes").unwrap_or(0),
             equalities: facts.count("total-equality-deletes").or(none),
+            listed: None,
         }
+    }
+
+    /// Returns whether a snapshot of format 3 may replace deletion vectors without stating so, as
+    /// those of DuckDB 1.5 do. The summary then counts the earlier deletes again.
+    pub fn may_repeat(facts: &SnapshotFacts) -> bool {
+        let Self { added_positions: added, removed_positions, positions, .. } = Self::of(facts);
+        added > 0 && removed_positions == 0 && positions != Some(added)
     }
 }
 
@@ -155,7 +166,20 @@ impl Summary {
         let deletes = deletes.collect();
         times.retain(|id, times| added.get(id).is_none_or(|own| times[..] != [*own]));
         let annex = Annex { deletes, times, refs: (!is_known).then_some(refs) };
-        if annex != Annex::default() {
+        self.set_annex(&annex);
+    }
+
+    /// Sets [`Deletes::listed`] of some snapshots in the annex.
+    pub(crate) fn attach_listed(&mut self, listed: &BTreeMap<i64, u64>) {
+        if !listed.is_empty() {
+            let mut annex = self.annex();
+            annex.deletes.iter_mut().for_each(|(id, one)| one.listed = listed.get(id).copied());
+            self.set_annex(&annex);
+        }
+    }
+
+    fn set_annex(&mut self, annex: &Annex) {
+        if *annex != Annex::default() {
             self.sort = Some(annex.pack().into_iter().map(char::from).collect());
             self.fit_snapshots();
         }

@@ -5,11 +5,16 @@
 //! out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
 //! But some writers count too many rows in their lists, and a writer that folds their manifests
 //! corrects that. So a list that agrees with the total of its parent is accepted, as unchecked.
+//!
+//! The same trip brings the lists of deletes whose summaries may count earlier deletes again.
+
+use std::collections::BTreeMap;
 
 use quorate_avro::lists;
 
 use super::files::Files;
 use super::{Appends, Halt};
+use crate::iceberg::format::metadata::annex::Deletes;
 use crate::iceberg::format::metadata::{Commit, SnapshotFacts, Table};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::appends::{Appended, Tally, name_of};
@@ -20,6 +25,17 @@ const LISTS_MAX: usize = 16;
 const DOCUMENTS_MAX: usize = 256;
 /// The maximum size of the lists of all tables in a request, in bytes.
 const BYTES_MAX: u64 = 64 << 20;
+/// The number of tables in a request above which the documents do not suffice to count deletes.
+const COUNTED_TABLES_MAX: usize = DOCUMENTS_MAX / (4 * LISTS_MAX);
+
+/// The findings in the lists of a commit.
+#[derive(Default)]
+pub(crate) struct Checked {
+    /// `None` if the commit has no append, or if the check is off.
+    pub appended: Option<Appended>,
+    /// [`Deletes::listed`], by snapshot.
+    pub deletes: BTreeMap<i64, u64>,
+}
 
 fn is_append(snapshot: &SnapshotFacts) -> bool {
     snapshot.operation() == "append"
@@ -51,6 +67,18 @@ impl Lists<'_> {
         let tally = Tally { list, rows: rows.filter(|_| read.is_ok())?, manifests };
         self.known.push(tally);
         Some(tally)
+    }
+
+    /// Counts the entries of the live delete files in a list, if the list tells their number.
+    fn deletes(&mut self, location: &str) -> Option<u64> {
+        let (file, mut rows) = (self.files.get(location, self.bytes_max)?, Some(0_u64));
+        let read = lists::read(&file, &mut self.files.budget, |entry| {
+            if !entry.is_data() {
+                rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
+            }
+            Ok(())
+        });
+        rows.filter(|_| read.is_ok())
     }
 }
 
@@ -96,6 +124,16 @@ impl Appends<'_> {
         old: &Table<'_>,
         new: &Table<'_>,
     ) -> Result<Option<Appended>, Halt> {
+        Ok(self.check_and_count(commit, old, new)?.appended)
+    }
+
+    /// Works as [`check`](Self::check), and also counts deletes.
+    pub(crate) fn check_and_count(
+        &self,
+        commit: &Commit<'_>,
+        old: &Table<'_>,
+        new: &Table<'_>,
+    ) -> Result<Checked, Halt> {
         let added = if self.is_checking { commit.valid_snapshots() } else { Vec::new() };
         let suspects = self.suspects(commit);
         let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
@@ -128,9 +166,14 @@ impl Appends<'_> {
                 _ => appended.unchecked += 1,
             }
         }
+        let is_counted = new.format_version > 2 && self.company.tables <= COUNTED_TABLES_MAX;
+        let doubtful = added.iter().rev().filter(|(one, _)| is_counted && Deletes::may_repeat(one));
+        let deletes =
+            doubtful.filter_map(|(one, list)| Some((one.id, lists.deletes(list.as_ref()?)?)));
+        let deletes = deletes.collect();
         self.put_off(lists.files.need_all())?;
         self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
-        Ok(appended)
+        Ok(Checked { appended, deletes })
     }
 }
 

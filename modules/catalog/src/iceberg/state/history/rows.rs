@@ -20,31 +20,52 @@ use crate::iceberg::state::model::{Kind, Object};
 /// The effect of the delete files of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deleted {
-    /// The counts of the writer. Totals that the writer has left out continue those of the parent.
+    /// The counts of the writer, [completed](Self::complete).
     pub stated: Deletes,
     /// The number of rows in the data files that position deletes hide.
     hidden: u64,
     /// The same number in the parent.
     hidden_before: u64,
+    /// The number by which the summary's total of position deletes exceeds that in `stated`.
+    excess: u64,
 }
-codec!(struct Deleted { stated, hidden, hidden_before });
+codec!(struct Deleted { stated, hidden, hidden_before, excess });
 
 impl Default for Deleted {
     fn default() -> Self {
-        Self { stated: Deletes::NONE, hidden: 0, hidden_before: 0 }
+        Self { stated: Deletes::NONE, hidden: 0, hidden_before: 0, excess: 0 }
     }
 }
 
 impl Deleted {
+    /// Gives the counts of a child the totals that its writer has left out, and takes replaced
+    /// deletion vectors out of these. Returns the excess of the child.
+    fn complete(&self, stated: &mut Deletes) -> u64 {
+        let Deletes { added_positions: added, removed_positions: removed, .. } = *stated;
+        let plus = |total: Option<u64>, more| total.unwrap_or(0).saturating_add(more);
+        stated.equalities.get_or_insert(plus(self.stated.equalities, stated.added_equalities));
+        let continued = plus(self.stated.positions, added).saturating_sub(removed);
+        let total = stated.positions.unwrap_or(continued);
+        // A list does not tell the two kinds of deletes apart.
+        let is_usable = |rows: &u64| stated.equalities == Some(0) && (added..=total).contains(rows);
+        let positions = match stated.listed.filter(is_usable) {
+            Some(listed) => {
+                stated.removed_positions = continued.saturating_sub(listed);
+                listed
+            }
+            // Each later writer continues a wrong total.
+            None if total.checked_sub(self.excess) == Some(continued) => continued,
+            None => total,
+        };
+        stated.positions = Some(positions);
+        total - positions
+    }
+
     /// Continues the counts of the parent, if these are known.
     fn after(parent: Option<Self>, snapshot: &SnapshotSummary, mut stated: Deletes) -> Self {
+        let excess = parent.unwrap_or_default().complete(&mut stated);
         let Deletes { added_positions: added, removed_positions: removed, .. } = stated;
-        let before = parent.unwrap_or_default().stated;
-        let plus = |total: Option<u64>, more| total.unwrap_or(0).saturating_add(more);
-        let positions =
-            *stated.positions.get_or_insert(plus(before.positions, added).saturating_sub(removed));
-        stated.equalities.get_or_insert(plus(before.equalities, stated.added_equalities));
-
+        let positions = stated.positions.unwrap_or(0);
         let [written, dropped] =
             [snapshot.added_records, snapshot.deleted_records].map(|rows| rows.unwrap_or(0));
         let records = snapshot.total_records.unwrap_or(u64::MAX);
@@ -61,7 +82,7 @@ impl Deleted {
         } else {
             hidden_before.saturating_sub(removed).min(kept).saturating_add(added)
         };
-        Self { stated, hidden: hidden.min(positions).min(records), hidden_before }
+        Self { stated, hidden: hidden.min(positions).min(records), hidden_before, excess }
     }
 
     /// Returns the number of rows that readers get.

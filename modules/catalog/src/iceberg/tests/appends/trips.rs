@@ -1,6 +1,7 @@
 //! Counts the trips to the store that a commit waits for, one after the other.
 
 use super::*;
+use crate::iceberg::tests::client::cell_texts;
 
 impl Lake {
     /// Returns the kinds of files in each trip of the last commit. Leaves out the first trip, which
@@ -40,6 +41,33 @@ fn an_overwrite_of_a_maintained_table_and_the_append_after_it_take_one_trip_each
     lake.append(3);
     assert_eq!(lake.trips(), ["snap snap json"]);
     assert_eq!(lake.health().1, [0; 3]);
+}
+
+#[test]
+fn a_deletion_vector_that_silently_replaces_another_is_counted_from_its_list_in_one_trip() {
+    let (mut lake, mut total) = (Lake::new(3, false), 0);
+    lake.append(800);
+    for (vector, trip) in
+        [(100, "json"), (150, "snap json"), (0, "snap snap json"), (700, "snap json")]
+    {
+        let mut draft = lake.draft(vector);
+        total += vector;
+        if vector > 0 {
+            draft.entries.retain(Entry::is_data);
+            draft.entries[0].content = Some(1);
+        }
+        draft.snapshot["summary"] = json!({
+            "operation": if vector > 0 { "delete" } else { "append" },
+            "total-records": "800",
+            "added-position-deletes": vector.to_string(),
+            "total-position-deletes": total.to_string(),
+        });
+        assert_eq!(lake.send(&draft), 200);
+        assert_eq!(lake.trips(), [trip]);
+    }
+    let rows = lake.client.harness.rows("lake.shop.orders$snapshots", &[]).unwrap();
+    let counts = rows[1..].iter().map(|row| cell_texts(&row[5..7]).join(" "));
+    assert_eq!(Vec::from_iter(counts), ["100 700", "50 650", "NULL 650", "550 100"]);
 }
 
 #[test]
