@@ -308,6 +308,33 @@ fn a_filter_on_names_gives_the_same_privileges_as_the_whole_relation() {
 }
 
 #[test]
+fn the_relations_of_privileges_list_more_than_a_hundred_thousand_and_none_twice() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(&dir.path().join("fe1"), None, None);
+    frontend.start_and_wait();
+    let root = frontend.mariadb();
+    let tables: Vec<_> = (0..100).map(|number| format!("d.t{number}")).collect();
+    let create: Vec<_> = tables.iter().map(|it| format!("CREATE TABLE {it} (id INT)")).collect();
+    root.ok(&format!("CREATE DATABASE d; {}", create.join(";")));
+    // Parts end in the middle of a grant with seven privileges.
+    let seven = "SELECT, INSERT, UPDATE, DELETE, ALTER, DROP, EXPORT";
+    let grant =
+        |n| format!("CREATE ROLE r{n}; GRANT {seven} ON TABLE {} TO ROLE r{n}", tables.join(","));
+    for roles in [0..75, 75..150] {
+        root.ok(&roles.map(grant).collect::<Vec<_>>().join(";"));
+    }
+    for (rows, count) in [
+        ("sys.grants_to_roles WHERE OBJECT_TYPE = 'TABLE'", 15_000),
+        ("sys.grants_to_roles WHERE OBJECT_DATABASE = 'd'", 15_000),
+        ("sys.grants_to_roles WHERE GRANTEE = 'db_admin'", 1),
+        ("information_schema.table_privileges", 105_000),
+    ] {
+        let found = root.ok(&format!("SELECT CONCAT('<', COUNT(*), '>') FROM {rows}")).text;
+        assert!(found.contains(&format!("<{count}>")), "{rows}: {found}");
+    }
+}
+
+#[test]
 fn passwords_and_tokens_appear_nowhere() {
     let dir = crate::folder();
     let logs = dir.path().join("logs");

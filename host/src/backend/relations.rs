@@ -227,8 +227,7 @@ impl Relations for Snapshot {
     ) -> Result<Page, Failure> {
         if let Some(reader) = self.narrowed.get(&relation.name) {
             let Self { view, caller, deadline, cancel, .. } = self;
-            let found = reader.scan((view, caller), (relation, constraints), *deadline, cancel)?;
-            return Ok(Page { rows: found.rows, next: None });
+            return reader.scan((view, caller), (relation, constraints), cursor, *deadline, cancel);
         }
         if let Some(found) = self.host.iter().find(|known| known.name == relation.name) {
             return Ok(Page { rows: found.rows.clone()?.rows, next: None });

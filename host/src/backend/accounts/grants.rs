@@ -8,7 +8,7 @@ use quorate_sql::{
     Account, AccountStatement, DatabaseName, GrantObject, GrantTarget, Grantee, ObjectName,
     ObjectPrivilege, SystemPrivilege, quote_string,
 };
-use quorate_wire::{Constraint, Failure, Operator, RelationName, Value, errors};
+use quorate_wire::{Constraint, Failure, Operator, RelationName, Value};
 
 use crate::query::HOST_DATABASE;
 use crate::state_machine::{ALL_USERS, Accounts, MachineView, system_privileges};
@@ -18,8 +18,9 @@ use crate::types::{AccountName, Caller, Cancel, Granted, Rejection};
 /// (the number of a user or role), `catalog`, `database_name`, `object_name`, `object_type`,
 /// `privilege` and `is_grantable`. A name is NULL if the privilege holds for all.
 const OBJECT_GRANTS: &str = "object_grants";
-/// Maximum number of rows of that relation. More are an error.
-const OBJECT_GRANTS_MAX: usize = 100_000;
+/// The number of rows of that relation after which a part ends at the next object. A part has at
+/// most twice as many rows.
+const PART_ROWS: usize = 100_000;
 
 /// An object of the module, or all of a type in a place.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,20 +36,24 @@ pub struct Object {
 /// grant them to others.
 pub type ObjectGrants = BTreeMap<u64, BTreeMap<(Object, bool), Vec<String>>>;
 
-/// Reads the privileges on objects from the active module. There are none if the module does not
-/// offer them. `wanted` has the number of a user or role, and the names of a catalog, a database
-/// and an object; the result may have others too. Blocks.
+/// The beginning of a part: the module's cursor of a page, and the rows to skip in that page.
+pub type Position = (Option<Vec<u8>>, u64);
+
+/// Reads a part of the privileges on objects from the active module, and returns the position of
+/// the next part too. There are no privileges if the module does not offer them. `wanted` has the
+/// names of a catalog, a database and an object; the result may have others too. Blocks.
 ///
 /// # Errors
-/// The error of the module, or 1104 if there are too many.
+/// The error of the module.
 pub fn object_grants(
     view: &MachineView,
-    wanted: [Option<&Value>; 4],
+    (grantee, wanted): (Option<u64>, [Option<&Value>; 3]),
+    (mut cursor, mut skipped): Position,
     deadline: Instant,
     cancel: &Cancel,
-) -> Result<ObjectGrants, Failure> {
+) -> Result<(ObjectGrants, Option<Position>), Failure> {
     let mut grants = ObjectGrants::new();
-    let Some(active) = view.active() else { return Ok(grants) };
+    let Some(active) = view.active() else { return Ok((grants, None)) };
     // The module hides rows from most users. Here, the callers choose the rows for their client.
     let new_call = || {
         let call = view.read_call(Caller::root(), deadline, cancel);
@@ -56,7 +61,9 @@ pub fn object_grants(
     };
     let name = RelationName::new(HOST_DATABASE, OBJECT_GRANTS);
     let relation = active.module.relation(new_call()?, &name);
-    let Some(relation) = relation.map_err(|error| error.failure())? else { return Ok(grants) };
+    let Some(relation) = relation.map_err(|error| error.failure())? else {
+        return Ok((grants, None));
+    };
     let position = |name: &str| {
         relation.columns.iter().position(|column| column.name.eq_ignore_ascii_case(name))
     };
@@ -74,28 +81,30 @@ pub fn object_grants(
         let column = at.filter(|at| relation.columns[*at].constrainable)? as u32;
         Some(Constraint { column, operator: Operator::Eq, value: value?.clone() })
     };
+    let number = grantee.map(|id| Value::Int(id.cast_signed()));
+    let wanted = [number.as_ref()].into_iter().chain(wanted);
     let constraints: Vec<_> = columns.iter().zip(wanted).filter_map(constraint).collect();
-    let (mut cursor, mut count) = (None, 0);
-    loop {
+    let (mut count, mut last) = (0, Vec::new());
+    let next = 'pages: loop {
         let page = active.module.scan(new_call()?, &relation, &constraints, cursor.as_deref());
         let (rows, next) = page.map_err(|error| error.failure())?;
-        count += rows.len();
-        if count > OBJECT_GRANTS_MAX {
-            let message = format!(
-                "there are more than {OBJECT_GRANTS_MAX} privileges on objects. Name a table in \
-                 WHERE, or query {name}"
-            );
-            return Err(Failure::of(errors::TOO_MANY_ROWS, message));
-        }
-        for row in rows {
+        for (number, row) in (0..).zip(rows).skip(skipped as usize) {
+            // The first five columns name the grantee and the object.
+            let is_next = || columns[..5].iter().flatten().any(|at| row.get(*at) != last.get(*at));
+            if count >= PART_ROWS && (is_next() || count == 2 * PART_ROWS) {
+                break 'pages Some((cursor, number));
+            }
             let cell = |column: usize| columns[column].and_then(|at| row.get(at));
             add(&mut grants, std::array::from_fn(cell));
+            (count, last) = (count + 1, row);
         }
-        cursor = next;
+        (cursor, skipped) = (next, 0);
         if cursor.is_none() {
-            return Ok(grants);
+            break None;
         }
-    }
+    };
+    grants.retain(|id, _| grantee.is_none_or(|grantee| grantee == *id));
+    Ok((grants, next))
 }
 
 /// Adds a row of the relation. Ignores one without owner or privilege.

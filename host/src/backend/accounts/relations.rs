@@ -37,6 +37,8 @@ pub struct Reader<'a> {
     caller: Caller,
     sees_all: bool,
     objects: ObjectGrants,
+    /// True after the first page, which has the privileges that the host knows itself.
+    only_objects: bool,
 }
 
 /// A user or role with its number and its name in the relations.
@@ -47,19 +49,28 @@ struct Owner<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Creates a reader that knows these privileges on objects.
+    /// Creates a reader that knows no privileges on objects.
     ///
     /// # Errors
     /// 1045 if the user was dropped.
-    pub fn new(
-        view: &'a MachineView,
-        caller: &Caller,
-        objects: ObjectGrants,
-    ) -> Result<Self, Failure> {
+    pub fn new(view: &'a MachineView, caller: &Caller) -> Result<Self, Failure> {
         let accounts = &**view.accounts();
         let caller = accounts.admit(caller)?;
         let sees_all = accounts.may(&caller, SystemPrivilege::Grant);
-        Ok(Self { accounts, caller, sees_all, objects })
+        Ok(Self { accounts, caller, sees_all, objects: ObjectGrants::new(), only_objects: false })
+    }
+
+    /// Returns the reader for a page with these privileges on objects.
+    pub fn of_page(self, objects: ObjectGrants, is_first: bool) -> Self {
+        Self { objects, only_objects: !is_first, ..self }
+    }
+
+    /// Returns the users and roles whose privileges the caller sees. `None` stands for all.
+    pub fn grantees(&self) -> Vec<Option<u64>> {
+        match self.sees_all {
+            true => vec![None],
+            false => self.users().iter().chain(&self.roles()).map(|it| Some(it.id)).collect(),
+        }
     }
 
     fn users(&self) -> Vec<Owner<'a>> {
@@ -121,17 +132,19 @@ impl<'a> Reader<'a> {
                 row.extend([kind.into(), privileges.into(), yes(grantable)]);
                 rows.push(row);
             };
-            for (privileges, grantable) in on_system(granted) {
-                let names: Vec<_> = privileges.iter().map(|it| it.keyword()).collect();
-                add([None; 3], "SYSTEM", names.join(", "), grantable);
-            }
-            for (module, grantable) in self.accounts.modules_of(id) {
-                let privilege = SystemPrivilege::UseModule.keyword().to_owned();
-                add([None, None, Some(module.as_str())], "MODULE", privilege, grantable);
-            }
-            for user in impersonated(self.accounts, granted) {
-                let user = user.map_or("ALL USERS".to_owned(), |user| user.to_string());
-                add([None, None, Some(&user)], "USER", "IMPERSONATE".to_owned(), false);
+            if !self.only_objects {
+                for (privileges, grantable) in on_system(granted) {
+                    let names: Vec<_> = privileges.iter().map(|it| it.keyword()).collect();
+                    add([None; 3], "SYSTEM", names.join(", "), grantable);
+                }
+                for (module, grantable) in self.accounts.modules_of(id) {
+                    let privilege = SystemPrivilege::UseModule.keyword().to_owned();
+                    add([None, None, Some(module.as_str())], "MODULE", privilege, grantable);
+                }
+                for user in impersonated(self.accounts, granted) {
+                    let user = user.map_or("ALL USERS".to_owned(), |user| user.to_string());
+                    add([None, None, Some(&user)], "USER", "IMPERSONATE".to_owned(), false);
+                }
             }
             for ((object, grantable), privileges) in self.objects.get(&id).into_iter().flatten() {
                 let Object { kind, catalog, database, name } = object;
@@ -283,7 +296,7 @@ mod tests {
 
     fn reader(accounts: &Accounts, caller: Caller) -> Reader<'_> {
         let sees_all = accounts.may(&caller, SystemPrivilege::Grant);
-        Reader { accounts, caller, sees_all, objects: ObjectGrants::new() }
+        Reader { accounts, caller, sees_all, objects: ObjectGrants::new(), only_objects: false }
     }
 
     #[test]

@@ -11,8 +11,11 @@ use quorate_wire::{Column, ColumnType, Failure, Reply, Value, errors};
 use super::{grants, integrations};
 use crate::backend::{Services, blocking};
 use crate::session::{Answer, StatementContext};
-use crate::state_machine::{Accounts, PUBLIC};
+use crate::state_machine::{Accounts, MachineView, PUBLIC};
 use crate::types::{AccountName, Caller, Role, Token, User, Verifier, format_time};
+
+/// Maximum number of rows of `SHOW GRANTS`. A creator has one for each of its tables.
+const GRANTS_MAX: usize = 150_000;
 
 type Row = Vec<Value>;
 
@@ -40,20 +43,7 @@ impl Services {
         let (columns, rows) = match (list, of) {
             (AccountList::Grants, of) => {
                 let of = of.unwrap_or(Found::User(viewer.caller.id));
-                let (state, cancel) = (view.clone(), context.cancel.clone());
-                let deadline = self.evaluator.system_deadline(context.deadline);
-                let (Found::User(id) | Found::Role(id)) = of;
-                let grantee = Value::Int(id.cast_signed());
-                let read = move || {
-                    grants::object_grants(
-                        &state,
-                        [Some(&grantee), None, None, None],
-                        deadline,
-                        &cancel,
-                    )
-                };
-                let objects = blocking(&self.cluster, read).await?;
-                viewer.grants(of, &objects)
+                self.show_grants(context, &view, &viewer, of).await?
             }
             (AccountList::Users, _) => {
                 let names = viewer.users().map(|(_, user)| vec![user.name.to_string().into()]);
@@ -70,6 +60,36 @@ impl Services {
             }
         };
         Ok(Answer::new(Reply::rows(columns, rows), lsn))
+    }
+
+    async fn show_grants(
+        &self,
+        context: &StatementContext,
+        view: &MachineView,
+        viewer: &Viewer<'_>,
+        of: Found,
+    ) -> Result<(Vec<Column>, Vec<Row>), Failure> {
+        let deadline = self.evaluator.system_deadline(context.deadline);
+        let (Found::User(id) | Found::Role(id)) = of;
+        let (columns, mut rows) = viewer.grants(of, &grants::ObjectGrants::new());
+        let (of_host, mut next) = (rows.len(), Some(grants::Position::default()));
+        while let Some(from) = next {
+            let (state, cancel) = (view.clone(), context.cancel.clone());
+            let read = move || {
+                grants::object_grants(&state, (Some(id), [None; 3]), from, deadline, &cancel)
+            };
+            let (objects, rest) = blocking(&self.cluster, read).await?;
+            rows.extend(viewer.grants(of, &objects).1.into_iter().skip(of_host));
+            if rows.len() > GRANTS_MAX {
+                let message = format!(
+                    "SHOW GRANTS lists at most {GRANTS_MAX} grants. Query sys.grants_to_users or \
+                     sys.grants_to_roles with a filter"
+                );
+                return Err(Failure::of(errors::TOO_MANY_ROWS, message));
+            }
+            next = rest;
+        }
+        Ok((columns, rows))
     }
 }
 
