@@ -206,12 +206,12 @@ test("a user gets ranges of the files of own tables as downloads, and no other f
     "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack",
   );
   const [own, wages] = [await folderOf("own"), await folderOf("wages")];
-  const [page, secret] = [`${own}/page.html`, `${wages}/secret`];
+  const [page, secret] = [`${own}/page.avro`, `${wages}/secret.avro`];
   writeFileSync(page, "<h1>own</h1>");
   writeFileSync(secret, "secret");
-  symlinkSync(secret, `${own}/file`);
+  symlinkSync(secret, `${own}/file.avro`);
   symlinkSync(wages, `${own}/folder`);
-  mkdirSync(`${own}/empty`);
+  mkdirSync(`${own}/empty.avro`);
   const get = (/** @type {string} */ location, more = {}, user = "jack") => {
     const asked = { catalog: "lake", namespace: "shop", table: "own", location, ...more };
     return call(user, `file?${new URLSearchParams(asked)}`);
@@ -232,13 +232,14 @@ test("a user gets ranges of the files of own tables as downloads, and no other f
   /** @type {[number, string, object?][]} */
   const refused = [
     [403, secret],
+    [403, `${own}/page.html`],
     [403, secret, { table: "wages" }],
-    [403, join(cluster.folder, "fe1/fe.pid")],
-    [400, `${own}/../${basename(wages)}/secret`],
-    [404, `${own}/%2e%2e/${basename(wages)}/secret`],
-    [400, `${own}/file`],
-    [400, `${own}/folder/secret`],
-    [404, `${own}/empty`],
+    [403, join(cluster.folder, "fe1/state.avro")],
+    [400, `${own}/../${basename(wages)}/secret.avro`],
+    [404, `${own}/%2e%2e/${basename(wages)}/secret.avro`],
+    [400, `${own}/file.avro`],
+    [400, `${own}/folder/secret.avro`],
+    [404, `${own}/empty.avro`],
     [400, page, { length: (8 << 20) + 1 }],
     [400, page, { offset: 2n ** 64n - 1n }],
   ];
@@ -259,6 +260,8 @@ test("only a creator of catalogs may test a store, and only a permitted one", as
     (await call(user, "store", body)).json();
   const location = `file://${cluster.folder}/new`;
   assert.equal((await tested("jack", { location })).code, 5203);
+  await cluster.sql("GRANT CREATE EXTERNAL CATALOG ON SYSTEM TO USER jack");
+  assert.match((await tested("jack", { location })).error, /the FILE privilege/);
   assert.deepEqual(await tested("root", { location }), {});
   assert.deepEqual(readdirSync(join(cluster.folder, "new")), []);
   assert.match(

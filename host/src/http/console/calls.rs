@@ -18,6 +18,7 @@ use quorate_wire::{
     Body as Content, ColumnType, Failure, HttpRequest, Reply, Value, errors, percent_encode,
 };
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value as JsonValue, json};
 use tokio::time::{Instant, timeout};
 
@@ -26,8 +27,8 @@ use crate::http::Services;
 use crate::query::Held;
 use crate::session::credentials::{Credentials, Peer, log_in};
 use crate::session::{
-    Consistency, FrontendServices, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session, Sessions,
-    keep_with, permit, shortened,
+    Consistency, FrontendServices, HttpReply, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session,
+    Sessions, keep_with, permit, shortened,
 };
 use crate::types::LogPosition;
 
@@ -112,11 +113,11 @@ pub(super) async fn receive(body: Body, bytes_max: usize) -> Result<Bytes, Failu
     received.map_err(|_| invalid(format!("the request is incomplete, or over {bytes_max} bytes")))
 }
 
-pub(super) fn open(
-    sessions: &Arc<Sessions>,
-    peer: &Peer,
-    login: Login,
-) -> Result<Session, Failure> {
+pub(super) fn parsed<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+    serde_json::from_slice(body).map_err(|why| invalid(format!("the request is malformed: {why}")))
+}
+
+fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Login) -> Result<Session, Failure> {
     let mut session = sessions.open(peer.address)?;
     session.authenticate(login);
     Ok(session)
@@ -154,8 +155,7 @@ async fn run(
     let body = receive(body, PACKET_BYTES_MAX).await?;
     let mut held = Held::none(session.memory());
     held.resize(body.len())?;
-    let asked: Asked = serde_json::from_slice(&body)
-        .map_err(|error| invalid(format!("the request is malformed: {error}")))?;
+    let asked: Asked = parsed(&body)?;
     if asked.settings.len() > SETTINGS_MAX {
         return Err(invalid(format!("a statement has at most {SETTINGS_MAX} settings")));
     }
@@ -218,12 +218,19 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// Returns a request for the path of the table, which `rest` continues.
-    pub(super) fn request(&self, rest: &str, query: String) -> HttpRequest {
+    /// Sends a user's request to the module, for the path of the table that `rest` continues.
+    pub(super) async fn get(
+        &self,
+        (sessions, peer, login): (&Arc<Sessions>, &Peer, Login),
+        rest: &str,
+        query: String,
+    ) -> Result<HttpReply, Failure> {
         let [catalog, namespace, table] = [&self.catalog, &self.namespace, &self.table]
             .map(|name| percent_encode(name.as_bytes()));
         let path = format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}{rest}");
-        HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() }
+        let request =
+            HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() };
+        Ok(open(sessions, peer, login)?.execute_http(&request).await)
     }
 }
 
@@ -243,12 +250,9 @@ pub(super) async fn table(
     Query(history): Query<History>,
 ) -> Response {
     let snapshots = if history.snapshots.as_deref() == Some("all") { "all" } else { "refs" };
-    let request = asked.request("", format!("snapshots={snapshots}"));
-    let loaded = match open(services.sessions(), &peer, login) {
-        Ok(mut session) => Ok(session.execute_http(&request).await.body.concat()),
-        Err(failure) => Err(failure),
-    };
-    answer(services.sessions(), loaded)
+    let sessions = services.sessions();
+    let loaded = asked.get((sessions, &peer, login), "", format!("snapshots={snapshots}")).await;
+    answer(sessions, loaded.map(|reply| reply.body.concat()))
 }
 
 #[derive(Deserialize)]

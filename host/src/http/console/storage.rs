@@ -11,13 +11,14 @@ use axum::extract::{ConnectInfo, Extension, Query, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
-use quorate_sql::SystemPrivilege;
+use quorate_sql::SystemPrivilege::{CreateExternalCatalog, File};
+use quorate_wire::store_url::StoreUrl;
 use quorate_wire::{Failure, errors, percent_decode, percent_encode};
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
-use super::calls::{Table, answer, failed, invalid, open, receive};
+use super::calls::{Table, answer, failed, invalid, parsed, receive};
 use crate::access::Login;
 use crate::http::Services;
 use crate::query::Held;
@@ -56,12 +57,12 @@ pub(super) async fn file(
         let reason = "The console shows no rows, because the setting console_rows is false";
         return failed(StatusCode::FORBIDDEN, reason);
     }
-    let mut session = match open(services.sessions(), &peer, login) {
-        Ok(session) => session,
+    let query = format!("location={}", percent_encode(part.location.as_bytes()));
+    let verdict = match table.get((services.sessions(), &peer, login), "/file-access", query).await
+    {
+        Ok(verdict) => verdict,
         Err(failure) => return unread(failure),
     };
-    let query = format!("location={}", percent_encode(part.location.as_bytes()));
-    let verdict = session.execute_http(&table.request("/file-access", query)).await;
     let status = StatusCode::from_u16(verdict.status).unwrap_or(StatusCode::FORBIDDEN);
     if !status.is_success() {
         return (status, [(CONTENT_TYPE, "text/plain")], verdict.body.concat()).into_response();
@@ -126,10 +127,12 @@ pub(super) async fn test(
 ) -> Response {
     let sessions = services.sessions();
     let tested = async {
-        let needed = &[SystemPrivilege::CreateExternalCatalog];
+        let asked: Tested = parsed(&receive(body, TEST_BYTES_MAX).await?)?;
+        let needed: &[_] = match StoreUrl::parse(&asked.location) {
+            Some(url) if url.is_on_disk() => &[CreateExternalCatalog, File],
+            _ => &[CreateExternalCatalog],
+        };
         permit(sessions, &peer, login, needed, "TestStore").await?;
-        let asked = serde_json::from_slice::<Tested>(&receive(body, TEST_BYTES_MAX).await?);
-        let asked = asked.map_err(|error| invalid(format!("the request is malformed: {error}")))?;
         services.test_folder(asked.location, Instant::now() + TEST_TIMEOUT).await
     };
     answer(sessions, tested.await.map(|()| b"{}".to_vec()))

@@ -15,6 +15,10 @@ use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 
+/// The endings of the files that have rows or lead to rows. The creator of a catalog can put a
+/// table around any folder that a frontend reaches, and must not get the keys or backups there.
+const ENDINGS: [&str; 4] = [".parquet", ".parq", ".avro", ".puffin"];
+
 /// Checks that a caller with `SELECT` on a table may read a file, whose URL is in normal form. The
 /// table may be that of a moment, but `access` has the present state.
 pub(crate) fn check(
@@ -26,6 +30,12 @@ pub(crate) fn check(
     let (store, root) = (access.store, &*warehouse.location);
     let denied =
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
+    if !ENDINGS.iter().any(|ending| file.ends_with(ending)) {
+        return denied(&format!(
+            "the name ends in none of {}. Use a query engine",
+            ENDINGS.join(", ")
+        ));
+    }
     let owner = OWNERS.get(store, &table.id);
     let owned = owner.iter().flat_map(|owner| &owner.folders).map(|folder| &folder.url);
     let mut folders = owned.chain([&table.location]).chain(&table.left);

@@ -122,3 +122,13 @@ fn a_moment_does_not_open_the_files_of_a_later_namesake() {
     client.run_for_jack(&[]);
     assert_eq!(status(&mut client, &then, &folder), 403);
 }
+
+#[test]
+fn not_even_an_administrator_gets_keys_or_backups_from_the_folder_of_a_table() {
+    let (mut client, folder) = with_folder();
+    let statuses = ["credentials", "1.snapshot", "a.parquet/key", "m.avro"].map(|name| {
+        let file = percent_encode(format!("{folder}/{name}").as_bytes());
+        client.get(&format!("{ORDERS}/file-access?location={file}")).status
+    });
+    assert_eq!(statuses, [403, 403, 403, 204]);
+}
