@@ -107,6 +107,7 @@ impl Parser<'_> {
         if other && !matches!(self.peek(1).text, "" | ";") {
             return Err(self.expected("a table name"));
         }
+        self.accept("TABLE");
         let table = self.object_name("a table name")?;
         let all = self.accept("ALL");
         let column = match all || self.is_end() {

@@ -26,6 +26,7 @@ fn the_spellings_of_spark_mean_the_same_as_those_of_starrocks() {
         ("DROP NAMESPACE d CASCADE", "DROP DATABASE d FORCE"),
         ("DROP NAMESPACE d RESTRICT", "DROP DATABASE d"),
         ("SHOW NAMESPACES IN lake", "SHOW DATABASES FROM lake"),
+        ("DESCRIBE TABLE t", "DESC t"),
         ("USE NAMESPACE d", "USE d"),
         ("USE namespace", "USE `namespace`"),
         ("USE CATALOG lake", "SET CATALOG lake"),
@@ -57,6 +58,8 @@ fn a_refusal_says_what_works_instead() {
     for (statement, cure) in [
         ("INSERT INTO lake.shop.orders VALUES (1)", "A query engine"),
         ("CALL lake.system.rewrite_data_files('shop.orders')", "EXECUTE rewrite_data_files()"),
+        ("DESCRIBE EXTENDED lake.shop.orders", "SHOW CREATE TABLE"),
+        ("SHOW VIEWS IN lake.shop", "SHOW FULL TABLES"),
         ("CREATE CATALOG x", "'iceberg.catalog.warehouse' ="),
         (
             "CREATE CATALOG x PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.warehouse' = '/x')",
