@@ -171,6 +171,7 @@ impl Change {
         let key = (on, self.grantee);
         let old = GRANTS.get(store, &key);
         let Grant { privileges, grantable } = old.unwrap_or_default();
+        let privileges = privileges.without(self.privileges.marks());
         let new = match self.revoke {
             true => Grant {
                 privileges: privileges.without(self.privileges),

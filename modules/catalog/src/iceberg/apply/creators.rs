@@ -4,19 +4,27 @@
 //! existed before:
 //!
 //! - Registering, renaming, recovering and restoring give nothing.
-//! - The creator of a database gets nothing on its tables, which may come from elsewhere.
+//! - The creator of a database gets nothing on its tables, which may come from elsewhere. The
+//!   creator can neither drop these with the database, nor expose them to maintenance.
 //! - A table in a folder that has files gives nothing, and cannot get such a folder later.
 
+use quorate_sql::ObjectPrivilege;
+
 use super::Change;
+use crate::iceberg::format::maintenance::SWITCH;
+use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::creators::{PROPERTY, is_entitled, occupied_folder};
 use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{self, OWNERS};
-use crate::iceberg::state::maintenance::settings::is_registered;
-use crate::iceberg::state::model::{Namespace, Object, Place};
-use crate::shared::grants::{Grant, Privileges, Securable};
+use crate::iceberg::state::keys::{self, OBJECT_NAMES, OWNERS};
+use crate::iceberg::state::maintenance::settings::{check_database, is_registered};
+use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Warehouse};
+use crate::shared::grants::{ALL, Grant, ObjectType, Privileges, Securable};
 use crate::shared::keys::GRANTS;
+
+/// The maximum number of tables and views whose privileges are read for one drop of a database.
+const CHECKED_MAX: usize = 1000;
 
 /// Returns the facts for a rehearsal, which runs before the host has looked into new folders. The
 /// rehearsal takes the folders as empty, and leaves the decision to the logged command.
@@ -36,7 +44,7 @@ pub(super) fn presumed(action: &Action) -> Observed {
 
 /// Returns the privileges that an object of an Iceberg catalog can have.
 fn all(on: Securable) -> Privileges {
-    let internal = quorate_sql::ObjectPrivilege::CreateMaterializedView;
+    let internal = ObjectPrivilege::CreateMaterializedView;
     on.object_type.privileges().without(internal.into())
 }
 
@@ -51,6 +59,53 @@ impl Change<'_> {
             self.grant_all(on);
         }
         Ok(())
+    }
+
+    /// Checks that the creator of a database may drop each table and view in the database.
+    /// `checked` counts these for the whole statement.
+    pub(super) fn check_content(&self, id: u64, checked: &mut usize) -> Result<(), Refusal> {
+        use ObjectPrivilege::Drop;
+        let (access, Place { warehouse, namespace }) = (self.access(), self.place(id)?);
+        let may_drop = |kind: Kind, object| {
+            access.may(Drop, Securable::object(warehouse.id, id, kind, object))
+        };
+        if !access.may_only_as_creator(Drop, Securable::database(warehouse.id, id))
+            || may_drop(Kind::Table, ALL) && may_drop(Kind::View, ALL)
+        {
+            return Ok(());
+        }
+        for (_, entry) in OBJECT_NAMES.scan_prefix(self.store, &id) {
+            *checked += 1;
+            let what = match may_drop(entry.kind, entry.id) {
+                false => "tables or views of others".to_owned(),
+                true if *checked > CHECKED_MAX => format!("over {CHECKED_MAX} tables and views"),
+                true => continue,
+            };
+            let message = format!(
+                "Access denied; as the creator of {}, you cannot drop {what} with the database. \
+                 Have them dropped first, or ask an admin for GRANT DROP on the database",
+                dotted(&namespace.levels, None)
+            );
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        Ok(())
+    }
+
+    /// Checks the properties that the creator of a database removes. The settings of the catalog
+    /// take their place, and may delete what an admin wanted to keep.
+    pub(super) fn check_removed(
+        &self,
+        warehouse: &Warehouse,
+        id: u64,
+        names: &[&str],
+    ) -> Result<(), Refusal> {
+        let access = self.access();
+        let on = Securable::database(warehouse.id, id);
+        if !access.may_only_as_creator(ObjectPrivilege::Alter, on) {
+            return Ok(());
+        }
+        let inherited = |name: &str| (name.into(), if name == SWITCH { "on" } else { "" }.into());
+        check_database(&access, warehouse, &names.iter().copied().map(inherited).collect())
     }
 
     /// Works as [`commit`](Self::commit), for the request of a client.
@@ -127,7 +182,11 @@ impl Change<'_> {
     }
 
     fn grant_all(&mut self, on: Securable) {
-        let grant = Grant { privileges: all(on), ..Grant::default() };
+        let privileges = match on.object_type {
+            ObjectType::Database => all(on).with(all(on).marks()),
+            _ => all(on),
+        };
+        let grant = Grant { privileges, ..Grant::default() };
         GRANTS.put(self.store, &(on, self.context.caller.id), &grant);
     }
 }

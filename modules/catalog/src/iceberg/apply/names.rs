@@ -175,6 +175,7 @@ impl Change<'_> {
         }
         rules::check_changes(&before, &set)?;
         settings::check_database(&self.access(), &warehouse, &set)?;
+        self.check_removed(&warehouse, namespace.id, &removed)?;
         let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
         namespace.properties.extend(set.clone());
         check_size(&namespace.properties)?;

@@ -129,8 +129,9 @@ impl Change<'_> {
         if self.access().may(Drop, Securable::database(warehouse, ALL)) {
             return Ok(());
         }
-        let (mut parents, mut count) = (vec![id], 0);
+        let (mut parents, mut count, mut checked) = (vec![id], 0, 0);
         while let Some(parent) = parents.pop() {
+            self.check_content(parent, &mut checked)?;
             for (_, child) in NAMESPACE_NAMES.scan_prefix(self.store, &(warehouse, parent)) {
                 if count == NESTED_MAX {
                     let message = format!(

@@ -190,3 +190,53 @@ fn a_restore_gives_no_privileges_on_the_database_that_it_brings_back() {
     client.harness.text("RESTORE DATABASE lake.shop TO 'm'").unwrap();
     assert_eq!((load(&mut client, "orders"), grants(&client)), (200, before));
 }
+
+/// Returns `jack`, who has created the databases `team` and `team.inner`, and a table in the first.
+fn with_databases() -> Client {
+    let mut client = client();
+    client.run_for_jack(&["GRANT CREATE DATABASE ON CATALOG lake TO jack"]);
+    for what in ["DATABASE lake.team", "DATABASE lake.`team.inner`", "TABLE lake.team.t (a INT)"] {
+        client.harness.text(&format!("CREATE {what}")).unwrap();
+    }
+    client
+}
+
+#[test]
+fn the_creator_of_a_database_drops_the_tables_of_others_only_after_a_grant() {
+    let drop = "DROP DATABASE lake.team FORCE";
+    for (database, cure) in [
+        ("team", "DROP TABLE lake.team.wages"),
+        ("team", "GRANT DROP ON DATABASE lake.team TO jack"),
+        ("team", "GRANT DROP ON DATABASE lake.team TO ROLE public"),
+        ("team.inner", "GRANT WRITER ON CATALOG lake TO jack"),
+    ] {
+        let mut client = with_databases();
+        client.run_for_jack(&[
+            &format!("CREATE TABLE lake.`{database}`.wages (a INT)"),
+            "GRANT ALTER ON DATABASE lake.team TO jack",
+        ]);
+        let refusal = client.sql_refused(drop);
+        assert!(refusal.contains("of others") && !refusal.contains("wages"), "{refusal}");
+        client.check();
+        client.run_for_jack(&[cure]);
+        client.harness.text(drop).unwrap();
+    }
+}
+
+#[test]
+fn the_creator_of_a_database_does_not_end_its_protection_from_maintenance() {
+    let (mut client, path) = (with_databases(), format!("{NAMESPACES}/team/properties"));
+    let kept = "history.expire.min-snapshots-to-keep";
+    let set = format!("'maintenance' = 'off', '{kept}' = '99', 'a' = 'b'");
+    client.run_for_jack(&[&format!("ALTER DATABASE lake.team SET ({set})")]);
+    let remove = |name| client.ask("POST", &path, &json!({ "removals": [name] })).status;
+    assert_eq!(["maintenance", kept, "a"].map(remove), [403, 403, 200]);
+}
+
+#[test]
+fn a_revoke_leaves_nothing_to_the_creator_of_a_database() {
+    let mut client = with_databases();
+    let before = grants(&client);
+    client.run_for_jack(&["REVOKE ALL ON DATABASE lake.team FROM jack"]);
+    assert_eq!(grants(&client), before - 1);
+}

@@ -58,6 +58,18 @@ impl<'a> Access<'a> {
         self.is_full || self.has(on, |granted| granted.privileges.has(wanted))
     }
 
+    /// Returns whether the caller has a privilege on a database as its creator, and by no `GRANT`.
+    pub(crate) fn may_only_as_creator(&self, wanted: ObjectPrivilege, on: Securable) -> bool {
+        let (own, marks) = ((on, self.context.caller.id), Privileges::from(wanted).marks());
+        let held = |key| GRANTS.get(self.store, &key).unwrap_or_default().privileges;
+        let sets = on.sets();
+        let keys = self.grantees().flat_map(|grantee| sets.iter().map(move |on| (*on, grantee)));
+        !self.is_full
+            && !marks.is_empty()
+            && held(own).contains(marks)
+            && !keys.filter(|key| *key != own).any(|key| held(key).has(wanted))
+    }
+
     /// Checks that the caller has a privilege on an object. `name` is that of the object.
     ///
     /// # Errors

@@ -3,6 +3,10 @@
 use quorate_guest::codec;
 use quorate_sql::ObjectPrivilege;
 
+/// The privileges on a database that also reach its tables, each with the bit of its mark.
+const MARKS: [(ObjectPrivilege, u32); 2] =
+    [(ObjectPrivilege::Alter, 1 << 30), (ObjectPrivilege::Drop, 1 << 31)];
+
 /// A set of privileges. Bit `n` stands for the privilege at position `n` of
 /// [`ObjectPrivilege::ALL`], so that list may only be extended at its end.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -33,6 +37,12 @@ impl Privileges {
     /// Returns the privileges that the other set does not have.
     pub fn without(self, others: Self) -> Self {
         Self(self.0 & !others.0)
+    }
+
+    /// Returns the marks for these privileges. In a grant on a database, a mark says that the user
+    /// has the privilege only as the creator. The privilege then spares the tables of others.
+    pub(crate) fn marks(self) -> Self {
+        Self(MARKS.iter().filter(|(privilege, _)| self.has(*privilege)).map(|(_, bit)| bit).sum())
     }
 
     /// Returns the privileges in the order of [`ObjectPrivilege::ALL`].
