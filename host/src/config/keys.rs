@@ -125,7 +125,7 @@ pub const KEYS: &[Key] = &[
         Int,
         "login_without_majority_seconds",
         "",
-        "time for logins without a majority; 0: no limit; empty: 20, or 0 if founded before 0.2.1",
+        "time for logins without a majority; 0: no limit; empty: 20, or 0 if founded without one",
     ),
     start(Int, "edit_log_port", "9010", "port for traffic between frontends"),
     start(Int, "rpc_port", "9020", "port for gRPC clients"),
