@@ -3,16 +3,20 @@
 import { callForText, Refusal } from "../core/server.js";
 
 /**
- * @typedef {{id: number, name: string, type: Type, "initial-default"?: unknown}} Field
+ * @typedef {{id: number, name: string, type: Type, required?: boolean, doc?: string,
+ *   "initial-default"?: unknown}} Field
  * @typedef {string | {type: "struct", fields: Field[]} | {type: "list", element: Type}
  *   | {type: "map", key: Type, value: Type}} Type
  * @typedef {number | string} Id
  * @typedef {{"snapshot-id": Id, "schema-id"?: number, "manifest-list"?: string}} Snapshot
- * @typedef {{"source-id": number, "field-id": number, transform: string}} PartitionField
+ * @typedef {{"schema-id": number, fields: Field[], "identifier-field-ids"?: number[]}} Schema
+ * @typedef {{"source-id": number, transform: string, name?: string, direction?: string}} Source
+ * @typedef {Source & {"field-id": number}} PartitionField
  * @typedef {{
  *   "format-version": number, properties?: Record<string, string>,
- *   schemas: {"schema-id": number, fields: Field[]}[], "current-schema-id": number,
- *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[],
+ *   schemas: Schema[], "current-schema-id": number,
+ *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[], "default-spec-id": number,
+ *   "sort-orders": {"order-id": number, fields: Source[]}[], "default-sort-order-id": number,
  *   snapshots?: Snapshot[], "current-snapshot-id"?: Id | null,
  *   refs?: Record<string, {"snapshot-id": Id, type: string}>,
  * }} Metadata
@@ -32,13 +36,13 @@ function exact(json) {
 /**
  * Returns the metadata of a table, and the parameters by which calls name the table.
  * @param {string[]} names
- * @param {Version} version
+ * @param {"all" | "refs"} snapshots
  * @param {AbortSignal} signal
  */
-export function loadTable([catalog, database, table], { snapshot }, signal) {
+export function loadTable([catalog, database, table], snapshots, signal) {
   const load = async (/** @type {string} */ namespace) => {
     const address = { catalog, namespace, table };
-    const query = new URLSearchParams({ ...address, snapshots: snapshot ? "all" : "refs" });
+    const query = new URLSearchParams({ ...address, snapshots });
     const { error, code, metadata } = exact(
       await callForText(`console/table?${query}`, { signal }),
     );

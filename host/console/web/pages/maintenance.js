@@ -103,9 +103,9 @@ export function taskButton(row) {
 
 function explainCompaction() {
   inform("Set up compaction", [
-    html`<p>No worker has a query engine for this catalog. Install the wheel of Quorate with this extra, and start Quorate again:</p>`,
+    html`<p>No worker can compact the tables of this catalog. Install the wheel of Quorate with this extra, and start Quorate again:</p>`,
     code('pip install "PATH_OF_THE_WHEEL[compaction]"'),
-    html`<p>A worker can also use Spark, Trino or StarRocks. The manual has that under Maintenance.</p>`,
+    html`<p>A worker can also use Spark, Trino or StarRocks. The manual has that under Compaction.</p>`,
   ]);
 }
 

@@ -101,6 +101,16 @@ export function inform(title, content) {
 export const warnings = (result) => result.warnings.map((text) => notice("warn", text));
 
 /**
+ * Returns the message of a success, with the statement that takes the change back.
+ * @param {string} message
+ * @param {string} [undo]
+ */
+export const undoable = (message, undo) => [
+  notice("good", message),
+  undo && [html`<p>To undo this change, run:</p>`, sqlCode(undo)],
+];
+
+/**
  * @param {Field} field
  * @param {string} value
  * @param {(value: string) => void} set

@@ -6,7 +6,7 @@ import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
-import { ask, warnings } from "../../parts/ask.js";
+import { ask, undoable, warnings } from "../../parts/ask.js";
 import {
   anchor,
   badge,
@@ -20,7 +20,6 @@ import {
   notice,
   when,
 } from "../../parts/basics.js";
-import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { setProperty } from "../lake/definition.js";
 import { atMoment, databases, icebergCatalogs, kindOf, lakeLink } from "../lake/names.js";
@@ -29,7 +28,7 @@ import { actionBadge } from "./feed.js";
 /** @import { Row } from "../../core/server.js" */
 
 /** Time for which the dialog waits for the names that it suggests, in milliseconds. */
-export const SUGGESTIONS_MS = 3000;
+const SUGGESTIONS_MS = 3000;
 
 /**
  * @param {string} statement
@@ -89,11 +88,7 @@ export async function restore(names, moment) {
     done: "Restored",
     result: (result) => {
       const [row] = objects(result);
-      const changed = `${counted(row?.Changed, "object")} changed.`;
-      return [
-        notice("good", changed),
-        row?.Undo && [html`<p>To undo it, run:</p>`, sqlCode(row.Undo)],
-      ];
+      return undoable(`${counted(row?.Changed, "object")} changed.`, row?.Undo);
     },
   });
 }

@@ -92,7 +92,7 @@ export function Rows({ names }) {
   const [round, setRound] = useState(0);
   const version = { snapshot: query.get("snapshot") ?? "", ref: query.get("ref") ?? "" };
   const state = useLoad(JSON.stringify([names, version, round]), async (signal) => {
-    const table = await loadTable(names, version, signal);
+    const table = await loadTable(names, version.snapshot ? "all" : "refs", signal);
     try {
       return { table, found: await read(table, version, signal) };
     } catch (error) {

@@ -1,40 +1,12 @@
 // Columns and partitioning of a table, and their history, from its Iceberg metadata.
 
 import { useRows } from "../../core/load.js";
-import { call, Refusal } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { badge, card, empty, loaded, mono, muted, timeline } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 
-/**
- * @typedef {{id: number, name: string, required: boolean, type: Type, doc?: string}} Field
- * @typedef {string | {type: string, fields?: Field[], element?: Type, key?: Type, value?: Type}} Type
- * @typedef {{"schema-id": number, fields: Field[], "identifier-field-ids"?: number[]}} Schema
- * @typedef {{"source-id": number, transform: string, name?: string, direction?: string}} Source
- * @typedef {{
- *   schemas: Schema[], "current-schema-id": number, "format-version": number,
- *   "partition-specs": {"spec-id": number, fields: Source[]}[], "default-spec-id": number,
- *   "sort-orders": {"order-id": number, fields: Source[]}[], "default-sort-order-id": number,
- * }} Metadata
- */
-
-/**
- * @param {string[]} names
- * @param {AbortSignal} signal
- * @returns {Promise<Metadata>}
- */
-export async function metadata([catalog, database, table], signal) {
-  const load = async (/** @type {string} */ namespace) => {
-    const query = new URLSearchParams({ catalog, namespace, table });
-    return (await call(`console/table?${query}`, { signal })).metadata;
-  };
-  // A dot separates nested namespaces, or else belongs to the name.
-  return load(database.replaceAll(".", "\x1f")).catch((error) => {
-    if (error instanceof Refusal && database.includes(".")) return load(database);
-    throw error;
-  });
-}
+/** @import { Field, Metadata, Schema, Source, Type } from "../../iceberg/table.js" */
 
 /**
  * @param {Type | undefined} type
@@ -54,7 +26,8 @@ function typeText(type) {
  */
 function flat(type, around = "") {
   if (typeof type !== "object") return [];
-  if (!type.fields) return [type.element, type.key, type.value].flatMap((one) => flat(one, around));
+  if (type.type === "list") return flat(type.element, around);
+  if (type.type === "map") return [type.key, type.value].flatMap((one) => flat(one, around));
   return type.fields.flatMap((field) => {
     const path = around + field.name;
     return [{ ...field, path }, ...flat(field.type, `${path}.`)];

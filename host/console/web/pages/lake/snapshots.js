@@ -7,20 +7,9 @@ import { link } from "../../core/route.js";
 import { isUnsupported, reason, rows, rowsOr } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
-import { ask } from "../../parts/ask.js";
-import {
-  anchor,
-  badge,
-  button,
-  card,
-  empty,
-  facts,
-  loaded,
-  mono,
-  notice,
-} from "../../parts/basics.js";
+import { ask, undoable } from "../../parts/ask.js";
+import { anchor, badge, button, card, empty, facts, loaded, mono } from "../../parts/basics.js";
 import { chart } from "../../parts/chart.js";
-import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { actionBadge } from "../changes/feed.js";
 import { lakeLink } from "./names.js";
@@ -112,10 +101,7 @@ function rollBack(names, target) {
       return { view, allows: current?.snapshot_id !== target.snapshot_id };
     },
     done: "Rolled back",
-    result: () => [
-      notice("good", `Rows now: ${total(target)}`),
-      current && [html`<p>To undo the rollback, run:</p>`, sqlCode(to(current))],
-    ],
+    result: () => undoable(`Rows now: ${total(target)}`, current && to(current)),
   });
 }
 

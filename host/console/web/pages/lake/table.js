@@ -6,6 +6,7 @@ import { may, momentOf } from "../../core/rights.js";
 import { read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
+import { loadTable } from "../../iceberg/table.js";
 import {
   anchor,
   badge,
@@ -29,7 +30,7 @@ import { Engines } from "./engines.js";
 import { Holds } from "./holds.js";
 import { INTERNAL, lakeLink } from "./names.js";
 import { Rows } from "./rows.js";
-import { columnHistory, columns, metadata, partitioning, SummaryColumns } from "./schemas.js";
+import { columnHistory, columns, partitioning, SummaryColumns } from "./schemas.js";
 import { growth, REFRESH_MS, Snapshots, useSnapshots } from "./snapshots.js";
 import { pastActions } from "./travel.js";
 
@@ -112,7 +113,7 @@ function Partitions({ names }) {
 function Sections({ names, tab = "overview", about: { isView, isIceberg, health: state }, row }) {
   const table = useLoad(
     "metadata",
-    async (signal) => (isIceberg ? metadata(names, signal) : null),
+    async (signal) => (isIceberg ? (await loadTable(names, "refs", signal)).metadata : null),
     3 * REFRESH_MS,
   );
   const fields = () => {

@@ -9,13 +9,15 @@ import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
 import { button, notice } from "../../parts/basics.js";
 import { icon } from "../../parts/icons.js";
-import { restore, retention, SUGGESTIONS_MS } from "../changes/restore.js";
+import { restore, retention } from "../changes/restore.js";
 import { atMoment, databases, INTERNAL, lakeLink } from "./names.js";
 
 /** @import { Values } from "../../parts/ask.js" */
 
 /** The age of the time that the picker suggests. The log may not have reached the present. */
 const SUGGESTED_AGE_MS = 60_000;
+/** Time for which the picker waits for the tags and the retention, in milliseconds. */
+const CHOICES_MS = 30_000;
 const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A position in the log", "Now"];
 
 /** @param {Values} values */
@@ -32,7 +34,7 @@ function chosen({ kind, tag, time, position }) {
  */
 export async function pickMoment(catalog, address) {
   const list = (/** @type {string} */ statement) =>
-    rows(statement, AbortSignal.timeout(SUGGESTIONS_MS)).catch(() => []);
+    rows(statement, AbortSignal.timeout(CHOICES_MS)).catch(() => []);
   const [tags, histories] = await Promise.all([
     list(`SHOW TAGS FROM ${name(catalog)}`),
     list("SELECT * FROM quorate.history"),
@@ -41,7 +43,7 @@ export async function pickMoment(catalog, address) {
   const only = (/** @type {string} */ kind) => (/** @type {Values} */ all) => all.kind === kind;
   ask({
     title: `Time travel in ${catalog}`,
-    text: retention(histories.find((row) => row.Catalog === catalog)),
+    text: histories.length > 0 && retention(histories.find((row) => row.Catalog === catalog)),
     verb: "Show",
     fields: [
       {
