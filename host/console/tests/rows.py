@@ -134,6 +134,14 @@ def with_duckdb() -> None:
         duck.sql(f"DELETE FROM {table} WHERE id % 37 > 0")
         duck.sql(f"UPDATE {table} SET price = -price WHERE id < 100")
         expect(f"duck{version}", duck.sql(f"FROM {table}").to_arrow_table().to_pylist())
+    for statement in (
+        "CREATE TABLE lake.shop.stray (kind INT, id INT) PARTITIONED BY (kind)",
+        "INSERT INTO lake.shop.stray VALUES (1, 1), (1, 2)",
+        "ALTER TABLE lake.shop.stray SET PARTITIONED BY (id)",
+        "INSERT INTO lake.shop.stray VALUES (2, 2), (3, 2)",
+        "DELETE FROM lake.shop.stray WHERE id = 2 AND kind < 3",
+    ):
+        duck.sql(statement)
     duck.sql(
         """CREATE TABLE lake.shop.newer (f FLOAT, fine TIMESTAMP_NS, anything VARIANT)
            WITH ('format-version' = 3);

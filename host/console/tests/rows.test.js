@@ -119,6 +119,12 @@ test("the first rows of a large file need only its first pages", async () => {
 
 test("rows that DuckDB has deleted or updated are gone", () => compare("duckdb"));
 
+test("a delete that DuckDB lists in another partition gives a reason and no row", async () => {
+  const { note, rows } = await shown("stray");
+  assert.deepEqual(rows, []);
+  assert.match(note, /deletes rows of another partition/);
+});
+
 test("old rows get the defaults of new columns, and a variant is left out", async () => {
   const { note, rows } = await shown("newer");
   assert.match(note, /leaves out: anything$/);

@@ -80,6 +80,13 @@ export class Deletes {
       if (!target) throw new Error(`the deletion vector in ${path} names no data file`);
       return deletionVector(await this.files.range(path, offset, offset + length), count);
     }
+    // DuckDB writes such files after a change of the partitioning.
+    const stray = own.find((one) => one.partition !== data.partition);
+    if (stray) {
+      throw new Error(
+        `query engines disagree on them, because ${stray.path} deletes rows of another partition`,
+      );
+    }
     const lists = [];
     for (const entry of own) lists.push((await this.#positionsIn(entry)).get(data.path) ?? []);
     const deleted = new Set(lists.flat());

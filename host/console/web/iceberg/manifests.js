@@ -10,6 +10,8 @@ import { utf8 } from "./values.js";
 const REMOVED = 2;
 /** The column of a position delete with the path of the data file. */
 export const FILE_PATH = { id: 2147483546, name: "file_path", type: "string" };
+/** The ids of that column's bounds in a manifest. DuckDB writes the id of the column `_file`. */
+const PATH_BOUNDS = [FILE_PATH.id, 2147483646];
 
 /**
  * A file of a snapshot.
@@ -32,7 +34,7 @@ export const FILE_PATH = { id: 2147483546, name: "file_path", type: "string" };
 /** @param {any} file */
 function targetOf(file) {
   const [lower, upper] = [file.lower_bounds, file.upper_bounds].map(
-    (bounds) => bounds?.find((/** @type {any} */ one) => one.key === FILE_PATH.id)?.value,
+    (bounds) => bounds?.find((/** @type {any} */ one) => PATH_BOUNDS.includes(one.key))?.value,
   );
   return (
     file.referenced_data_file ?? (lower && `${lower}` === `${upper}` ? utf8(lower) : undefined)
