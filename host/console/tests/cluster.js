@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 /** Time limit of each wait, in milliseconds. A frontend may compile a module meanwhile. */
-export const PATIENCE_MS = Number(process.env.QUORATE_PATIENCE_MS ?? 120_000);
+export const PATIENCE_MS = Number(process.env.QUORATE_PATIENCE_MS ?? 300_000);
 /** Five ports for each frontend, and one for the provider. */
 const PORTS = 16;
 
