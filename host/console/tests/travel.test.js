@@ -70,6 +70,9 @@ test("the chart follows main, and a branch opens its rows", async () => {
   await tab.sees("4,205", tab.row("not in main"));
   await tab.sees("4,200", tab.row("current"));
   await tab.shoot("snapshots");
+  await tab.press("Roll back…", tab.row("not in main"));
+  await tab.sees("This snapshot is not in main", tab.dialog);
+  await tab.press("Cancel");
   await follow("audit");
   await tab.page.waitForURL("**/orders/rows?ref=audit");
   const [[id]] = await cluster.sql(
@@ -125,7 +128,7 @@ test("two moments differ in created, renamed and changed tables", async () => {
   await follow("Compare");
   await tab.sees("was shop.products", tab.row("shop.articles"));
   await tab.sees("created", tab.row("web.clicks"));
-  await shows(tab.row("shop.orders").getByRole("link"), ["3,150", "4,200"]);
+  await shows(tab.row("shop.orders").getByRole("link"), ["shop.orders", "3,150", "4,200"]);
   await shows(figure("Dropped"), ["0"]);
   await tab.shoot("compare");
   await tab.press("Definition", tab.row("web.clicks"));

@@ -206,8 +206,8 @@ function Question({ action }) {
     ${inputs}
     ${plans && html`<section class="plan" aria-label="Plan">${loaded(plan, (one) => one?.view)}</section>`}
     ${statement && sqlCode([...(action.settings ?? []), shown].join(";\n"))}
-    ${state.error && notice("bad", state.error)}
     <footer>
+      ${state.error && notice("bad", state.error)}
       <button type="button" autofocus=${fields.length === 0} onClick=${close}>
         ${state.runs ? "Hide" : "Cancel"}
       </button>

@@ -75,17 +75,22 @@ function Definitions({ sides }) {
 
 /** @param {Side} [side] */
 function content(side) {
-  if (!side) return "–";
-  const { TABLE_ROWS, ROWS_EXACT } = side.row;
-  return anchor(TABLE_ROWS ? rowCount(TABLE_ROWS, ROWS_EXACT) : "open", lakeLink(...side.names));
+  if (!side?.row.TABLE_ROWS) return "–";
+  return anchor(rowCount(side.row.TABLE_ROWS, side.row.ROWS_EXACT), lakeLink(...side.names));
 }
 
 /** @param {Pair} pair */
+const object = ({ name, sides: [old, fresh] }) =>
+  anchor(name, lakeLink(...((fresh ?? old)?.names ?? [])));
+
+/** @param {Pair} pair */
 function remarks({ kind, sides: [old, fresh] }) {
-  if (!old || !fresh) return (old ?? fresh)?.names.length === 2 && "a database";
+  const side = old ?? fresh;
   const parts = [
+    side?.names.length === 2 && "a database",
+    side?.row.TABLE_TYPE === "VIEW" && "a view",
     kind === "Renamed" && `was ${nameOf(old)}`,
-    old.row.SNAPSHOT_ID !== fresh.row.SNAPSHOT_ID && "another snapshot",
+    old && fresh && old.row.SNAPSHOT_ID !== fresh.row.SNAPSHOT_ID && "another snapshot",
   ];
   return parts.filter(Boolean).join(" · ");
 }
@@ -107,7 +112,7 @@ function Differences({ catalogs }) {
       grid(
         all,
         [
-          ["Object", (one) => html`<b>${one.name}</b>`, "name"],
+          ["Object", object, "name"],
           ["Change", (one) => badge(one.kind.toLowerCase(), KINDS[one.kind])],
           ["Rows before", (one) => content(one.sides[0]), "number"],
           ["Rows after", (one) => content(one.sides[1]), "number"],

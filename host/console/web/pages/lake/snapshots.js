@@ -8,7 +8,17 @@ import { isUnsupported, reason, rows, rowsOr } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask, undoable } from "../../parts/ask.js";
-import { anchor, badge, button, card, empty, facts, loaded, mono } from "../../parts/basics.js";
+import {
+  anchor,
+  badge,
+  button,
+  card,
+  empty,
+  facts,
+  loaded,
+  mono,
+  notice,
+} from "../../parts/basics.js";
 import { chart } from "../../parts/chart.js";
 import { grid } from "../../parts/grid.js";
 import { actionBadge } from "../changes/feed.js";
@@ -98,7 +108,10 @@ function rollBack(names, target) {
         ["Snapshot", `${target.operation} of ${target.committed_at}`],
         ["Rows", `${current ? total(current) : 0} → ${total(target)}`],
       ]);
-      return { view, allows: current?.snapshot_id !== target.snapshot_id };
+      const warning =
+        target.is_current_ancestor === "0" &&
+        notice("warn", "This snapshot is not in main: it is on another branch, or was taken back.");
+      return { view: [view, warning], allows: current?.snapshot_id !== target.snapshot_id };
     },
     done: "Rolled back",
     result: () => undoable(`Rows now: ${total(target)}`, current && to(current)),

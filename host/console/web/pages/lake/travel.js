@@ -14,7 +14,7 @@ import { atMoment, databases, INTERNAL, lakeLink } from "./names.js";
 
 /** @import { Values } from "../../parts/ask.js" */
 
-/** The age of the time that the picker suggests. The log may not have reached the present. */
+/** The age of the time that the picker suggests. The browser's clock may be ahead. */
 const SUGGESTED_AGE_MS = 60_000;
 /** Time for which the picker waits for the tags and the retention, in milliseconds. */
 const CHOICES_MS = 30_000;
@@ -56,7 +56,6 @@ export async function pickMoment(catalog, address) {
         key: "time",
         label: "Time in UTC",
         type: "datetime-local",
-        hint: "For a time after the last change, choose Now.",
         value: timeText(Date.now() - SUGGESTED_AGE_MS).replace(" ", "T"),
         shown: only(TIME),
       },
