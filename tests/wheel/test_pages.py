@@ -25,6 +25,8 @@ GUIDES = [
     "engines/pyiceberg",
     "use/access",
     "use/commit-rules",
+    "use/concurrent-writes",
+    "use/events",
     "use/maintenance",
     "use/testing",
     "use/time-travel",
@@ -70,7 +72,7 @@ class Reader:
         blocks = BLOCK.findall(page)
         assert any(kind == "text" for kind, _ in blocks), "the page shows no output"
         for (kind, code), (next_kind, text) in zip(blocks, [*blocks[1:], ("", "")], strict=True):
-            if kind == "text":
+            if kind in ("text", "json"):
                 continue
             wanted = text if next_kind == "text" else ""
             code, start, rest = code.removeprefix(PREPARED).partition(START)
