@@ -274,12 +274,15 @@ setup_profdata() {
 
 # Prints a Python that can create virtual environments and is not too old for the packages.
 find_python() {
-    local python
-    for python in python3 /usr/bin/python3; do
-        "$python" -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 10))' 2>/dev/null ||
-            continue
-        printf '%s\n' "$python"
-        return 0
+    local python minor
+    # Only the compactor needs more than Python 3.10.
+    for minor in 11 10; do
+        for python in python3 /usr/bin/python3 python3.{11,12,13}; do
+            "$python" -c "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, $minor))" \
+                2>/dev/null || continue
+            printf '%s\n' "$python"
+            return 0
+        done
     done
     return 1
 }
@@ -431,6 +434,9 @@ print(f".duckdb/extensions/{version}/{platform}")') || die "DuckDB does not star
 setup_lake_tools() {
     local pins="$root/xtask/lake-tools.txt" lake folder
     lake=$(setup_lake) || exit
+    "$lake/bin/python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
+        die "the tests of compaction need Python 3.11 or later. Install it with venv" \
+            "(apt-get install python3.11-venv), delete $lake, and run this again"
     folder=${lake%/*}/tools-${lake##*/}-$(sha256sum "$pins" | cut -c 1-12)
     exec 9>"$folder.lock"
     flock 9
