@@ -43,6 +43,7 @@ def limit_resources() -> None:
 
 def serve(pipe: Pipe) -> dict[str, object]:
     """Runs the compaction, and returns the request that ends the task."""
+    ending = "failed"
     try:
         from quorate.compact_table import compact
 
@@ -50,14 +51,14 @@ def serve(pipe: Pipe) -> dict[str, object]:
     except LostRace:
         return {"yielded": "a writer has changed the table during the compaction"}
     except Refused as refusal:
-        reason = str(refusal)
+        ending, reason = "declined", str(refusal)
     except MemoryError:
         reason = f"it needs more than {MEMORY_BYTES_MAX >> 30} GiB of memory"
     except Exception as error:
         # The text may quote rows, and users without SELECT can see the message of a task.
         traceback.print_exc()
         reason = f"{type(error).__name__}, of which the worker's log has the details"
-    return {"failed": f"quorate-compact cannot compact the table: {reason}. Use Trino or Spark"}
+    return {ending: f"quorate-compact cannot compact the table: {reason}. Use Trino or Spark"}
 
 
 def main() -> None:

@@ -10,7 +10,7 @@ LENGTH_BYTES = 4
 
 
 class Refused(Exception):
-    """The compaction cannot be done safely. The text is the reason."""
+    """The compactor does not take this table or these arguments. The text is the reason."""
 
 
 class LostRace(Exception):

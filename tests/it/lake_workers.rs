@@ -73,10 +73,6 @@ impl Site {
         lake::create(&cluster, &dir.path().join("lake"));
         let site = Self { cluster, dir };
         site.sql().ok("CREATE DATABASE lake.shop; CREATE TABLE lake.shop.orders (id INT)");
-        let offered = "SELECT COUNT(MergeWorker) AS n FROM quorate.table_health";
-        eventually("the worker offers its engine", || {
-            (engines.is_empty() || site.sql().ok(offered).column("n") == ["1"]).then_some(())
-        });
         site
     }
 

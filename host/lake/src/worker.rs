@@ -32,8 +32,8 @@ use crate::statements::{Reading, Statements, cell, is_error, is_transient, refus
 use crate::{Place, Store};
 pub use guard::MEMORY_BYTES_MIN;
 use lease::Lease;
-use merge::Merge;
 pub use merge::access::TableAccess;
+use merge::{Details, Merge};
 pub use offer::Offer;
 pub use task::{Count, Ending, Kind, Outcome, Task};
 
@@ -101,18 +101,14 @@ pub trait Engines: Send + Sync {
     }
 
     /// Returns the catalogs that may be [served](Self::serves), or `None` to tell the cluster
-    /// nothing. Users can order merges only in catalogs for which some worker has made an offer.
+    /// nothing. An ordered merge fails early if all known workers lack an engine for its catalog.
     fn offer(&self) -> Option<Offer> {
-        Some(Offer::AllExcept(Vec::new()))
+        None
     }
 }
 
 /// No engines.
 impl Engines for () {
-    fn offer(&self) -> Option<Offer> {
-        None
-    }
-
     fn serves(&self, _catalog: &str) -> bool {
         false
     }
@@ -264,12 +260,14 @@ impl Worker {
                 let found = self.parts.cluster.run(&claim, Reading::Local).await;
                 let task = found.and_then(|found| {
                     let Some(row) = found.rows.first() else { return Ok(None) };
-                    Ok(Some((Task::parse(&found, row, kind)?, cell(&found, row, "Location"))))
+                    let is_scheduled = cell(&found, row, "Ordered").is_some_and(|it| it == "0");
+                    let details = Details { location: cell(&found, row, "Location"), is_scheduled };
+                    Ok(Some((Task::parse(&found, row, kind)?, details)))
                 });
                 match task {
-                    Ok(Some((task, location))) => {
+                    Ok(Some((task, details))) => {
                         told = None;
-                        if self.work(&task, location.as_deref(), asked).await != Ending::Done {
+                        if self.work(&task, &details, asked).await != Ending::Done {
                             sleep(RETRY_PAUSE).await;
                         }
                     }
@@ -304,14 +302,14 @@ impl Worker {
         ))
     }
 
-    /// Runs a task as long as its lease holds, and reports its end. `location` is its table's.
-    async fn work(&self, task: &Task, location: Option<&str>, asked: (Instant, i64)) -> Ending {
+    /// Runs a task as long as its lease holds, and reports its end.
+    async fn work(&self, task: &Task, details: &Details, asked: (Instant, i64)) -> Ending {
         let numbers = (task.id, task.lease);
         self.held.lock().insert(numbers);
         let lease = Lease::new(self, task, asked);
         let ended = tokio::select! {
             biased;
-            ended = self.perform(task, location, &lease) => ended,
+            ended = self.perform(task, details, &lease) => ended,
             error = lease.keep() => Err(error),
         };
         let outcome = ended.unwrap_or_else(|error| {
@@ -341,7 +339,7 @@ impl Worker {
     async fn perform(
         &self,
         task: &Task,
-        location: Option<&str>,
+        details: &Details,
         lease: &Lease<'_>,
     ) -> anyhow::Result<Outcome> {
         let Parts { cluster, engines, .. } = &self.parts;
@@ -361,7 +359,7 @@ impl Worker {
             }
             Kind::Clean => sweep::run(self, task, lease, warehouse).await,
             Kind::Merge if engines.serves(&task.catalog) => {
-                Merge { worker: self, task, warehouse, location }.run(lease).await
+                Merge { worker: self, task, warehouse, details }.run(lease).await
             }
             Kind::Merge => Ok(Outcome::of(Ending::Yielded, "this worker has no engine for it")),
         }

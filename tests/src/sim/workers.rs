@@ -15,7 +15,7 @@ use quorate::documents::{DocumentStore, StoreError};
 use quorate::session::Request;
 use quorate_lake::statements::{Reading, Statements, refusal};
 use quorate_lake::worker::{
-    Cluster, Ending, Engines, Event, Kind, Offer, Outcome, Parts, Settings, Task, Worker,
+    Cluster, Ending, Engines, Event, Kind, Outcome, Parts, Settings, Task, Worker,
 };
 use quorate_lake::{Entry, Listed, Place, Store};
 use quorate_wire::{Body, Rows, Value};
@@ -261,11 +261,6 @@ impl Store for Station {
 }
 
 impl Engines for Station {
-    /// No simulated user orders a merge.
-    fn offer(&self) -> Option<Offer> {
-        None
-    }
-
     fn serves(&self, _catalog: &str) -> bool {
         true
     }

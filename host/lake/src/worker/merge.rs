@@ -72,12 +72,19 @@ struct Paths {
     folders: Option<String>,
 }
 
+/// The columns of a claim that older catalogs lack.
+pub struct Details {
+    /// The location of the table at the claim.
+    pub location: Option<String>,
+    /// True if no user has ordered the task.
+    pub is_scheduled: bool,
+}
+
 pub struct Merge<'a> {
     pub worker: &'a Worker,
     pub task: &'a Task,
     pub warehouse: Place,
-    /// The location of the table at the claim. Older catalogs do not tell it.
-    pub location: Option<&'a str>,
+    pub details: &'a Details,
 }
 
 impl Merge<'_> {
@@ -122,7 +129,8 @@ impl Merge<'_> {
         ensure!(!is_cut, "the list of folders is cut; SET GLOBAL sql_select_limit = DEFAULT");
         let live = || rows.iter().filter(|row| row.is_live_table && row.is_location);
         // The name alone may be that of another table by now.
-        let is_claimed = |row: &&Row| self.location.is_none_or(|claimed| claimed == row.url);
+        let location = self.details.location.as_deref();
+        let is_claimed = |row: &&Row| location.is_none_or(|claimed| claimed == row.url);
         let own = live().filter(is_claimed).find(|row| row.name == name);
         let document = own.and_then(|own| documents.into_iter().find(|(url, _)| *url == own.url));
         let (Some(own), Some((_, document))) = (own, document) else {

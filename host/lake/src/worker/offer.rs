@@ -24,16 +24,17 @@ pub enum Offer {
 }
 
 /// The last offer, and the time for its repetition.
-pub(super) type Sent = Option<(Offer, Instant)>;
+pub(super) type Sent = Option<(Offer, Option<Instant>)>;
 
 /// Sends the offer of a worker if it has changed, or if its repetition is due.
 pub(super) async fn send(worker: &Worker, counts: &[Count], sent: &mut Sent) {
     let (Worker { parts, settings, .. }, nothing) = (worker, Offer::Only(Vec::new()));
-    let Some(offer) = parts.engines.offer() else { return };
-    let offer = if settings.kinds.contains(&Kind::Merge) { offer } else { nothing.clone() };
+    // A worker that takes no merges tells nothing about those that do.
+    let takes_merges = settings.kinds.contains(&Kind::Merge);
+    let Some(offer) = parts.engines.offer().filter(|_| takes_merges) else { return };
     let is_due = match sent {
-        Some((last, at)) => *last != offer || offer != nothing && *at <= Instant::now(),
-        // An offer from before a restart matters only where merges are wanted.
+        Some((last, at)) => *last != offer || at.is_some_and(|at| at <= Instant::now()),
+        // The lack of an engine matters only where merges are wanted.
         None => offer != nothing || counts.iter().any(|count| count.kind == Kind::Merge),
     };
     if !is_due {
@@ -50,9 +51,9 @@ pub(super) async fn send(worker: &Worker, counts: &[Count], sent: &mut Sent) {
     };
     let statement = format!("OFFER ENGINE {} FOR {catalogs}", quote_string(&settings.name));
     let pause = match parts.cluster.run(&statement, Reading::Local).await {
-        Ok(_) => REPEAT_PAUSE,
+        Ok(_) => (offer != nothing).then_some(REPEAT_PAUSE),
         Err(error) if is_transient(&error) => return,
-        Err(_) => REFUSED_PAUSE,
+        Err(_) => Some(REFUSED_PAUSE),
     };
-    *sent = Some((offer, Instant::now() + pause));
+    *sent = Some((offer, pause.map(|pause| Instant::now() + pause)));
 }

@@ -148,7 +148,6 @@ pub fn evaluate(
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
-        engines::check_order(scope, &command.action)?;
         match observe(scope, request, &command.action) {
             Ok(found) => seen = found,
             Err(unread) => return Ok(Evaluation::Read(unread)),

@@ -85,7 +85,7 @@ impl Inside {
 }
 
 fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()> {
-    // Orders fail until the worker has offered its engine, so the search has the usual priority.
+    // Orders may fail until the worker offers its engine, so the search has the usual priority.
     let compactor = config.lake_worker.is_on.then(|| engines::Compactor::find(own.files.clone()));
     // Further threads inherit the priority.
     lower_priority(NICENESS);

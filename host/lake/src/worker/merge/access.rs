@@ -10,7 +10,7 @@ use super::{Merge, SHOWN_CHARS, Verdict, unread};
 use crate::Place;
 use crate::reader::Reader;
 use crate::statements::{Reading, is_error, is_transient, refusal};
-use crate::worker::{RETRY_PAUSE, Task};
+use crate::worker::{Ending, Outcome, RETRY_PAUSE, Task};
 
 /// Maximum number of attempts at a commit that the cluster does not answer.
 const COMMITS_MAX: usize = 20;
@@ -62,10 +62,17 @@ impl TableAccess<'_> {
         self.file(path).await
     }
 
+    /// Returns the end of a merge whose engine does not take this kind of table. Another attempt
+    /// would not help, so a scheduled task ends like a merge that has gained nothing.
+    pub fn declined(&self, reason: String) -> Outcome {
+        let is_scheduled = self.merge.details.is_scheduled;
+        Outcome::of(if is_scheduled { Ending::Done } else { Ending::Failed }, reason)
+    }
+
     /// Commits a `replace`, in the JSON of the REST protocol. Returns false if a writer was faster.
     ///
     /// # Errors
-    /// If the catalog refuses the commit, or does not answer. The commit may then have been applied.
+    /// If the catalog refuses the commit, or does not answer. An unanswered commit may be applied.
     pub async fn commit(&mut self, json: &str) -> anyhow::Result<bool> {
         let (worker, Task { id, lease, .. }) = (self.merge.worker, self.merge.task);
         for _ in 0..COMMITS_MAX {

@@ -14,7 +14,7 @@ use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::leases::check_worker;
 use crate::iceberg::state::maintenance::model::{Lease, Work};
 use crate::iceberg::state::maintenance::reach::{self, Note};
-use crate::iceberg::state::maintenance::{due, leases, offers, queue};
+use crate::iceberg::state::maintenance::{due, jobs, leases, offers, queue};
 use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::migration;
 use crate::iceberg::state::publication::Lock;
@@ -44,7 +44,9 @@ pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Resul
         Care::Note { lease, note } => change.note_finding(lease, note)?,
         Care::Offer { worker, offer } => {
             check_worker(&change.access())?;
-            offers::save(change.store, context.time_us, &worker, offer);
+            if offers::save(change.store, context.time_us, &worker, offer) {
+                jobs::offered(change.store);
+            }
         }
         Care::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;

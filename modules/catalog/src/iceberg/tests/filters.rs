@@ -78,7 +78,6 @@ fn lake() -> Client {
         "GRANT SELECT ON lake.shop.orders TO jack",
         "GRANT SELECT ON ALL TABLES IN DATABASE lake.`shop.eu` TO jack",
         "CREATE TAG early ON CATALOG lake",
-        "OFFER ENGINE 'w' FOR ALL",
         "ALTER TABLE lake.shop.Orders EXECUTE rewrite_data_files()",
         "ALTER TABLE lake.`shop.eu`.Orders EXECUTE rewrite_data_files()",
         "CLAIM TASK PROPERTIES ('worker' = 'w', 'kinds' = 'merge')",
@@ -278,10 +277,7 @@ fn a_search_for_a_table_or_a_column_reads_at_most_one_row_for_each_table() {
 #[test]
 fn the_migration_indexes_the_open_orders() {
     let mut client = Client::with_table();
-    client.run_as_root(&[
-        "OFFER ENGINE 'w' FOR ALL",
-        "ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()",
-    ]);
+    client.run_as_root(&["ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()"]);
     let mut store = client.harness.store.clone();
     assert_eq!(store.delete_range(&[tag::TASK_ORDERS], &[tag::TASK_ORDERS + 1]), 1);
     assert_eq!(WholeCatalog::migrate(&mut store, 5, None), Ok(None));

@@ -53,6 +53,8 @@ enum Request {
     Done { message: String, files: u64, bytes: u64 },
     /// Ends a merge that has lost against a writer.
     Yielded(String),
+    /// Ends the merge of a kind of table that the script does not take.
+    Declined(String),
     /// Ends the merge with a reason.
     Failed(String),
 }
@@ -143,6 +145,7 @@ impl Compactor {
                     return Ok(outcome);
                 }
                 Request::Yielded(reason) => return Ok(Outcome::of(Ending::Yielded, reason)),
+                Request::Declined(reason) => return Ok(table.declined(reason)),
                 Request::Failed(reason) => return Ok(Outcome::of(Ending::Failed, reason)),
             };
             to.write_u32(u32::try_from(answer.len())?).await.with_context(gone)?;

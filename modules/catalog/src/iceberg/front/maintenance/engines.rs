@@ -1,7 +1,7 @@
 //! `OFFER ENGINE`, by which a worker tells which catalogs it can merge, and `APPLY TASK`, by which
 //! a worker commits for an engine that has no login.
 
-use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens, errors};
+use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
 
 use super::parts::items;
 use super::statements::{NAME_CHARS_MAX, check_worker};
@@ -9,13 +9,12 @@ use crate::iceberg::apply::holds::apply;
 use crate::iceberg::format::metadata::Commit;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::prepare::{self, appends::Company};
-use crate::iceberg::state::command::{Action, Client, Command};
+use crate::iceberg::state::command::{Client, Command};
 use crate::iceberg::state::holds::Care;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::maintenance::model::{Lease, Step, Work};
-use crate::iceberg::state::maintenance::offers::{self, Offer};
+use crate::iceberg::state::maintenance::leases;
+use crate::iceberg::state::maintenance::model::{Lease, Work};
+use crate::iceberg::state::maintenance::offers::Offer;
 use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
-use crate::iceberg::state::maintenance::{leases, queue};
 use crate::iceberg::state::model::Kind;
 use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
@@ -56,25 +55,6 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, 
         true => Evaluation::Reply(Reply::rows(Columns::new(["Worker"]).0, Vec::new())),
         false => Evaluation::Command(care),
     }))
-}
-
-/// Checks an action that a statement is about to log. The released type `Catalog` takes no offers,
-/// so the check is not part of `EXECUTE` itself.
-///
-/// # Errors
-/// Fails if the action orders a merge that no worker can do.
-pub fn check_order(scope: &Scope<'_>, action: &Action) -> Result<(), Failure> {
-    if let Action::Maintain(step) = action
-        && let Step::Order { table, work: Work::Merge, .. } = **step
-        && let Some((namespace, _)) = queue::live(scope.store, table)
-        && let Some(warehouse) = WAREHOUSES.get(scope.store, &namespace.warehouse)
-        && !offers::has_engine(scope.store, &warehouse)
-    {
-        let (catalog, cure) = (warehouse.name, offers::INSTALL);
-        let message = format!("No worker has an engine that compacts tables of {catalog}. {cure}");
-        return Err(Failure::of(errors::OTHER, message));
-    }
-    Ok(())
 }
 
 /// Evaluates `APPLY TASK n LEASE k AGE milliseconds 'commit'`. The age is that of the oldest new

@@ -86,7 +86,7 @@ fn advice(
     let is_on = settings.is_on(store);
     let mut parts = Vec::new();
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
-        let lacks_engine = !offers::has_engine(store, settings.warehouse);
+        let lacks_engine = offers::lacks_engine(store, settings.warehouse);
         parts.push(match task(Work::Merge) {
             Some(task) if task.state == State::Running => "The table is being merged.",
             _ if lacks_engine => "The table needs merging, but no worker has an engine.",

@@ -1,13 +1,15 @@
 //! The jobs of maintenance: they visit many tables in steps, and end orders that nobody takes.
 
-use quorate_guest::{Key, WriteStore, codec};
+use quorate_guest::{Key, ReadStore, WriteStore, codec};
 
-use super::model::{PLANS, State, TALLIES, TASKS, Work};
+use super::model::{ORDERS, PLANS, State, TALLIES, TASKS, Task, Work};
+use super::offers::{self, INSTALL};
 use super::settings::Settings;
 use super::{SECOND_US, due, queue};
 use crate::iceberg::state::keys::{
     NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS, WAREHOUSES, live_namespace, name_key,
 };
+use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::removal::{self, Removal};
 use crate::shared::keys::tag;
 
@@ -17,6 +19,10 @@ const STEP_ROWS: usize = 64;
 pub const PATIENCE_US: u64 = 60 * SECOND_US;
 /// The time for which it waits while workers do other tasks of its kind in its catalog.
 const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
+/// The time for which a merge waits for an unknown worker, if all known workers lack an engine.
+/// Workers look twice a second, but only every four seconds until a catalog has had a task.
+const GRACE_US: u64 = 2 * SECOND_US;
+const FIRST_GRACE_US: u64 = 6 * SECOND_US;
 
 /// The id of a parent, the name of a namespace in it, and the name of a table in that.
 type Position = (u64, String, String);
@@ -146,15 +152,44 @@ fn release(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, from: u64) -
     next.map(|((_, table, _), _)| table)
 }
 
+/// Returns the time for which an ordered task waits for its worker.
+pub(super) fn patience_us(store: &dyn ReadStore, task: &Task) -> u64 {
+    if unserved(store, task).is_none() {
+        return PATIENCE_US;
+    }
+    let mut tallies = TALLIES.iter(store);
+    if tallies.any(|(_, tally)| tally.done + tally.failed > 0) { GRACE_US } else { FIRST_GRACE_US }
+}
+
+/// Returns the name of the catalog of a new merge, if all known workers lack an engine for it.
+fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
+    let is_new = task.work == Work::Merge && task.lease == 0 && is_open_to_workers(store, task);
+    let warehouse = is_new.then(|| WAREHOUSES.get(store, &task.warehouse))??;
+    offers::lacks_engine(store, &warehouse).then_some(warehouse.name)
+}
+
+fn is_open_to_workers(store: &dyn ReadStore, task: &Task) -> bool {
+    !queue::control(store).is_paused
+        && Lock::all(store).iter().all(|lock| lock.warehouse != task.warehouse)
+}
+
+/// Takes in a new offer, which can shorten the wait of the first open orders.
+pub(crate) fn offered(store: &mut dyn WriteStore) {
+    for task in ORDERS.all(store).take(STEP_ROWS).collect::<Vec<_>>() {
+        begin(store, 0, Job::Watch { task });
+    }
+}
+
 fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
     let Some(mut task) = TASKS.get(store, &number).filter(|task| task.is_open()) else { return };
     let since_us = if task.state == State::Running { task.lease_us.1 } else { task.due_us };
     let tally = TALLIES.get(store, &(task.warehouse, task.work as u8)).unwrap_or_default();
     let is_queued = task.state == State::Waiting && tally.running > 0;
-    let patience_us = if is_queued { QUEUED_US_MAX } else { PATIENCE_US };
+    let patience_us = if is_queued { QUEUED_US_MAX } else { patience_us(store, &task) };
     if now_us < since_us.saturating_add(patience_us) {
-        let next_us = if is_queued { now_us } else { since_us };
-        return begin(store, next_us.saturating_add(PATIENCE_US), Job::Watch { task: number });
+        let from_us = if is_queued { now_us } else { since_us };
+        let next_us = from_us.saturating_add(patience_us.min(PATIENCE_US));
+        return begin(store, next_us, Job::Watch { task: number });
     }
     let seconds = patience_us / SECOND_US;
     task.message = match task.work {
@@ -163,11 +198,22 @@ fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
         Work::Clean => format!(
             "No worker has taken it within {seconds} seconds. Check that one runs and is not busy"
         ),
-        Work::Merge => format!(
-            "No worker with an engine has taken it within {seconds} seconds. Give a worker an \
-             engine: see docs/use/compaction.md"
-        ),
+        Work::Merge => match unserved(store, &task) {
+            Some(catalog) => {
+                format!("No worker has an engine that compacts tables of {catalog}. {INSTALL}")
+            }
+            None => format!(
+                "No worker with an engine has taken it within {seconds} seconds. Give a worker an \
+                 engine: see docs/use/compaction.md"
+            ),
+        },
     };
+    if task.work == Work::Merge
+        && is_open_to_workers(store, &task)
+        && let Some(warehouse) = WAREHOUSES.get(store, &task.warehouse)
+    {
+        offers::disproved(store, &warehouse);
+    }
     queue::count(store, &task, |tally| tally.failed += 1);
     queue::end(store, now_us, number, &task, State::Failed);
 }

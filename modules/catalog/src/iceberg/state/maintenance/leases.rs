@@ -14,7 +14,7 @@ use super::model::{
 };
 use super::queue::{self, control};
 use super::settings::{self, Settings};
-use super::{SECOND_US, due};
+use super::{SECOND_US, due, offers};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::{HISTORY, WAREHOUSES};
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
@@ -102,14 +102,17 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
         "Table",
         "Arguments",
         "Location",
+        "Ordered",
     ];
+    offers::claimed(store, now_us, claim);
     let row = (0..STALE_MAX)
         .map_while(|_| {
             let (number, task) = next(store, now_us, claim)?;
             Some(take(store, now_us, claim, number, task))
         })
         .find_map(|row| row);
-    Reply::rows(Columns::new(names).integers(&["Task", "Lease"]).0, row.into_iter().collect())
+    let columns = Columns::new(names).integers(&["Task", "Lease", "Ordered"]);
+    Reply::rows(columns.0, row.into_iter().collect())
 }
 
 fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)> {
@@ -178,6 +181,7 @@ fn take(
         name.into(),
         arguments.into(),
         location.into(),
+        i64::from(task.order.is_some()).into(),
     ])
 }
 
@@ -405,7 +409,8 @@ pub fn order(
         begin(task, now_us, user, PATIENCE_US);
     }
     queue::save(store, number, Some(task));
-    jobs::begin(store, now_us + PATIENCE_US, Job::Watch { task: number });
+    let until_us = now_us + jobs::patience_us(store, task);
+    jobs::begin(store, until_us, Job::Watch { task: number });
     Ok(())
 }
 

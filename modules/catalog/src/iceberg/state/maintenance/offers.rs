@@ -1,11 +1,13 @@
-//! The engines that workers have offered. Without an offer, a merge would wait in vain.
+//! The engines that workers have offered. Without an engine, an ordered merge would wait in vain.
 //!
-//! Workers send no heartbeat, so the offer of a dead worker stays until newer offers displace it.
-//! An ordered merge then fails only after its time of waiting.
+//! Offers only shorten that wait, and never refuse an order: a worker need not make an offer, and
+//! may show itself only when a task is due. Workers send no heartbeat, so the offer of a dead
+//! worker stays until an order has waited in vain.
 
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 
-use super::model::{TALLIES, Work};
+use super::model::{Claim, TALLIES, Work};
+use crate::iceberg::state::keys::WAREHOUSES;
 use crate::iceberg::state::model::Warehouse;
 use crate::shared::keys::tag;
 
@@ -28,29 +30,66 @@ pub struct Offer {
 }
 versioned!(struct Offer { 1 = { is_general, exceptions } });
 
-/// Replaces the offer of a worker. Writes nothing if the offer is the same.
-pub fn save(store: &mut dyn WriteStore, now_us: u64, worker: &String, offer: Offer) {
-    if OFFERS.get(store, worker).unwrap_or_default().1 == offer {
-        return;
+impl Offer {
+    fn serves(&self, warehouse: &Warehouse) -> bool {
+        self.is_general != self.exceptions.contains(&warehouse.name.to_lowercase())
+    }
+}
+
+/// Replaces the offer of a worker. Writes nothing, and returns false, if the offer is the same.
+pub fn save(store: &mut dyn WriteStore, now_us: u64, worker: &String, offer: Offer) -> bool {
+    if OFFERS.get(store, worker).is_some_and(|(_, known)| known == offer) {
+        return false;
     }
     OFFERS.put(store, worker, &(now_us, offer));
     let all: Vec<_> = OFFERS.iter(store).map(|(name, (time_us, _))| (time_us, name)).collect();
     if let Some((_, oldest)) = all.iter().min().filter(|_| all.len() > OFFERS_MAX) {
         OFFERS.delete(store, oldest);
     }
+    true
+}
+
+/// Takes a request for merges as an offer, if a catalog that the worker wants lacks an engine.
+pub fn claimed(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) {
+    if !claim.kinds.contains(&Work::Merge) || !has_any(store) {
+        return;
+    }
+    let merging = TALLIES.iter(store).filter(|((_, work), _)| *work == Work::Merge as u8);
+    let (skipped, wanted): (Vec<_>, Vec<_>) = merging
+        .filter_map(|((id, _), _)| WAREHOUSES.get(store, &id))
+        .partition(|warehouse| claim.skip.contains(&warehouse.id));
+    if wanted.iter().any(|warehouse| worker(store, warehouse).is_none()) {
+        let exceptions = skipped.iter().map(|warehouse| warehouse.name.to_lowercase()).collect();
+        save(store, now_us, &claim.worker, Offer { is_general: true, exceptions });
+    }
+}
+
+/// Ends the offers for a catalog whose order no worker has taken, unless the workers may be busy.
+pub fn disproved(store: &mut dyn WriteStore, warehouse: &Warehouse) {
+    if is_merging(store) {
+        return;
+    }
+    let dead: Vec<_> = OFFERS.iter(store).filter(|(_, (_, one))| one.serves(warehouse)).collect();
+    for (worker, (time_us, _)) in dead {
+        OFFERS.put(store, &worker, &(time_us, Offer::default()));
+    }
 }
 
 /// Returns the name of a worker that has offered an engine for a catalog.
 pub fn worker(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
-    let catalog = warehouse.name.to_lowercase();
-    let serves = |offer: &Offer| offer.is_general != offer.exceptions.contains(&catalog);
-    OFFERS.iter(store).find(|(_, (_, offer))| serves(offer)).map(|(name, _)| name)
+    OFFERS.iter(store).find(|(_, (_, offer))| offer.serves(warehouse)).map(|(name, _)| name)
 }
 
-/// Returns whether some worker may take the merges of a catalog. Workers before release 0.3.0 make
-/// no offer, so an earlier merge counts too, until a worker takes back its offer.
-pub fn has_engine(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
-    let tally = TALLIES.get(store, &(warehouse.id, Work::Merge as u8)).unwrap_or_default();
-    let is_withdrawn = || OFFERS.iter(store).any(|(_, (_, offer))| offer == Offer::default());
-    worker(store, warehouse).is_some() || tally.running > 0 || tally.done > 0 && !is_withdrawn()
+/// Returns whether workers are known, and all of them lack an engine for a catalog.
+pub fn lacks_engine(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
+    // An unknown worker asks for no task while it merges.
+    has_any(store) && worker(store, warehouse).is_none() && !is_merging(store)
+}
+
+fn has_any(store: &dyn ReadStore) -> bool {
+    OFFERS.iter(store).next().is_some()
+}
+
+fn is_merging(store: &dyn ReadStore) -> bool {
+    TALLIES.iter(store).any(|((_, work), tally)| work == Work::Merge as u8 && tally.running > 0)
 }

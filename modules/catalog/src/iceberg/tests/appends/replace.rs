@@ -66,7 +66,6 @@ fn a_replace_passes_if_deletes_or_wrong_counts_can_explain_it() {
 #[test]
 fn a_worker_commits_only_a_fresh_replace_and_only_during_its_merge() {
     let mut lake = ten_rows(false);
-    lake.client.run_as_root(&["OFFER ENGINE 'w' FOR ALL"]);
     lake.client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()").unwrap();
     let task = lake.client.harness.follow_up().unwrap().replace("WAIT FOR ", "");
     let apply = |age_ms: u64, commit: &Value| {

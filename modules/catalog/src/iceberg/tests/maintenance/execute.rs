@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::super::client::{Client, ORDERS, set};
-use super::{DAY, Maintained, SECOND, assert_idle, files, maintained};
+use super::{DAY, Maintained, SECOND, assert_idle, maintained};
 
 /// Sends the statement for a procedure, and returns its follow-up.
 fn execute(client: &mut Client, procedure: &str) -> String {
@@ -48,10 +48,10 @@ fn remove_orphan_files_waits_for_the_running_clean_and_gives_the_result() {
 #[test]
 fn rewrite_data_files_gives_the_error_of_the_engine_or_says_that_there_is_none() {
     let mut client = Client::with_table();
-    client.sql("OFFER ENGINE 'w' FOR ALL");
     let wait = execute(&mut client, "rewrite_data_files(min_file_size_bytes => 5)");
     let row = client.sql("CLAIM TASK");
     assert_eq!(row[7], r#"{"min_file_size_bytes":5}"#);
+    assert_eq!(row[9], "1");
     client.finish(&format!("TASK {} LEASE 1", row[0]), "yielded", "");
     client.pass(SECOND);
     let lease = client.claim("merge").unwrap();
@@ -87,8 +87,18 @@ fn wrong_calls_change_nothing() {
     assert_eq!(client.shown("table_health", &[2]), ["orders"]);
 }
 
+/// Orders a merge that no worker takes. Returns the seconds until the order fails, and the error.
+fn order_in_vain(client: &mut Client) -> (u64, String) {
+    let wait = execute(client, "rewrite_data_files()");
+    let ended = (1..=60).find_map(|seconds| {
+        client.pass(SECOND);
+        Some((seconds, client.harness.text(&wait).err()?.message))
+    });
+    ended.unwrap()
+}
+
 #[test]
-fn rewrite_data_files_fails_at_once_unless_a_worker_offers_an_engine_for_the_catalog() {
+fn rewrite_data_files_fails_soon_unless_a_worker_offers_an_engine_for_the_catalog() {
     let mut client = Client::with_table();
     for (catalogs, worker) in [
         ("NONE", "NULL"),
@@ -104,19 +114,34 @@ fn rewrite_data_files_fails_at_once_unless_a_worker_offers_an_engine_for_the_cat
         client.sql(&offer);
         assert_eq!(client.harness.lsn, lsn);
         assert_eq!(client.shown("table_health", &[13]), [worker]);
-        let answer =
-            client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()");
-        let advises = answer.err().map(|why| why.message.contains("extra [compaction]"));
-        assert_eq!(advises, (worker == "NULL").then_some(true), "{catalogs}");
+        let (seconds, message) = order_in_vain(&mut client);
+        let found = [seconds <= 6, message.contains("extra [compaction]")];
+        assert_eq!(found, [worker == "NULL"; 2], "{catalogs}");
     }
     client.check();
 }
 
 #[test]
-fn a_worker_that_has_merged_without_an_offer_gets_orders() {
-    let mut client = maintained();
-    client.commit(files(50));
-    assert!(client.work().contains(&"merge"));
+fn a_worker_without_an_engine_shortens_the_wait_of_an_open_order() {
+    let mut client = Client::with_table();
+    let wait = execute(&mut client, "rewrite_data_files()");
+    client.sql("OFFER ENGINE 'plain' FOR NONE");
+    client.pass(5 * SECOND);
+    client.sql(&wait);
+    client.pass(SECOND);
+    assert!(client.sql_refused(&wait).contains("extra [compaction]"));
+}
+
+#[test]
+fn a_worker_that_makes_no_offer_gets_orders_and_is_awaited_once_after_its_death() {
+    let mut client = Client::with_table();
+    assert_eq!([(); 2].map(|()| order_in_vain(&mut client).0), [60, 60]);
+    client.sql("OFFER ENGINE 'plain' FOR NONE");
+    assert_eq!(order_in_vain(&mut client).0, 2);
     execute(&mut client, "rewrite_data_files()");
-    assert!(client.claim("merge").is_some());
+    assert_eq!(client.work(), ["merge"]);
+    assert_idle(&mut client);
+    assert_eq!([(); 2].map(|()| order_in_vain(&mut client).0), [60, 2]);
+    assert_eq!(client.claim("merge"), None);
+    assert_eq!(order_in_vain(&mut client).0, 60);
 }

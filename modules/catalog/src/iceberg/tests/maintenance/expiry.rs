@@ -188,6 +188,7 @@ fn a_merge_is_due_by_the_counts_and_waits_longer_when_it_gains_nothing() {
     };
     assert!(!merges(&mut client, files(49)));
     client.commit(files(50));
+    client.sql("OFFER ENGINE 'w' FOR NONE");
     assert!(client.shown("table_health", &[9])[0].contains("extra [compaction]"));
     client.sql("OFFER ENGINE 'w' FOR ALL");
     let health = client.shown("table_health", &[2, 3, 4, 5, 6, 8, 9]);
