@@ -10,10 +10,17 @@ from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.io import FileIO, InputFile, InputStream, OutputFile, OutputStream
 from pyiceberg.table import CommitTableResponse, Table
 from pyiceberg.table.metadata import TableMetadataUtil
-from pyiceberg.table.update import AssertCurrentSchemaId, TableRequirement, TableUpdate
+from pyiceberg.table.snapshots import Snapshot
+from pyiceberg.table.update import AddSnapshotUpdate, TableRequirement, TableUpdate
 from pyiceberg.typedef import Identifier
-from quorate.compact_pipe import Refused, Worker
 
+from quorate.compact_pipe import Refused, Worker
+from quorate.compact_rebase import rebased
+
+# The number of attempts to get one snapshot in between appends.
+REBASES_MAX = 20
+# Arrow refuses a level for other codecs, where Java ignores the level.
+CODECS_WITH_LEVELS = ("brotli", "gzip", "zstd")
 # The beginnings of the properties that PyIceberg gets. Others can name code to import.
 PROPERTIES = (
     "schema.name-mapping.default",
@@ -106,6 +113,8 @@ class Catalog(NoopCatalog):
         if "encryption.key-id" in given:
             raise Refused("it is encrypted")
         kept = {name: value for name, value in given.items() if name.startswith(PROPERTIES)}
+        if kept.get("write.parquet.compression-codec", "zstd").lower() not in CODECS_WITH_LEVELS:
+            kept.pop("write.parquet.compression-level", None)
         # PyIceberg's own repetition would skip the check of what other writers have done.
         document["properties"] = kept | {"commit.retry.num-retries": "0"}
         metadata = TableMetadataUtil.parse_raw(json.dumps(document))
@@ -117,15 +126,31 @@ class Catalog(NoopCatalog):
         requirements: tuple[TableRequirement, ...],
         updates: tuple[TableUpdate, ...],
     ) -> CommitTableResponse:
-        schema = AssertCurrentSchemaId.model_validate(
-            {"current-schema-id": table.metadata.current_schema_id}
-        )
+        """Commits the new snapshot of `main`, with requirements of its own."""
+        [own] = (one.snapshot for one in updates if isinstance(one, AddSnapshotUpdate))
+        snapshot: Snapshot | None = own
+        for _ in range(REBASES_MAX):
+            if snapshot is None:
+                break
+            if self._commit(table, snapshot):
+                return CommitTableResponse.model_validate(
+                    {"metadata": self.load_table().metadata, "metadata-location": ""}
+                )
+            snapshot = rebased(own, table, self.load_table())
+        raise CommitFailedException("a writer was faster")
+
+    def _commit(self, table: Table, snapshot: Snapshot) -> bool:
+        schema, parent = table.metadata.current_schema_id, snapshot.parent_snapshot_id
+        head = {"ref-name": "main", "type": "branch", "snapshot-id": snapshot.snapshot_id}
         commit = {
-            "requirements": [json.loads(one.model_dump_json()) for one in (*requirements, schema)],
-            "updates": [json.loads(one.model_dump_json()) for one in updates],
+            "requirements": [
+                {"type": "assert-table-uuid", "uuid": str(table.metadata.table_uuid)},
+                {"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": parent},
+                {"type": "assert-current-schema-id", "current-schema-id": schema},
+            ],
+            "updates": [
+                {"action": "add-snapshot", "snapshot": json.loads(snapshot.model_dump_json())},
+                {"action": "set-snapshot-ref", **head},
+            ],
         }
-        if not json.loads(self._worker.ask({"commit": json.dumps(commit)})):
-            raise CommitFailedException("a writer was faster")
-        return CommitTableResponse.model_validate(
-            {"metadata": self.load_table().metadata, "metadata-location": ""}
-        )
+        return bool(json.loads(self._worker.ask({"commit": json.dumps(commit)})))

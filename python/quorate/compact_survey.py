@@ -8,6 +8,7 @@ from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.schema import index_by_id
 from pyiceberg.table import FileScanTask, Table
 from pyiceberg.transforms import UnknownTransform
+
 from quorate.compact_pipe import Refused
 
 # The types of partition values with which the compaction is tested.

@@ -9,16 +9,18 @@ from contextlib import suppress
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.manifest import DataFile
 from pyiceberg.utils.bin_packing import PackingIterator
-from quorate.compact_catalog import Catalog
-from quorate.compact_pipe import LostRace, Refused, Worker
-from quorate.compact_snapshot import Replace
-from quorate.compact_survey import Survey, survey
 from zamboni.backends.base import RewriteContext
 from zamboni.backends.duckdb_arrow import DuckDBArrowBackend
 from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
 from zamboni.config import CompactionConfig, MemoryMode
 from zamboni.planner import FileGroup
 from zamboni.profile import LiveFile
+
+from quorate.compact_catalog import Catalog
+from quorate.compact_pipe import LostRace, Refused, Worker
+from quorate.compact_rebase import layout
+from quorate.compact_snapshot import Replace
+from quorate.compact_survey import Survey, survey
 
 # A smaller file is compacted, unless `min_file_size_bytes` says otherwise.
 SMALL_BYTES = 16 << 20
@@ -85,7 +87,7 @@ def rewrite(
         group = FileGroup(files[0].spec_id, files[0].partition, live, ROWS_BYTES_MAX)
         output = backend.rewrite(group, RewriteContext(table=start.table, config=config))
         if output.written_rows != output.source_live_rows:
-            raise Refused(f"{output.source_live_rows} rows would become {output.written_rows}")
+            raise RuntimeError(f"{output.source_live_rows} rows became {output.written_rows}")
         removed += files
         added += output.data_files
         if files is chosen[-1] or time.monotonic() - began > COMMIT_SECONDS:
@@ -99,10 +101,8 @@ def commit(catalog: Catalog, start: Survey, removed: list[DataFile], added: list
 
     def basis(state: Survey) -> object:
         """Comparing states, and not the commits between them, also notices a rollback."""
-        table = state.table
         deletes = {file for file, targets in state.deletes.items() if targets & paths}
-        layout = (table.schema(), table.spec(), table.name_mapping(), table.location())
-        return table.metadata.table_uuid, layout, paths & state.tasks.keys(), deletes
+        return layout(state.table), paths & state.tasks.keys(), deletes
 
     for _ in range(COMMITS_MAX):
         now = survey(catalog.load_table(), start.deletes)

@@ -42,13 +42,26 @@ class Worker(Tables):
     def test_execute(self):
         self.small_files()
         self.duck.sql("DELETE FROM t WHERE id = 3")
-        offered = "SELECT 1 FROM quorate.table_health WHERE MergeWorker IS NOT NULL"
-        self.assertTrue(becomes_true(lambda: sql(offered)))
+        table = self.load()
+        head = table.current_snapshot().snapshot_id
+        table.manage_snapshots().create_branch(head, "main", min_snapshots_to_keep=9).commit()
         execute = f"ALTER TABLE lake.{self.name('t')} EXECUTE rewrite_data_files()"
         [task] = sql(execute)
         self.assertEqual((task["Files"], task["Message"]), ("2", "compacted 2 files into 1"))
         self.assertEqual((self.ids("t"), self.totals()), ([1, 2, 4], [1, 3, 0, 0]))
         self.assertRaisesRegex(SqlError, "does not take where", sql, f"{execute} WHERE id = 1")
+        self.assertEqual(self.load().refs()["main"].min_snapshots_to_keep, 9)
+
+    def test_a_scheduled_task_leaves_a_refused_table_alone_without_a_failure(self):
+        self.small_files("old", properties={"format-version": "1"})
+        due = "'maintenance' = 'on', 'maintenance.min-small-files' = '2'"
+        sql(f"ALTER TABLE lake.{self.name('old')} SET ({due})")
+        ended = """SELECT * FROM quorate.maintenance
+            WHERE Kind = 'merge' AND `Table` = 'old' AND State IN ('DONE', 'FAILED')"""
+        self.assertTrue(becomes_true(lambda: sql(ended)))
+        [task] = sql(ended)
+        self.assertEqual((task["State"], task["Failures"]), ("DONE", "0"))
+        self.assertIn("format version 1", task["Message"])
 
 
 class Played:
@@ -149,6 +162,26 @@ class Kinds(Tables):
         writes = "INSERT INTO t VALUES (5, 0), (6, 0); DELETE FROM t WHERE id = 5"
         self.compact(writer=lambda: self.duck.sql(writes))
         self.assertEqual((self.ids("t"), self.totals()), ([2, 3, 4, 6], [2, 5, 1, 1]))
+
+    def test_appends_and_other_branches_cost_no_second_look_at_all_manifests(self):
+        self.small_files()
+        self.duck.sql("DELETE FROM t WHERE id = 1")
+        self.load().manage_snapshots().create_branch(
+            self.load().metadata.current_snapshot_id, "side"
+        ).commit()
+        with mock.patch("quorate.compact_table.COMMITS_MAX", 1):
+            self.compact(writer=lambda: self.load().append(rows(5)))
+            self.assertEqual((self.ids("t"), self.totals()), ([2, 3, 4, 5], [2, 4, 0, 0]))
+            self.compact(writer=lambda: self.load().append(rows(6), branch="side"))
+        self.assertEqual((self.ids("t"), self.totals()), ([2, 3, 4, 5], [1, 4, 0, 0]))
+        self.duck.sql("DELETE FROM t WHERE id = 3")
+        self.assertEqual((self.ids("t"), len(self.read())), ([2, 4, 5], 3))
+
+    def test_a_codec_without_levels_ignores_the_level(self):
+        codec = {"write.parquet.compression-codec": "snappy"}
+        self.small_files(properties=codec)
+        sql(f"ALTER TABLE lake.{self.name('t')} SET ('write.parquet.compression-level' = '3')")
+        self.assert_keeps_rows("compacted 2 files into 1")
 
     def test_a_manifest_keeps_the_deletes_of_files_that_stay(self):
         self.create("t", *range(1000)).append(rows(-1, -2))
