@@ -260,7 +260,8 @@ impl<'a> Metadata<'a> {
         let moved = old.is_none_or(|old| old.location() != self.location()).then_some(&folder);
         let new = paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
-        let (uuid, summary) = (self.uuid().to_owned(), self.summary(old)?);
+        let (uuid, mut summary) = (self.uuid().to_owned(), self.summary(old)?);
+        summary.add_carrier();
         let location = Spelling::of(self.location()).write(&metadata.normal());
         let metadata = Pointer { location, ..metadata };
         let swap = Swap { target, metadata, uuid, location: folder, summary };

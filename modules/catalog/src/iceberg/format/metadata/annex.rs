@@ -1,13 +1,10 @@
 //! The part of a summary about delete files, branches and tags, and the moves of `main`.
-//!
-//! [`Summary`] and all types that hold one are public and cannot get a field. An annex must stay
-//! with its summary through rehearsals, the log, and the stored drafts of restores. So the annex
-//! takes the field `sort`, which is free in each summary with effects. Only this file knows that.
 
 use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, codec, versioned};
 
+use super::carrier::Carried;
 use super::holds::is_reserved;
 use super::json::Object;
 use super::snapshot::{MAIN, SnapshotFacts, SnapshotRef};
@@ -135,12 +132,14 @@ impl RefList {
     }
 }
 
+impl Carried for Annex {
+    const MARK: char = 'a';
+}
+
 impl Summary {
     /// Returns the annex. Commands of earlier releases have an empty one.
     pub(crate) fn annex(&self) -> Annex {
-        let text = self.sort.as_ref().filter(|_| self.effects.is_some());
-        let bytes = text.map(|text| text.chars().map(|one| one as u8).collect::<Vec<_>>());
-        bytes.and_then(|bytes| Annex::unpack(&bytes).ok()).unwrap_or_default()
+        self.carried().unwrap_or_default()
     }
 
     /// Adds the annex to the summary of these documents. `is_first` means that the state has had no
@@ -180,8 +179,7 @@ impl Summary {
 
     fn set_annex(&mut self, annex: &Annex) {
         if *annex != Annex::default() {
-            self.sort = Some(annex.pack().into_iter().map(char::from).collect());
-            self.fit_snapshots();
+            self.carry(annex);
         }
     }
 }

@@ -61,7 +61,7 @@ pub struct Summary {
     /// The partition spec, which only the catalog 1.0.0 has logged.
     pub partition: Option<String>,
     /// The sort order in a summary without effects, as the catalog 1.0.0 has logged it. Otherwise
-    /// the packed annex: see `annex.rs`.
+    /// further facts: see `carrier.rs`.
     pub sort: Option<String>,
     /// The dialects in which a view has its query. Empty for tables.
     pub dialects: Vec<String>,
