@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::json::{object, word};
+use crate::{Field, PartitionField, Ref, SortField, Totals};
 
 /// A change of one table or view. Each `omitted_` field counts items that did not fit; a rule that
 /// must see all of them can refuse if it is not 0.
@@ -37,12 +38,28 @@ pub struct Change {
     pub snapshots: Vec<Snapshot>,
     /// The number of older snapshots that are left out.
     pub omitted_snapshots: u64,
+    /// The number of snapshots that the change removes.
+    pub removed_snapshots: u64,
+    /// The time of the log entry in UTC, as in `2026-01-15T12:00:00Z`.
+    pub time: String,
+    /// The parts of the definition that change: see [`changes`](Self::changes).
+    pub changed: Vec<String>,
+    /// The names of the updates of a commit, such as `add-snapshot`, each once.
+    pub updates: Vec<String>,
+    /// The sizes of `main`.
+    pub totals: Totals,
+    /// True if the catalog has left out fields, partitioning, order, refs or keys of a summary.
+    pub partial: bool,
+    pub(crate) refs: Option<Vec<Ref>>,
+    lost_rows: Option<u64>,
 }
 object!(Change {
     "operation": operation, "kind": kind, "user": user, "roles": roles, "catalog": catalog,
     "database": database, "name": name, "before": before, "after": after,
     "dropped-columns": dropped_columns, "renamed-columns": renamed_columns, "rollback": rollback,
     "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
+    "removed-snapshots": removed_snapshots, "time": time, "changed": changed, "updates": updates,
+    "totals": totals, "partial": partial, "refs": refs, "lost-rows": lost_rows,
 });
 
 /// The operation of a change.
@@ -110,11 +127,14 @@ pub struct Definition {
     pub omitted_properties: u64,
     /// The number of last columns that are left out.
     pub omitted_columns: u64,
+    pub(crate) fields: Option<Vec<Field>>,
+    pub(crate) partition: Option<Vec<PartitionField>>,
+    pub(crate) order: Option<Vec<SortField>>,
 }
 object!(Definition {
     "database": database, "name": name, "format-version": format_version, "location": location,
     "properties": properties, "columns": columns, "omitted-properties": omitted_properties,
-    "omitted-columns": omitted_columns,
+    "omitted-columns": omitted_columns, "fields": fields, "partition": partition, "order": order,
 });
 
 /// A top-level column.
@@ -148,10 +168,14 @@ object!(Renamed { "from": from, "to": to, });
 pub struct Snapshot {
     /// `append`, `replace`, `overwrite` or `delete`.
     pub operation: String,
-    /// Numbers such as `added-records` and `deleted-records`, as text.
+    /// The whole summary, with numbers such as `added-records` as text. Long values are cut.
     pub summary: BTreeMap<String, String>,
+    /// The id.
+    pub id: String,
+    /// The id of the snapshot on which this one is based.
+    pub parent: Option<String>,
 }
-object!(Snapshot { "operation": operation, "summary": summary, });
+object!(Snapshot { "operation": operation, "summary": summary, "id": id, "parent": parent, });
 
 impl Change {
     /// Reads a change from the JSON that a rule gets. Ignores members of later releases.
@@ -163,12 +187,30 @@ impl Change {
     }
 
     /// Returns the number of rows that the snapshots [delete](Snapshot::deleted_rows), less those
-    /// that they add. A compaction loses none. A rollback has no snapshots: see `rollback`.
+    /// that they add. A compaction loses none. If `main` loses more rows, as in a rollback, a
+    /// restore or a replacement, returns that number.
     pub fn lost_rows(&self) -> u64 {
+        if let Some(counted) = self.lost_rows {
+            return counted;
+        }
         let writes = || self.snapshots.iter().filter(|one| one.operation != "replace");
         let added = writes().filter_map(|one| one.count("added-records"));
         let deleted = writes().map(Snapshot::deleted_rows).fold(0, u64::saturating_add);
         added.fold(deleted, u64::saturating_sub)
+    }
+
+    /// Returns whether a part changes: `database`, `name`, `location`, `format-version`,
+    /// `properties`, `schema`, `partition` or `order`. In a new or checked table, all do.
+    pub fn changes(&self, part: &str) -> bool {
+        self.changed.iter().any(|one| one == part)
+    }
+
+    /// Notes that a part changes, and returns the definition after the change.
+    pub(crate) fn edit(&mut self, part: &str) -> &mut Definition {
+        if !self.changes(part) {
+            self.changed.push(part.to_owned());
+        }
+        self.after.get_or_insert_default()
     }
 
     /// Returns a change for tests: the user `jack` creates the table `lake.shop.orders`, with the
@@ -180,8 +222,11 @@ impl Change {
             name: name.clone(),
             format_version: 2,
             location: "s3://bucket/lake/shop/orders".to_owned(),
+            partition: Some(Vec::new()),
+            order: Some(Vec::new()),
             ..Definition::default()
         };
+        let parts = "database name location format-version properties schema partition order";
         let change = Self {
             operation: Operation::Create,
             kind: Kind::Table,
@@ -190,26 +235,29 @@ impl Change {
             database,
             name,
             after: Some(after),
+            time: "2026-01-15T12:00:00Z".to_owned(),
+            changed: parts.split(' ').map(str::to_owned).collect(),
+            refs: Some(Vec::new()),
             ..Self::default()
         };
-        change.with_column("id", "bigint(20)")
+        change.with_column("id", "bigint(20)").with_field("id", "long", "")
     }
 
     /// Returns the change that follows this one: it begins with the definition after this one, and
     /// keeps it unless it is a drop or an erasure.
     #[must_use]
     pub fn then(self, operation: Operation) -> Self {
-        let Self { kind, user, roles, catalog, database, name, after: before, .. } = self;
+        let Self { kind, user, roles, catalog, database, name, time, after: before, .. } = self;
         let ends = matches!(operation, Operation::Drop | Operation::Erase);
         let after = before.clone().filter(|_| !ends);
-        let rest = Self { operation, before, after, ..Self::default() };
-        Self { kind, user, roles, catalog, database, name, ..rest }
+        let rest = Self { operation, before, after, refs: Some(Vec::new()), ..Self::default() };
+        Self { kind, user, roles, catalog, database, name, time, ..rest }
     }
 
     /// Sets a property in the definition after the change.
     #[must_use]
     pub fn with_property(mut self, key: &str, value: &str) -> Self {
-        self.after.get_or_insert_default().properties.insert(key.to_owned(), value.to_owned());
+        self.edit("properties").properties.insert(key.to_owned(), value.to_owned());
         self
     }
 
@@ -218,7 +266,7 @@ impl Change {
     pub fn with_column(mut self, name: &str, column_type: &str) -> Self {
         let (name, column_type) = (name.to_owned(), column_type.to_owned());
         let column = Column { name, column_type, ..Column::default() };
-        self.after.get_or_insert_default().columns.push(column);
+        self.edit("schema").columns.push(column);
         self
     }
 
@@ -226,7 +274,11 @@ impl Change {
     #[must_use]
     pub fn with_snapshot(mut self, operation: &str, summary: &[(&str, u64)]) -> Self {
         let summary = summary.iter().map(|(key, count)| ((*key).to_owned(), count.to_string()));
-        let snapshot = Snapshot { operation: operation.to_owned(), summary: summary.collect() };
+        let snapshot = Snapshot {
+            operation: operation.to_owned(),
+            summary: summary.collect(),
+            ..Snapshot::default()
+        };
         self.snapshots.push(snapshot);
         self
     }
@@ -287,11 +339,13 @@ mod tests {
                 r#"{{ "database": ["shop"], "name": "orders", "format-version": 2,
                 "location": "s3://bucket/lake/shop/orders", "properties": {{ {properties} }},
                 "columns": [{{ "name": "id", "type": "bigint(20)", "required": false, "doc": null,
-                "later": [{{}}] }}], "omitted-columns": 0 }}"#
+                "later": [{{}}] }}], "omitted-columns": 0, "partition": [], "order": [],
+                "fields": [{{ "id": 1, "path": "id", "name": "id", "type": "long" }}] }}"#
             )
         };
         let json = format!(
             r#"{{ "version": 1, "operation": "commit", "kind": "table", "user": "jack",
+            "time": "2026-01-15T12:00:00Z", "changed": ["properties"], "refs": [],
             "roles": null, "catalog": "lake", "database": ["shop"], "name": "orders",
             "before": {}, "after": {}, "rollback": true, "dropped-columns": ["note"],
             "renamed-columns": [{{ "from": "a", "to": "b" }}], "omitted-snapshots": 4,

@@ -57,3 +57,13 @@ macro_rules! word {
 }
 
 pub(crate) use {object, word};
+
+/// Returns a member that the catalog may leave out, or else a reason to refuse the change.
+pub(crate) fn known<T>(member: Option<T>, called: &str) -> Result<T, String> {
+    member.ok_or_else(|| {
+        format!(
+            "the rule cannot see the {called}: the table is too wide, has had no commit since the \
+             upgrade, or the command is too large"
+        )
+    })
+}

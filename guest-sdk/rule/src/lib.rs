@@ -33,10 +33,14 @@ mod change;
 #[doc(hidden)]
 pub mod glue;
 mod json;
+mod refs;
 mod settings;
+mod structure;
 
 pub use change::{Change, Column, Definition, Kind, Operation, Renamed, Snapshot};
+pub use refs::{Ref, RefAction, Size, Totals};
 pub use settings::Settings;
+pub use structure::{Field, PartitionField, SortField};
 
 /// The function of a rule.
 pub type Judge = fn(&Change, &Settings) -> Result<(), String>;

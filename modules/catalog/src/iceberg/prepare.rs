@@ -26,6 +26,7 @@ pub(crate) mod appends;
 mod commit;
 mod create;
 mod documents;
+mod evidence;
 mod expiry;
 mod foreign;
 pub(crate) mod holds;
@@ -254,11 +255,16 @@ impl<'a> Scope<'a> {
             true => self.folder_of(&action).into_iter().collect(),
             false => Vec::new(),
         };
-        let command = Command { action, client };
+        let mut command = Command { action, client };
+        let mut command_bytes = command.pack().len();
+        if command_bytes >= COMMAND_BYTES_MAX {
+            evidence::fit(&mut command.action);
+            command_bytes = command.pack().len();
+        }
         let mut draft = Draft::new(self.store);
         let reply = apply::rehearse(self.context, &mut draft, command.clone())?;
         // In the log, a tag of one byte precedes the command.
-        let bytes = (1 + command.pack().len()).max(reply.pack().len()).max(draft.largest());
+        let bytes = (1 + command_bytes).max(reply.pack().len()).max(draft.largest());
         if bytes > COMMAND_BYTES_MAX {
             let message = format!(
                 "the change takes {bytes} bytes in the catalog, at most {COMMAND_BYTES_MAX} are \

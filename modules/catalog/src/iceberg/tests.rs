@@ -28,6 +28,7 @@ mod readers;
 mod recovery;
 mod relations;
 mod restore;
+mod rule_input;
 mod rules;
 mod spelling;
 mod staging;

@@ -59,6 +59,9 @@ impl Change<'_> {
         }
         for objection in hearing.judge.objections(self.context, case, switches) {
             let message = objection.message(case);
+            if hearing.judge.is_outdated {
+                return Err(Refusal::new(Reason::Conflict, message));
+            }
             if !objection.warns {
                 return Err(Refusal::new(Reason::Forbidden, message));
             }

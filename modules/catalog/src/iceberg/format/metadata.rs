@@ -26,6 +26,7 @@ mod commit;
 mod create;
 mod effects;
 mod error;
+pub(crate) mod evidence;
 mod expiry;
 mod gzip;
 mod heads;
@@ -43,6 +44,7 @@ mod schema;
 mod shapes;
 mod snapshot;
 mod streaming;
+pub(crate) mod structure;
 mod summary;
 mod table;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use quorate_guest::Table;
 
+use crate::iceberg::format::metadata::structure::Structure;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::appends::Counts;
 use crate::iceberg::state::history::notes::{Branches, Note};
@@ -87,6 +88,7 @@ impl<'a> Check<'a> {
                 self.row_of_tasks(tag, stored, value)
             }
             tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
+            tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
             tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED => self.row_of_holds(tag, key, value),

@@ -17,6 +17,7 @@ use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
+use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::source::Source;
 use super::{Documents, Place, Prepared, Scope, obsolete_documents};
@@ -377,6 +378,8 @@ impl<'r> Committing<'r> {
             next.paths.iter_mut().for_each(|path| path.is_new |= path.url == url);
         }
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
+        let sides = (Some(source.metadata), new);
+        scope.testify(warehouse, sides, Cause::Commit(commit), &mut next.swap);
         Ok(next.commit(effects, lists))
     }
 

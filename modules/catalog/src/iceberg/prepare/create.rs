@@ -1,5 +1,6 @@
 //! New tables and views.
 
+use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument};
 use super::{Documents, Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
@@ -28,7 +29,8 @@ impl Scope<'_> {
         let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
         let staged = is_staged.then(|| table.to_json()).transpose()?;
-        let next = created(place, name, &Metadata::Table(table), &mut random)?;
+        let next =
+            created(self, place, name, &Metadata::Table(table), Cause::Document, &mut random)?;
         let Some(json) = staged else { return Ok(next.commit(effects, documents)) };
         let mut swap = Box::new(next.finish(effects).0);
         let mut metadata = None;
@@ -68,7 +70,8 @@ impl Scope<'_> {
         let effects = with_origin(request.location.as_ref());
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;
         let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
-        Ok(created(place, name, &view, &mut random)?.commit(effects, Vec::new()))
+        let next = created(self, place, name, &view, Cause::Document, &mut random)?;
+        Ok(next.commit(effects, Vec::new()))
     }
 
     fn new_table(
@@ -119,14 +122,18 @@ fn with_origin(wanted: Option<&String>) -> Effects {
 
 /// Returns the first document of a table or view.
 pub(super) fn created(
+    scope: &Scope<'_>,
     place: &Place,
     name: String,
     metadata: &Metadata<'_>,
+    cause: Cause<'_>,
     random: &mut Random,
 ) -> Result<NextDocument, Refusal> {
     let kind = if matches!(metadata, Metadata::Table(_)) { Kind::Table } else { Kind::View };
     let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
-    metadata.swap(&place.warehouse, target, 0, Before::Nothing, random)
+    let mut next = metadata.swap(&place.warehouse, target, 0, Before::Nothing, random)?;
+    scope.testify(&place.warehouse, (None, metadata), cause, &mut next.swap);
+    Ok(next)
 }
 
 /// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not

@@ -4,6 +4,7 @@ use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
 use crate::iceberg::format::metadata::outline::Outline;
 use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
+use crate::iceberg::format::metadata::structure::Parts;
 use crate::iceberg::format::metadata::{
     Effects, Path, Schema, Size, Summary, Table, View, compressed,
 };
@@ -113,6 +114,14 @@ impl<'a> Metadata<'a> {
             Self::Table(table) => table.schema()?,
             Self::View(view) => view.schema()?,
         })
+    }
+
+    /// Returns the JSON of the current schema, partition spec and sort order.
+    pub(super) fn parts(&self) -> Parts<'_> {
+        match self {
+            Self::Table(table) => Parts::of_table(table),
+            Self::View(view) => Parts::of_view(view),
+        }
     }
 
     /// Returns the folders that the properties name. A value that has not changed is not checked,

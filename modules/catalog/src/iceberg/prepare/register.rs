@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument, SHRINK};
 use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::format::folders::is_in;
@@ -53,7 +54,14 @@ impl Scope<'_> {
             Need::check(Need::of_replacement(kind), &self.access(), on, &name)?;
         }
         let location = in_warehouse(warehouse, location)?;
-        let ruled = existing.as_ref().filter(|object| self.keeps_columns(place, object));
+        let number = document_number(&location).unwrap_or(0);
+        let target = match &existing {
+            Some(object) => Target::Replaced { id: object.id, version: object.version },
+            None => Target::New { kind, namespace: namespace.id, name, version: number },
+        };
+        let is_bound = self.is_bound(warehouse, &target);
+        let ruled =
+            existing.as_ref().filter(|object| is_bound || self.keeps_columns(place, object));
         let read = |url: &String| self.documents.iter().find(|document| document.location == *url);
         let mut wanted = vec![location.clone()];
         wanted.extend(ruled.map(|object| object.metadata.location.clone()));
@@ -72,11 +80,6 @@ impl Scope<'_> {
             let message = format!("{location} has more than {DOCUMENT_BYTES_MAX} bytes; {SHRINK}");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
-        let number = document_number(&location).unwrap_or(0);
-        let target = match &existing {
-            Some(object) => Target::Replaced { id: object.id, version: object.version },
-            None => Target::New { kind, namespace: namespace.id, name, version: number },
-        };
 
         let json = plain(document, DOCUMENT_BYTES_MAX)?;
         // As in requests, a deeply nested value would make the table unreadable for some clients.
@@ -108,9 +111,13 @@ impl Scope<'_> {
         } else {
             metadata.swap(warehouse, target, number + 1, before, &mut random)?
         };
+        let old = existing.as_ref().and_then(|object| self.metadata(&object.metadata).ok()?);
+        let old = old.as_ref().and_then(|json| Metadata::parse(kind, json).ok());
+        let sides = (old.as_ref(), &metadata);
         if let Some(object) = &existing {
-            self.compare(object, &metadata, &mut next.swap)?;
+            self.compare(object, sides, &mut next.swap)?;
         }
+        self.testify(warehouse, sides, Cause::Document, &mut next.swap);
         let (swap, copy) =
             next.finish(Effects { origin: Origin::Registered, ..Effects::default() });
         let documents =
@@ -138,9 +145,13 @@ impl Scope<'_> {
 
     /// Notes the columns that a table or view loses when it is replaced. Without its document, only
     /// the columns of its definition are known: registering repairs a table whose file is gone.
-    fn compare(&self, object: &Object, new: &Metadata<'_>, swap: &mut Swap) -> Result<(), Refusal> {
-        let json = self.metadata(&object.metadata).ok().flatten();
-        let schema = json.and_then(|json| Metadata::parse(object.kind, &json).ok()?.schema().ok());
+    fn compare(
+        &self,
+        object: &Object,
+        (old, new): (Option<&Metadata<'_>>, &Metadata<'_>),
+        swap: &mut Swap,
+    ) -> Result<(), Refusal> {
+        let schema = old.and_then(|old| old.schema().ok());
         let has_ids = schema.is_some();
         let old = schema.unwrap_or_else(|| {
             let columns = keys::definition(self.store, object).columns;

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::evidence::Cause;
 use super::metadata::{Before, Metadata};
 use super::{Scope, no_file};
 use crate::iceberg::format::metadata::{Earlier, Effects, Need, Restored, Table, View};
@@ -48,7 +49,9 @@ impl<'a> Scope<'a> {
             return old.restored(&then, now_ms)?.try_map(|new, needs| {
                 let (new, old) = (Metadata::View(new), Metadata::View(old.clone()));
                 let before = Before::Document(&old);
-                Ok(new.swap(warehouse, target, version + 1, before, random)?.finish(needing(needs)))
+                let mut next = new.swap(warehouse, target, version + 1, before, random)?;
+                self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+                Ok(next.finish(needing(needs)))
             });
         }
         let old = Table::parse(&json)?;
@@ -62,6 +65,8 @@ impl<'a> Scope<'a> {
                 let (new, before) = (Metadata::Table(new), Before::Replaced(&old.properties));
                 let mut next = new.swap(warehouse, target, version + 1, before, random)?;
                 next.swap.summary.compare_names(&old.schema()?, &schema, true)?;
+                let old = Metadata::Table(old.clone());
+                self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
                 Ok(next.finish(needing(needs)))
             });
         }
@@ -72,7 +77,9 @@ impl<'a> Scope<'a> {
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;
             let (new, old) = (Metadata::Table(new), Metadata::Table(old.clone()));
-            let next = new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
+            let mut next =
+                new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
+            self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
             Ok(next.finish(Effects { earlier, is_repartitioned, ..needing(needs) }))
         })
     }

@@ -3,6 +3,7 @@
 use quorate_guest::documents::delete_after_command;
 
 use super::create::{LOGGED_BYTES_MAX, created, staged_document};
+use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::{Place, Prepared, Scope};
 use crate::iceberg::format::metadata::{Commit, Effects, Origin};
@@ -44,7 +45,14 @@ impl Scope<'_> {
         self.check_lists(None, &table, commit)?;
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
-        let next = created(place, name.to_owned(), &Metadata::Table(table), random)?;
+        let next = created(
+            self,
+            place,
+            name.to_owned(),
+            &Metadata::Table(table),
+            Cause::Commit(commit),
+            random,
+        )?;
         if is_long {
             delete_after_command(self.store, &staged_document(&next.swap));
         }

@@ -19,6 +19,7 @@ use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
 use super::owners::{self, Holder, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
+use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bindings, guards};
 use super::{history, moments};
 use crate::iceberg::format::metadata::Effects;
@@ -83,6 +84,7 @@ pub fn committed(
             guards::note(store, (warehouse, &place.namespace.levels, id), Some(&after.properties));
         }
     }
+    structures::record(store, id, summary);
     let none = Effects::default();
     let effects = summary.effects.as_ref().unwrap_or(&none);
     if old.is_some() && !is_replaced {
@@ -286,6 +288,7 @@ pub fn forgotten(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), d
 fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, .. }: &Dropped) {
     assert!(!OBJECTS.contains(store, &object.id), "a dropped table does not exist");
     DEFINITIONS.delete(store, &object.id);
+    STRUCTURES.delete(store, &object.id);
     RECENT.delete(store, &object.id);
     COUNTS.delete(store, &object.id);
     bindings::forget(store, warehouse, object.id);

@@ -17,6 +17,8 @@ use self::model::{DRAFTS, RESTORES, Restore, Rewound, Stored};
 use self::plan::Item;
 use super::maintenance::settings::Settings;
 use super::model::Warehouse;
+use super::rules::bindings;
+use crate::iceberg::format::metadata::evidence::Evidence;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 
 pub mod answer;
@@ -75,6 +77,8 @@ pub(crate) fn draft(
     let Stored { time_us, rewound } = DRAFTS.get(store, &(number, item.id()))?;
     let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
     let is_young = context.time_us.saturating_sub(time_us) <= age_max_us;
-    let is_current = rewound.version == item.now.object.version;
+    let precedes_rules = rewound.swap.as_ref().is_some_and(|it| !it.summary.carries::<Evidence>())
+        && bindings::exist(store, warehouse.id);
+    let is_current = rewound.version == item.now.object.version && !precedes_rules;
     (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
 }

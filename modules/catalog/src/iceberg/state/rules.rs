@@ -29,6 +29,7 @@ pub(crate) mod judge;
 mod naming;
 mod no_drop;
 mod required;
+pub(crate) mod structures;
 mod switches;
 
 pub use judge::{Judge, Objection};

@@ -11,7 +11,7 @@ use crate::iceberg::state::command::Action;
 use crate::iceberg::state::history::notes::{BRANCHES, NOTES};
 
 /// Returns the commit of the next snapshot. The counts are the added, removed and total ones.
-fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Value {
+pub(super) fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Value {
     let mut commit = append((id > 1).then_some(id - 1), id);
     let [records, positions] = [records, positions].map(|all| all.map(|one| one.to_string()));
     commit["updates"][0]["snapshot"]["summary"] = json!({
@@ -24,18 +24,18 @@ fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Va
 }
 
 /// Returns a client whose table has 800 rows, also at the tag `good`.
-fn filled() -> Client {
+pub(super) fn filled() -> Client {
     let mut client = Client::with_table();
     client.done("POST", ORDERS, &write(1, "append", [800, 0, 800], [0; 3]));
     client.run_as_root(&["CREATE TAG good ON CATALOG lake"]);
     client
 }
 
-fn accident() -> Value {
+pub(super) fn accident() -> Value {
     write(2, "delete", [0, 0, 800], [790, 0, 790])
 }
 
-fn back_to(id: i64) -> String {
+pub(super) fn back_to(id: i64) -> String {
     format!("ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot({id})")
 }
 

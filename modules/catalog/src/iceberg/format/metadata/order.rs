@@ -30,11 +30,11 @@ pub struct SortField {
 }
 
 impl SortField {
-    fn direction(&self) -> &'static str {
+    pub(crate) fn direction(&self) -> &'static str {
         if self.descending { "desc" } else { "asc" }
     }
 
-    fn null_order(&self) -> &'static str {
+    pub(crate) fn null_order(&self) -> &'static str {
         if self.nulls_first { "nulls-first" } else { "nulls-last" }
     }
 }

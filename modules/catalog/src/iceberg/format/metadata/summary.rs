@@ -300,6 +300,6 @@ fn properties(
 }
 
 /// Returns the beginning of a text.
-fn cut(text: &str) -> String {
+pub(super) fn cut(text: &str) -> String {
     text.chars().take(TEXT_MAX).collect()
 }

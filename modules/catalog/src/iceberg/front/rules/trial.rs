@@ -202,17 +202,20 @@ impl<'a> Trial<'a> {
         sheet.judge.bytes +=
             (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
         let side = Side::of(&levels, object, &definition);
-        let past = match change.map(|change| past::of(change, object)) {
+        let past = match change.map(|change| past::of(store, change, object)) {
             Some(None) => return Ok(()),
             past => past.flatten(),
         };
         sheet.progress.changes += u64::from(past.is_some());
         let case = match &past {
-            Some(past) => past.case(store, (&warehouse, object), side),
+            Some(past) => past.case(store, &warehouse, side),
             None => FullCase::of(store, Operation::Check, (&warehouse, object), side),
         };
         let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
-        let Some(reason) = self.reason(sheet, &case, &switches, user)? else { return Ok(()) };
+        let context = self.access.context;
+        let time_us = change.map_or(context.time_us, |change| change.at.time_us);
+        let author = json::Author { user, roles: &[], time_us };
+        let Some(reason) = self.reason(sheet, &case, &switches, &author)? else { return Ok(()) };
         let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&object.name)));
         sheet.rows.push(match change {
             None => [object.kind.name().into(), name.into(), reason.into()]
@@ -238,7 +241,7 @@ impl<'a> Trial<'a> {
         sheet: &mut Sheet,
         case: &FullCase<'_>,
         switches: &Switches<'_>,
-        user: &str,
+        author: &json::Author<'_>,
     ) -> Result<Option<String>, Failure> {
         let (rule, settings) = match &self.tried {
             Tried::Installed(rule, settings) => (rule, settings),
@@ -248,7 +251,7 @@ impl<'a> Trial<'a> {
                 return Ok(rule.objection(case, switches, value).map(|objection| objection.reason));
             }
         };
-        match sheet.judge.ask(case, &json::change(case, user, &[]), rule, settings) {
+        match sheet.judge.ask(case, &json::change(case, author).text, rule, settings) {
             Verdict::Accepted => Ok(None),
             Verdict::Refused(reason) => Ok(Some(plain(&reason))),
             Verdict::Failed(why) => {

@@ -40,6 +40,7 @@ pub fn is_layered(key: &[u8]) -> bool {
             | tag::HELD
             | tag::SWITCHES
             | tag::BINDINGS..=tag::GUARDS
+            | tag::STRUCTURES
             | tag::TENURES..=tag::BRANCHES
     )
 }

@@ -111,13 +111,18 @@ pub fn in_warehouse(store: &dyn ReadStore, warehouse: u64) -> impl Iterator<Item
     BY_PLACE.keys_prefix(store, &warehouse)
 }
 
+/// Returns whether a warehouse has any binding.
+pub(crate) fn exist(store: &dyn ReadStore, warehouse: u64) -> bool {
+    in_warehouse(store, warehouse).next().is_some()
+}
+
 /// Returns the bindings of these places. Reads once if the warehouse has none.
 pub(crate) fn of(
     store: &dyn ReadStore,
     warehouse: u64,
     places: impl Iterator<Item = u64>,
 ) -> Vec<(String, Binding)> {
-    if in_warehouse(store, warehouse).next().is_none() {
+    if !exist(store, warehouse) {
         return Vec::new();
     }
     let names = places.flat_map(|place| BY_PLACE.keys(store, &(warehouse, place)));

@@ -1,9 +1,23 @@
 //! Writes a change as the JSON that installed rules get. Its size has a limit, whatever the table.
+//!
+//! Members are only ever added. A new member that is unknown or too large is left out and not cut,
+//! so a rule that needs the member fails, and accepts nothing that it has not seen.
 
+use quorate_guest::Context;
+use quorate_guest::roles::ROOT_ROLE;
+
+use self::data::Data;
+use self::sides::Sides;
+use self::structure::Members;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
+use crate::iceberg::format::metadata::evidence::Evidence;
 use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::{Column, Extent, SnapshotSummary, Summary};
-use crate::iceberg::state::history::rows::{self, Deleted};
+use crate::iceberg::format::metadata::{Column, Extent, Summary};
+use crate::shared::calendar::timestamp_text;
+
+mod data;
+mod sides;
+mod structure;
 
 /// The size of the columns and of the properties of one side, in bytes.
 const COLUMNS_BYTES_MAX: usize = 64 << 10;
@@ -12,13 +26,87 @@ const PROPERTIES_BYTES_MAX: usize = 32 << 10;
 const COLUMN_BYTES: usize = 48;
 /// The size of a property besides its texts, in bytes.
 const PROPERTY_BYTES: usize = 6;
-/// The number of snapshots.
-const SNAPSHOTS_MAX: usize = 256;
 
-/// Returns the change that this user makes with these roles.
-pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> String {
+/// The user who makes a change, and the time of its log entry.
+pub(crate) struct Author<'a> {
+    pub user: &'a str,
+    pub roles: &'a [String],
+    pub time_us: u64,
+}
+
+/// The input of a rule.
+pub(crate) struct Input {
+    pub text: String,
+    /// True if the text lacks a member that is unknown or too large.
+    pub lacks_members: bool,
+    /// The size of the members that release 0.2.3 did not have, in bytes.
+    pub further_bytes: usize,
+    /// The size of the structures, in bytes, also if they had no room.
+    pub structure_bytes: usize,
+}
+
+/// Returns the names of the caller's active roles.
+pub(crate) fn roles(context: &Context) -> Vec<String> {
+    // The user `root` has the same number as the role, and the host names users first.
+    let name = |id: &u64| if *id == ROOT_ROLE { Some("root".into()) } else { context.name_of(*id) };
+    context.caller.roles.iter().filter_map(name).collect()
+}
+
+/// Returns the input for a change.
+pub(crate) fn change(case: &FullCase<'_>, author: &Author<'_>) -> Input {
+    within(case, author, usize::MAX)
+}
+
+/// Works as [`change`], but leaves out the structures if they have more than `room` bytes.
+pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize) -> Input {
+    let unchanged = Summary::default();
+    let summary = case.summary.unwrap_or(&unchanged);
+    let mut evidence: Evidence = summary.carried().unwrap_or_default();
+    let sides = Sides::of(case, evidence.before.take());
+    let members = if room > 0 { sides.members() } else { [None, None] };
+    let structure_bytes = members.iter().flatten().map(Members::bytes).sum();
+    let members = members.map(|one| one.filter(|_| structure_bytes <= room).unwrap_or_default());
+    let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
+    let (mut lacks_members, mut further_bytes) = (moves.is_none(), 0);
+
     let mut out = Output::default();
     out.open('{');
+    heading(&mut out, case, author);
+    let named = [("before", case.before), ("after", case.after)];
+    for ((field, side), members) in named.into_iter().zip(members) {
+        let Some(side) = side else {
+            out.field(field).raw("null");
+            continue;
+        };
+        out.field(field).open('{');
+        definition(&mut out, side, summary);
+        let from = out.len();
+        members.write(&mut out);
+        further_bytes += out.len() - from;
+        lacks_members |= !members.is_whole();
+        out.close('}');
+    }
+    out.field("dropped-columns").strings(&summary.dropped);
+    out.field("renamed-columns").objects(&summary.renamed, |out, (from, to)| {
+        out.field("from").string(from);
+        out.field("to").string(to);
+    });
+    out.field("rollback").flag(append_only::jumps(summary));
+    let data = Data::of(case, summary);
+    further_bytes += data.write_snapshots(&mut out, &evidence);
+
+    let from = out.len();
+    data.write_effects(&mut out, moves);
+    out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
+    out.field("changed").strings(sides.changed());
+    out.field("updates").strings(&evidence.updates);
+    out.field("partial").flag(lacks_members || evidence.summaries.len() < summary.added.len());
+    out.close('}');
+    further_bytes += out.len() - from;
+    Input { text: out.finish(), lacks_members, further_bytes, structure_bytes }
+}
+
+fn heading(out: &mut Output, case: &FullCase<'_>, &Author { user, roles, .. }: &Author<'_>) {
     out.field("version").number(1);
     out.field("operation").string(match case.operation {
         Operation::Create => "create",
@@ -37,33 +125,10 @@ pub(crate) fn change(case: &FullCase<'_>, user: &str, roles: &[String]) -> Strin
     out.field("catalog").string(&case.warehouse.name);
     out.field("database").strings(case.named().levels);
     out.field("name").string(case.named().name);
-    let unchanged = Summary::default();
-    let summary = case.summary.unwrap_or(&unchanged);
-    for (field, side) in [("before", case.before), ("after", case.after)] {
-        match side {
-            Some(side) => definition(out.field(field), side, summary),
-            None => out.field(field).raw("null"),
-        }
-    }
-    out.field("dropped-columns").strings(&summary.dropped);
-    out.field("renamed-columns").objects(&summary.renamed, |out, (from, to)| {
-        out.field("from").string(from);
-        out.field("to").string(to);
-    });
-    out.field("rollback").flag(append_only::jumps(summary));
-    let omitted = summary.added.len().saturating_sub(SNAPSHOTS_MAX);
-    let counts = rows::of_commit(case.store, (!case.is_replaced).then_some(case.object), summary);
-    out.field("snapshots").objects(&summary.added[omitted..], |out, one| {
-        snapshot(out, one, counts.get(&one.id).copied().unwrap_or_default());
-    });
-    count(out.field("omitted-snapshots"), omitted as u64);
-    out.close('}');
-    out.finish()
 }
 
 fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     let definition = side.definition;
-    out.open('{');
     out.field("database").strings(side.levels);
     out.field("name").string(side.name);
     count(out.field("format-version"), side.format);
@@ -110,36 +175,6 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     }
     out.close(']');
     count(out.field("omitted-columns"), omitted);
-    out.close('}');
-}
-
-fn snapshot(out: &mut Output, snapshot: &SnapshotSummary, deleted: Deleted) {
-    out.field("operation").string(&snapshot.operation);
-    out.field("summary").open('{');
-    let of_data = [
-        ("added-records", snapshot.added_records),
-        ("deleted-records", snapshot.deleted_records),
-        ("total-records", snapshot.total_records),
-        ("added-data-files", snapshot.added_files),
-        ("deleted-data-files", snapshot.deleted_files),
-        ("total-data-files", snapshot.total_files),
-        ("total-files-size", snapshot.total_bytes),
-    ];
-    let of_deletes = (deleted != Deleted::default()).then_some([
-        ("added-position-deletes", Some(deleted.stated.added_positions)),
-        ("removed-position-deletes", Some(deleted.stated.removed_positions)),
-        ("total-position-deletes", deleted.stated.positions),
-        ("added-equality-deletes", Some(deleted.stated.added_equalities)),
-        ("total-equality-deletes", deleted.stated.equalities),
-        ("deleted-rows", deleted.deleted_rows(snapshot).or(Some(0))),
-        ("total-rows", deleted.total_rows(snapshot)),
-    ]);
-    for (name, number) in of_data.into_iter().chain(of_deletes.into_iter().flatten()) {
-        if let Some(number) = number {
-            out.field(name).string(&number.to_string());
-        }
-    }
-    out.close('}');
 }
 
 fn count(out: &mut Output, count: u64) {

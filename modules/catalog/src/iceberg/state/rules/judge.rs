@@ -6,12 +6,19 @@ use quorate_guest::Context;
 use quorate_guest::rules::{self, Verdict};
 
 use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
+use crate::iceberg::format::metadata::Summary;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::model::Properties;
 
 /// The size of the JSON that all rules get in one call of the catalog, in bytes. The catalog pays
 /// for the fuel with which they read it.
 const JSON_BYTES_MAX: usize = 6 << 20;
+/// The size of the schemas, specs and orders that they get besides. Further changes lack these
+/// members, so a rule that does not read them judges as many tables as in release 0.2.3.
+const STRUCTURES_BYTES_MAX: usize = 4 << 20;
+/// The advice if a rule fails on such a change.
+const LACKING: &str = " (the change lacks members: the table is too wide, has had no commit since \
+                       the upgrade, or the command is too large)";
 /// The length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 500;
 
@@ -46,6 +53,12 @@ impl Objection {
 pub struct Judge {
     /// The size of the JSON that rules have got.
     pub(crate) bytes: usize,
+    /// The part of that size which does not count against [`JSON_BYTES_MAX`].
+    further_bytes: usize,
+    /// The size that counts against [`STRUCTURES_BYTES_MAX`].
+    structure_bytes: usize,
+    /// True if a rule was bound after the evaluation, so that the command lacks facts for it.
+    pub(crate) is_outdated: bool,
     /// The reasons of the bindings whose rules have failed. They are not asked again, because an
     /// endless one would use up the fuel of the catalog.
     failed: BTreeMap<String, String>,
@@ -78,28 +91,32 @@ impl Judge {
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let mut change = None;
-        for (name, binding) in
-            bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]))
-        {
+        let bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
+        let count = bound.len();
+        if count > 0 && case.summary.is_some_and(Summary::lacks_evidence) {
+            self.is_outdated = true;
+            let (rule, reason) = (bound[0].0.clone(), "it was bound meanwhile".to_owned());
+            return vec![Objection { rule, reason, warns: false, has_failed: true }];
+        }
+        for (name, binding) in bound {
             if found.iter().any(|objection| !objection.warns) {
                 break;
             }
-            let change = change.get_or_insert_with(|| {
-                let roles = context.caller.roles.iter().filter_map(|role| context.name_of(*role));
-                json::change(case, &context.caller.name, &roles.collect::<Vec<_>>())
-            });
+            let change = change.get_or_insert_with(|| self.input(context, case, count));
+            self.further_bytes += change.further_bytes;
             let verdict = match self.failed.get(&name) {
                 Some(why) => Verdict::Failed(why.clone()),
-                None => self.ask(case, change, &binding.rule, &binding.settings),
+                None => self.ask(case, &change.text, &binding.rule, &binding.settings),
             };
             let (reason, has_failed) = match verdict {
                 Verdict::Accepted => continue,
                 Verdict::Refused(reason) => (plain(&reason), false),
                 Verdict::Failed(why) => {
                     let reason = format!(
-                        "{} failed: {}. ALTER or DROP COMMIT RULE {name} ends this",
+                        "{} failed: {}{}. ALTER or DROP COMMIT RULE {name} ends this",
                         binding.rule,
-                        plain(&why)
+                        plain(&why),
+                        if change.lacks_members { LACKING } else { "" }
                     );
                     self.failed.insert(name.clone(), why);
                     (reason, true)
@@ -108,6 +125,16 @@ impl Judge {
             found.push(Objection { rule: name, reason, warns: binding.warns, has_failed });
         }
         found
+    }
+
+    /// Returns the input for a number of bindings.
+    fn input(&mut self, context: &Context, case: &FullCase<'_>, count: usize) -> json::Input {
+        let (user, roles) = (&context.caller.name, &json::roles(context));
+        let room = STRUCTURES_BYTES_MAX.saturating_sub(self.structure_bytes) / count;
+        let author = json::Author { user, roles, time_us: context.time_us };
+        let input = json::within(case, &author, room);
+        self.structure_bytes += input.structure_bytes * count;
+        input
     }
 
     /// Runs an installed rule.
@@ -119,7 +146,7 @@ impl Judge {
         settings: &Properties,
     ) -> Verdict {
         self.bytes += change.len();
-        if self.bytes > JSON_BYTES_MAX {
+        if self.bytes > JSON_BYTES_MAX + self.further_bytes {
             let why = "the command has too many or too wide tables for its rules; split it";
             return Verdict::Failed(why.to_owned());
         }

@@ -3,6 +3,7 @@
 use quorate_rule::Change;
 
 use super::*;
+use crate::iceberg::tests::rule_input::{Seen, moves};
 
 /// Returns the statuses and the rows after three appends under a rule, of 1, 2 and 4 rows.
 fn judged(refuses: fn(&[u64]) -> bool) -> (Vec<u16>, Vec<u64>) {
@@ -19,6 +20,18 @@ fn judged(refuses: fn(&[u64]) -> bool) -> (Vec<u16>, Vec<u64>) {
     let drafts = [1, 2, 4].map(|rows| lake.draft(rows));
     let requests = drafts.each_ref().map(|one| lake.request(one));
     (lake.together(&requests), lake.rows())
+}
+
+#[test]
+fn merged_appends_are_one_whole_advance_of_their_branch() {
+    let mut lake = Lake::new(2, true);
+    let seen = Seen::bind(&mut lake.client, "CATALOG lake");
+    let drafts = [1, 2, 4].map(|rows| lake.draft(rows));
+    let requests = drafts.each_ref().map(|one| lake.request(one));
+    lake.together(&requests[..1]);
+    lake.together(&requests[1..]);
+    let change = seen.last();
+    assert_eq!((&*moves(&change), change.partial), ("lost 0, Advance main 1>7", false));
 }
 
 #[test]

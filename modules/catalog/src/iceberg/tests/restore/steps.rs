@@ -16,6 +16,7 @@ use crate::iceberg::state::moments::prune;
 use crate::iceberg::state::restore::CHANGED_MAX;
 use crate::iceberg::state::restore::model::{DRAFTS, RESTORES};
 use crate::iceberg::tests::client::{Client, JACK, Logged, ORDERS, set};
+use crate::iceberg::tests::rule_input::{Seen, moves};
 use crate::shared::model::Stamp;
 
 pub(super) const MINUTE_US: u64 = 60_000_000;
@@ -270,4 +271,15 @@ fn the_largest_small_restore_and_each_step_of_a_larger_one_fit_into_a_command() 
         );
     };
     assert_eq!(texts(&reply)[0][0], (CHANGED_MAX + 1).to_string());
+}
+
+#[test]
+fn a_rule_that_is_bound_between_two_steps_sees_each_change_whole() {
+    let mut client = many(130);
+    let resume = client.step(CATALOG);
+    let seen = Seen::bind(&mut client, "DATABASE lake.shop");
+    client.sql(&resume);
+    let all = seen.take();
+    assert!(all.len() >= 130);
+    all.iter().for_each(|change| assert_eq!(moves(change), "lost 10, Drop main 10>0"));
 }

@@ -2,24 +2,40 @@
 
 use quorate_guest::ReadStore;
 
-use crate::iceberg::format::metadata::{Effects, Need, SnapshotSummary, Summary, json};
+use crate::iceberg::format::metadata::evidence::{Evidence, Move};
+use crate::iceberg::format::metadata::{
+    Effects, Need, PropertyChange, SnapshotSummary, Summary, json,
+};
+use crate::iceberg::state::history;
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
 use crate::iceberg::state::rules::{FullCase, Operation, Side};
 use crate::shared::changes::Change;
+
+/// The members of a row that tell of another schema.
+const COLUMNS: [&str; 4] =
+    ["added-columns", "changed-columns", "dropped-columns", "renamed-columns"];
+/// The number of snapshots of one commit that are followed.
+const STEPS_MAX: usize = 8;
+/// The stand-ins for unknown snapshots before and after a change.
+const OLD: Option<i64> = Some(-1);
+const NEW: Option<i64> = Some(-2);
 
 /// The known facts of an earlier change.
 pub(super) struct Past {
     operation: Operation,
     summary: Option<Summary>,
     is_replaced: bool,
+    /// The record with the snapshot that was current before the change.
+    object: Object,
 }
 
 /// Reads a row about a table or view. Returns `None` if it tells of no change that rules judge.
-pub(super) fn of(change: &Change, object: &Object) -> Option<Past> {
+pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Option<Past> {
     let details = json::Object::parse(&change.details).ok()?;
     let count = |name| details.get::<i64>(name).ok().flatten().map(i64::cast_unsigned);
     let snapshot = details.get::<i64>("snapshot-id").ok().flatten().map(|id| SnapshotSummary {
         id,
+        parent_id: first_parent(store, object, id),
         operation: details.get("operation").ok().flatten().unwrap_or_default(),
         added_records: count("added-rows"),
         deleted_records: count("deleted-rows"),
@@ -40,17 +56,65 @@ pub(super) fn of(change: &Change, object: &Object) -> Option<Past> {
         _ => return None,
     };
     let needs = if action == "rollback" { vec![Need::Update] } else { Vec::new() };
-    let summary = has_summary.then(|| Summary {
-        current: object.current,
-        added: snapshot.into_iter().collect(),
-        dropped: details.get("dropped-columns").ok().flatten().unwrap_or_default(),
-        effects: Some(Effects { needs, ..Effects::default() }),
-        ..Summary::default()
+    let id = |name| details.get::<i64>(name).ok().flatten();
+    let current = id("current-id");
+    let previous = match &snapshot {
+        _ if !has_summary => object.current,
+        _ if operation == Operation::Create => None,
+        _ if action == "rollback" => id("previous-id").or(OLD),
+        Some(snapshot) if current == Some(snapshot.id) => snapshot.parent_id,
+        _ => current,
+    };
+    let summary = has_summary.then(|| {
+        let unvalued = |name| PropertyChange { name, value: None };
+        let mut summary = Summary {
+            current,
+            added: snapshot.into_iter().collect(),
+            columns: COLUMNS.iter().find_map(|name| details.raw(name)).map(|_| Vec::new()),
+            dropped: names(&details, "dropped-columns").collect(),
+            properties: names(&details, "changed-properties").map(unvalued).collect(),
+            effects: Some(Effects { needs, ..Effects::default() }),
+            ..Summary::default()
+        };
+        let has_moved = object.kind == Kind::Table && previous != current;
+        let main = has_moved.then(|| Move::of_main(previous, current));
+        let moves = Some(main.into_iter().chain(other_moves(&details)).collect());
+        summary.carry(&Evidence { moves, ..Evidence::default() });
+        summary
     });
     // A registration over a table has the same action as a merge of its files.
     let is_replaced = action == "replace" && !is_named && object.kind == Kind::Table;
     let operation = if is_replaced { Operation::Register } else { operation };
-    Some(Past { operation, summary, is_replaced })
+    let object = Object { current: previous, ..object.clone() };
+    Some(Past { operation, summary, is_replaced, object })
+}
+
+fn names(details: &json::Object<'_>, member: &str) -> impl Iterator<Item = String> + use<> {
+    details.get::<Vec<String>>(member).ok().flatten().into_iter().flatten()
+}
+
+/// Returns the snapshot on which a commit was based. A row tells of one append, or of an overwrite
+/// that may have several snapshots.
+fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
+    let find = |id| history::find(store, table.history.0, id);
+    let same_commit = std::iter::successors(find(id), |child| {
+        let parent = find(child.snapshot.parent_id?)?;
+        (parent.at == child.at && parent.snapshot.operation != "append").then_some(parent)
+    });
+    same_commit.take(STEPS_MAX).last().map_or(OLD, |first| first.snapshot.parent_id)
+}
+
+/// Returns the other branches and tags that have changed. A row has only their names.
+fn other_moves(details: &json::Object<'_>) -> impl Iterator<Item = Move> {
+    let lists = [
+        ("created-tags", true, None, NEW),
+        ("created-branches", false, None, NEW),
+        ("moved-refs", false, OLD, NEW),
+        ("dropped-refs", false, OLD, None),
+    ];
+    lists.into_iter().flat_map(|(member, is_tag, from, to)| {
+        names(details, member).map(move |name| Move { name, is_tag, from, to })
+    })
 }
 
 impl Past {
@@ -58,10 +122,10 @@ impl Past {
     pub fn case<'a>(
         &'a self,
         store: &'a dyn ReadStore,
-        subject: (&'a Warehouse, &'a Object),
+        warehouse: &'a Warehouse,
         side: Side<'a>,
     ) -> FullCase<'a> {
-        let case = FullCase::of(store, self.operation, subject, side);
+        let case = FullCase::of(store, self.operation, (warehouse, &self.object), side);
         let is_new = matches!(self.operation, Operation::Create | Operation::Recover);
         let (summary, is_replaced) = (self.summary.as_ref(), self.is_replaced);
         FullCase { before: (!is_new).then_some(side), summary, is_replaced, ..case }

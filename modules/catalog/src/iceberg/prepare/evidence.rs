@@ -1,0 +1,103 @@
+//! Adds to a swap the facts for rules that only the documents have.
+
+use quorate_guest::Codec;
+
+use super::metadata::Metadata;
+use super::{COMMAND_BYTES_MAX, Scope};
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::metadata::evidence::Evidence;
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::keys::{NAMESPACES, OBJECTS};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::rules::structures::STRUCTURES;
+use crate::iceberg::state::rules::{Switches, bindings};
+
+/// The size of the swaps of one command, in bytes, above which they leave out facts for rules.
+const SWAPS_BYTES_MAX: usize = COMMAND_BYTES_MAX - (16 << 10);
+
+/// The reason for a new document.
+#[derive(Clone, Copy)]
+pub(super) enum Cause<'c> {
+    Commit(&'c Commit<'c>),
+    /// A creation or a registration.
+    Document,
+    /// A restore, which may also move the table to the rules of another database.
+    Restore,
+}
+
+impl Scope<'_> {
+    /// Completes a swap for the rules. `old` is `None` for a new object or a lost document.
+    pub(super) fn testify(
+        &self,
+        warehouse: &Warehouse,
+        (old, new): (Option<&Metadata<'_>>, &Metadata<'_>),
+        cause: Cause<'_>,
+        swap: &mut Swap,
+    ) {
+        let Swap { target, summary, .. } = swap;
+        let existing = match *target {
+            Target::New { .. } => None,
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => Some(id),
+        };
+        let is_stored = existing.is_some_and(|id| STRUCTURES.contains(self.store, &id));
+        let is_changed = !is_stored || old.map(Metadata::parts) != Some(new.parts());
+        if is_changed {
+            summary.carry(&new.parts().structure());
+        }
+        let is_bound = match cause {
+            Cause::Restore => bindings::exist(self.store, warehouse.id),
+            _ => self.is_bound(warehouse, target),
+        };
+        if is_bound {
+            let mut evidence = match (old, new) {
+                (Some(Metadata::Table(old)), Metadata::Table(new)) => {
+                    Evidence::of_table(Some(old), new, summary)
+                }
+                (_, Metadata::Table(new)) => {
+                    let found = Evidence::of_table(None, new, summary);
+                    Evidence { moves: found.moves.filter(|_| existing.is_none()), ..found }
+                }
+                (_, Metadata::View(_)) => Evidence { moves: Some(vec![]), ..Evidence::default() },
+            };
+            if let Cause::Commit(commit) = cause {
+                evidence.name_updates(commit);
+            }
+            evidence.before = old.filter(|_| !is_stored).map(|old| old.parts().structure());
+            summary.carry(&evidence);
+        }
+    }
+
+    /// Returns whether a binding judges the changes of a table or view.
+    pub(super) fn is_bound(&self, warehouse: &Warehouse, target: &Target) -> bool {
+        if !bindings::exist(self.store, warehouse.id) {
+            return false;
+        }
+        let (namespace, object) = match *target {
+            Target::New { namespace, .. } => (Some(namespace), None),
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => {
+                (OBJECTS.get(self.store, &id).map(|object| object.namespace), Some(id))
+            }
+        };
+        let namespace = namespace.and_then(|id| NAMESPACES.get(self.store, &id));
+        let switches = Switches::of(self.store, warehouse, namespace);
+        let has_binding = |id| bindings::BY_PLACE.first(self.store, &(warehouse.id, id)).is_some();
+        switches.ids().chain(object).any(has_binding)
+    }
+}
+
+/// Leaves out facts for rules until the swaps fit into a command.
+pub(super) fn fit(action: &mut Action) {
+    let swaps = match action {
+        Action::Commit(swap) => std::slice::from_mut(&mut **swap),
+        Action::Transaction { swaps, .. } => swaps,
+        _ => return,
+    };
+    let mut bytes: usize = swaps.iter().map(|swap| swap.pack().len()).sum();
+    for swap in swaps {
+        if bytes > SWAPS_BYTES_MAX {
+            bytes -= swap.pack().len();
+            swap.summary.lighten();
+            bytes += swap.pack().len();
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Finds the structures before and after a change, and the parts in which the two sides differ.
+
+use super::structure::Members;
+use super::{FullCase, Operation};
+use crate::iceberg::format::metadata::structure::Structure;
+use crate::iceberg::state::rules::structures::{self, STRUCTURES};
+
+/// The words of the member `changed`.
+const PARTS: [&str; 8] = [
+    "database",
+    "name",
+    "location",
+    "format-version",
+    "properties",
+    "schema",
+    "partition",
+    "order",
+];
+
+pub struct Sides<'a> {
+    case: &'a FullCase<'a>,
+    old: Structure,
+    /// `None` if the old structure stays.
+    new: Option<Structure>,
+}
+
+impl<'a> Sides<'a> {
+    /// `old` is the structure before the change, if the command has it.
+    pub fn of(case: &'a FullCase<'a>, old: Option<Structure>) -> Self {
+        let old = old.or_else(|| STRUCTURES.get(case.store, &case.object.id)).unwrap_or_default();
+        Self { case, old, new: case.summary.and_then(structures::after) }
+    }
+
+    /// Returns the members of the sides that exist.
+    pub fn members(&self) -> [Option<Members>; 2] {
+        let before = self.case.before.map(|_| Members::of(&self.old));
+        let after = self.case.after.map(|_| match (&self.new, &before) {
+            (None, Some(same)) => same.clone(),
+            (new, _) => Members::of(new.as_ref().unwrap_or(&self.old)),
+        });
+        [before, after]
+    }
+
+    /// Names the parts that change. A part that may have changed counts.
+    pub fn changed(&self) -> impl Iterator<Item = &'static str> {
+        let FullCase { operation, before, after, summary, is_replaced, .. } = *self.case;
+        let differs = |part: fn(&Structure) -> &Option<String>| {
+            self.new.as_ref().is_some_and(|new| part(new).is_none() || part(new) != part(&self.old))
+        };
+        let flags = match (before, after) {
+            (Some(old), Some(new)) => [
+                old.levels != new.levels,
+                old.name != new.name,
+                old.location != new.location,
+                old.format != new.format,
+                old.definition.properties != new.definition.properties
+                    || summary.is_some_and(|it| !is_replaced && !it.properties.is_empty()),
+                match is_replaced {
+                    true => differs(|it| &it.schema),
+                    false => summary.is_some_and(|it| it.columns.is_some()),
+                },
+                differs(|it| &it.spec),
+                differs(|it| &it.order),
+            ],
+            _ => [after.is_some() && operation != Operation::Recover; 8],
+        };
+        PARTS.into_iter().zip(flags).filter_map(|(name, is_changed)| is_changed.then_some(name))
+    }
+}

@@ -1,0 +1,30 @@
+//! Keeps the [`Structure`] of each table and view. A rename, a drop and the check of a rule read no
+//! document, and a plain append need not log its schema.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 68 | id of the table or view | [`Structure`] |
+
+use quorate_guest::{Table, WriteStore};
+
+use crate::iceberg::format::metadata::Summary;
+use crate::iceberg::format::metadata::structure::Structure;
+use crate::shared::keys::tag;
+
+/// The structures. A table of an earlier release gets its row with its next commit.
+pub const STRUCTURES: Table<u64, Structure> = Table::new(tag::STRUCTURES);
+
+/// Returns the structure after a commit, or `None` if the stored one stays. After a command of an
+/// earlier release, all parts are unknown.
+pub fn after(summary: &Summary) -> Option<Structure> {
+    summary.carried().or_else(|| (!summary.has_carrier()).then(Structure::default))
+}
+
+/// Stores the structure after a commit.
+pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary) {
+    match after(summary) {
+        Some(new) if new != Structure::default() => STRUCTURES.put(store, &id, &new),
+        Some(_) if STRUCTURES.contains(store, &id) => STRUCTURES.delete(store, &id),
+        _ => {}
+    }
+}
