@@ -14,7 +14,7 @@ measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo 
 # Three kinds of tests have targets of their own, which `.ci/run all` runs. The first kind needs a
 # tool that compiles for four minutes. The second tests the simulation instead of the program. The
 # third needs Trino, Spark and MinIO.
-component_tests = (test(cargo_component) or test(own_rules::a_rule_is_installed_bound))
+component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino)::/)
 # These need Flink, and run before a release.
@@ -124,7 +124,8 @@ endif
 
 test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component
-	@cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
+	@node=$$(xtask/setup.sh node) && PATH="$$PATH:$${node%/*}" \
+		cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
 
 test-defects: test-build  ## the simulation finds each defect that is injected on purpose
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'

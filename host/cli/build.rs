@@ -22,6 +22,9 @@ const RULE: [(&str, &str); 3] = [
     ("guest-sdk/rule/src", "sdk/rule/src/"),
     ("guest-sdk/wasi", "sdk/wasi/"),
 ];
+/// The same with `--language js`.
+const JAVASCRIPT_RULE: [(&str, &str); 2] =
+    [("guest-sdk/rule-template-js", ""), ("wit/deps/rule", "sdk/wit/")];
 
 fn main() -> Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -30,6 +33,7 @@ fn main() -> Result<()> {
     }
     template(&MODULE, &out.join("module_template.rs"))?;
     template(&RULE, &out.join("rule_template.rs"))?;
+    template(&JAVASCRIPT_RULE, &out.join("javascript_template.rs"))?;
     version()?;
     link_libstdcxx(&out.join("static"))?;
     // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
@@ -92,14 +96,14 @@ fn template(folders: &[(&str, &str)], out: &Path) -> Result<()> {
     Ok(fs::write(out, table)?)
 }
 
-/// Adds the files of a folder and its subfolders, except cargo's output in `target`.
+/// Adds the files of a folder and its subfolders, except the output of Cargo and npm.
 fn list(folder: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
     let entries = fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))?;
     for entry in entries {
         let path = entry?.path();
         if !path.is_dir() {
             files.push(path);
-        } else if path.file_name().is_some_and(|name| name != "target") {
+        } else if path.file_name().is_some_and(|name| name != "target" && name != "node_modules") {
             list(&path, files)?;
         }
     }

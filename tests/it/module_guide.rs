@@ -11,6 +11,7 @@ use quorate_tests::{Ended, author, binary, free_dev_ports};
 
 const GUIDE: &str = include_str!("../../docs/extend/first-module.md");
 const RULE_GUIDE: &str = include_str!("../../docs/extend/writing-a-rule.md");
+const JAVASCRIPT_GUIDE: &str = include_str!("../../docs/extend/rule-in-javascript.md");
 /// First line of a command that runs until the end of the guide.
 const SECOND_TERMINAL: &str = "# in a second terminal";
 /// Start of a block of code that is a whole file. All other blocks of code are excerpts.
@@ -69,13 +70,7 @@ impl Reader {
             let mut python = Python::new().program("python");
             return Ended::of(python.arg(file).current_dir(&self.folder)).expect(0, &[]);
         }
-        let mut script = self.here(script);
-        // Debian has no standard library for the default target of `cargo component`.
-        let find = "ls \"$(rustc --print target-libdir --target wasm32-wasip1)\"/libstd-*";
-        if script.starts_with("cargo component") && Ended::of(&mut self.shell(find)).code != Some(0)
-        {
-            script += " --target wasm32-unknown-unknown";
-        }
+        let script = self.here(script);
         let place = self.dir.join("place");
         let traced = format!("{script}\npwd > '{}'", place.display());
         let ended = Ended::of(&mut self.shell(&traced));
@@ -144,7 +139,7 @@ fn follow(reader: &mut Reader, guide: &str) -> usize {
                 commands += 1;
             }
             "text" => assert_shown(&text, &shown),
-            "rust" if text.starts_with(WHOLE_FILE) => write(&reader.folder, &text),
+            "rust" | "js" if text.starts_with(WHOLE_FILE) => write(&reader.folder, &text),
             "rust" => assert_excerpt(&reader.folder, &text),
             "python" => write(&reader.folder, &reader.here(&text)),
             other => panic!("a block of kind {other}"),
@@ -158,6 +153,11 @@ fn a_rule_built_by_cargo_component_refuses_a_commit_of_python_as_the_guide_says(
     let mut reader = Reader::new("rule-guide");
     let commands = follow(&mut reader, RULE_GUIDE);
     assert!(commands > 3 && reader.cluster.is_some(), "the guide has more than these: {commands}");
+}
+
+#[test]
+fn a_rule_in_javascript_built_by_jco_refuses_a_table_as_the_guide_says() {
+    assert_eq!(follow(&mut Reader::new("javascript-guide"), JAVASCRIPT_GUIDE), 2);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod inspect;
 mod logs;
 mod new;
 mod pack;
+mod project;
 mod publish;
 mod sources;
 mod stamp;

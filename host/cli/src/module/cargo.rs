@@ -18,7 +18,7 @@ const PLAIN: &str = "wasm32-unknown-unknown";
 pub(super) struct Built {
     pub component: PathBuf,
     /// The file in which Cargo lists the sources.
-    pub sources: PathBuf,
+    pub sources: Option<PathBuf>,
 }
 
 /// The facts of a crate that decide how it is built.
@@ -29,6 +29,9 @@ struct Package {
     target_dir: PathBuf,
     /// True if the manifest names the adapter that keeps WASI out of the component.
     has_adapter: bool,
+    /// True if the manifest asks to keep the builder's folders out of the component. Other crates
+    /// keep their digests, which clusters may have under their versions.
+    remaps_paths: bool,
 }
 
 /// Returns the absolute path of the crate's manifest.
@@ -56,11 +59,17 @@ pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
     };
     let words = [words, &["--release", "--lib", "--target", target]].concat();
     table::print_error(&format!("building {}: cargo {}", package.name, words.join(" ")));
-    let status = command("cargo", folder).args(words).status().await.context("cannot run cargo")?;
+    let mut cargo = command("cargo", folder);
+    if package.remaps_paths {
+        // The first download makes the folders. The build tells of a failure.
+        answer(command("cargo", folder).args(["fetch", "--target", target])).await;
+        cargo.envs([remapping(target)]);
+    }
+    let status = cargo.args(words).status().await.context("cannot run cargo")?;
     ensure!(status.success(), "{} does not build; the errors are above", package.name);
 
     let output = package.target_dir.join(target).join("release").join(&package.library);
-    let (wasm, sources) = (output.with_extension("wasm"), output.with_extension("d"));
+    let (wasm, sources) = (output.with_extension("wasm"), Some(output.with_extension("d")));
     if target == WASI {
         return Ok(Built { component: wasm, sources });
     }
@@ -71,6 +80,20 @@ pub(super) async fn build(folder: &Path) -> anyhow::Result<Built> {
     std::fs::write(&component, packed)
         .with_context(|| format!("cannot write {}", component.display()))?;
     Ok(Built { component, sources })
+}
+
+/// Returns the variable that gives the folders of Cargo's registries a name that all builders
+/// share. Cargo splits the value at spaces, and adds the flags of `.cargo/config.toml`.
+fn remapping(target: &str) -> (String, String) {
+    let name = format!("CARGO_TARGET_{}_RUSTFLAGS", target.to_uppercase().replace('-', "_"));
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo"))).unwrap_or_default();
+    let folders = std::fs::read_dir(home.join("registry/src")).into_iter().flatten().flatten();
+    let flags = folders.map(|it| format!("--remap-path-prefix={}=/crates", it.path().display()));
+    let mut flags: Vec<_> = flags.filter(|flag| !flag.contains(char::is_whitespace)).collect();
+    flags.sort();
+    flags.extend(std::env::var(&name).ok());
+    (name, flags.join(" "))
 }
 
 async fn package(folder: &Path) -> anyhow::Result<Package> {
@@ -106,6 +129,7 @@ impl Package {
             library: library["name"].as_str()?.replace('-', "_"),
             target_dir: metadata["target_directory"].as_str()?.into(),
             has_adapter: package["metadata"]["component"]["adapter"].is_string(),
+            remaps_paths: package["metadata"]["quorate"]["remap-paths"] == true,
         })
     }
 }
@@ -120,7 +144,7 @@ async fn has_target(folder: &Path, target: &str) -> bool {
 }
 
 /// Returns a command that runs in the crate's folder, which decides on toolchain and configuration.
-fn command(program: &str, folder: &Path) -> Command {
+pub(super) fn command(program: &str, folder: &Path) -> Command {
     let mut command = Command::new(program);
     command.current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
     command

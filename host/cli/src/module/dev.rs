@@ -9,7 +9,7 @@ use quorate_sql::quote_string;
 
 use super::publish::{Approval, Listed, Order, put_in_force};
 use super::sources::{self, Sources};
-use super::{TIMEOUT, cargo, is_refusal, may_pass, stamp};
+use super::{TIMEOUT, is_refusal, may_pass, project, stamp};
 use crate::client::{Client, Connector, Endpoints, execute, rows};
 use crate::signals::StopSignals;
 use crate::{Exit, exit, table};
@@ -60,7 +60,7 @@ enum Progress {
 }
 
 pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
-    let manifest = cargo::manifest(&arguments.folder).map_err(Exit::usage)?;
+    let manifest = project::manifest(&arguments.folder).map_err(Exit::usage)?;
     let folder = manifest.parent().expect("a manifest is in a folder");
     let connector = endpoints.login.connector().await?;
     let (component, progress) = (None, Progress::Due);
@@ -94,10 +94,10 @@ impl Publisher<'_> {
                     continue;
                 }
                 built = before;
-                match cargo::build(folder).await {
+                match project::build(folder).await {
                     Ok(build) => {
-                        let list = std::fs::read_to_string(&build.sources).unwrap_or_default();
-                        used = sources::used(&list);
+                        let list = build.sources.and_then(|it| std::fs::read_to_string(it).ok());
+                        used = sources::used(&list.unwrap_or_default());
                         built.follow(Sources::of(folder, &used)?);
                         let component = stamp::stamped(super::read(&build.component)?);
                         self.component = Some(component.map_err(Exit::usage)?);

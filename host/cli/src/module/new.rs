@@ -1,4 +1,4 @@
-//! `quorate module new`: creates the Rust crate of a new module or commit rule.
+//! `quorate module new`: creates the crate or package of a new module or commit rule.
 //!
 //! The SDK sources are embedded in this program and written into the crate. So the crate needs no
 //! Quorate checkout and no registry that has the SDK, and it matches the clusters of this release.
@@ -7,9 +7,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use clap::Args;
+use clap::{Args, ValueEnum};
 
-use super::template::{MODULE, RULE, SDK, Template};
+use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, Template};
 use crate::{Exit, table};
 
 const NAME_BYTES_MAX: usize = 64;
@@ -36,16 +36,29 @@ pub(super) struct Arguments {
     /// Create a commit rule for Iceberg tables instead of a module
     #[arg(long)]
     rule: bool,
+    /// Language of the rule (default: rust)
+    #[arg(long, requires = "rule")]
+    language: Option<Language>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Language {
+    Rust,
+    #[value(alias = "javascript")]
+    Js,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
     let name = &arguments.name;
     let folder = arguments.path.clone().unwrap_or_else(|| PathBuf::from(name));
-    let template = if arguments.rule { &RULE } else { &MODULE };
+    let (template, test) = match arguments.language {
+        Some(Language::Js) => (&JAVASCRIPT_RULE, "npm install && npm test"),
+        Some(Language::Rust) | None => (if arguments.rule { &RULE } else { &MODULE }, "cargo test"),
+    };
     write(template, name, &folder).map_err(Exit::usage)?;
     table::print(&format!("wrote {} '{name}' to {}", template.kind, folder.display()))?;
     let folder = folder.display();
-    table::print_error(&format!("next: cd {folder} && cargo test && quorate module publish"));
+    table::print_error(&format!("next: cd {folder} && {test} && quorate module publish"));
     Ok(())
 }
 
@@ -168,6 +181,15 @@ mod tests {
         let read = |path: &str| fs::read_to_string(dir.path().join(path)).unwrap();
         assert!(read("Cargo.lock").contains("name = \"owned\""));
         assert!(read("src/lib.rs").lines().count() < 25);
+    }
+
+    #[test]
+    fn a_rule_in_javascript_has_its_name_and_its_interface_and_is_recognised() {
+        let dir = tempfile::tempdir().unwrap();
+        write(&JAVASCRIPT_RULE, "zoned", dir.path()).unwrap();
+        let manifest = crate::module::project::manifest(dir.path()).unwrap();
+        assert!(fs::read_to_string(manifest).unwrap().contains(r#""name": "zoned""#));
+        assert!(dir.path().join("sdk/wit/rule.wit").is_file());
     }
 
     #[test]

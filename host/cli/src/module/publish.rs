@@ -10,7 +10,7 @@ use quorate_lake::statements::retold;
 use quorate_sql::quote_string;
 
 use super::activate::{self, GateArguments};
-use super::{TIMEOUT, bindings, cargo, check};
+use super::{TIMEOUT, bindings, check, project};
 use crate::client::{Client, Endpoints, latest_rows, rows};
 use crate::{Exit, table};
 
@@ -77,15 +77,16 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     let file = if folder.is_file() {
         folder.clone()
     } else {
-        cargo::manifest(folder).map_err(Exit::usage)?;
-        cargo::build(folder).await?.component
+        project::manifest(folder).map_err(Exit::usage)?;
+        project::build(folder).await?.component
     };
     let (component, signature) = super::read_signed(&file, arguments.signature.as_deref())?;
     let (mut client, _) = endpoints.reach(&connector).await?;
     table::print_error(&format!("installing {}", file.display()));
     let uploaded = super::upload(&mut client, &component, signature).await;
     let module = uploaded.map_err(|Exit { code, error }| {
-        let own = "raise the version in Cargo.toml, or use `quorate module dev`";
+        let manifest = project::manifest_name(folder);
+        let own = &format!("raise the version in {manifest}, or use `quorate module dev`");
         let advised = |text: &str| text.replace("give the new file another version", own);
         Exit::new(code, retold(&error, advised))
     })?;

@@ -12,14 +12,17 @@ use walkdir::{DirEntry, WalkDir};
 const ENTRIES_MAX: usize = 100_000;
 /// The endings of files that count although no build has used them yet.
 const ENDINGS: [&str; 3] = ["rs", "toml", "lock"];
+const JAVASCRIPT_ENDINGS: [&str; 3] = ["js", "mjs", "json"];
 
 /// The size and the time of the last change of each source.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Sources(BTreeMap<PathBuf, Option<(u64, SystemTime)>>);
 
 impl Sources {
-    /// Looks at the Rust files and manifests in a folder, and at the files in `used`.
+    /// Looks at the code and manifests in a folder, and at the files in `used`.
     pub fn of(folder: &Path, used: &[PathBuf]) -> anyhow::Result<Self> {
+        let endings =
+            if super::project::is_javascript(folder) { JAVASCRIPT_ENDINGS } else { ENDINGS };
         let mut paths = used.to_vec();
         let entries = WalkDir::new(folder).into_iter().filter_entry(may_have_sources);
         for (count, entry) in entries.flatten().enumerate() {
@@ -28,7 +31,7 @@ impl Sources {
                 "{} has more than {ENTRIES_MAX} files; move the crate into a folder of its own",
                 folder.display()
             );
-            if entry.path().extension().is_some_and(|own| ENDINGS.iter().any(|it| own == *it)) {
+            if entry.path().extension().is_some_and(|own| endings.iter().any(|it| own == *it)) {
                 paths.push(entry.into_path());
             }
         }
@@ -54,6 +57,7 @@ fn may_have_sources(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
     let is_hidden = name.starts_with('.') && name != ".cargo";
     let is_output = name == "target" && entry.depth() == 1
+        || name == "node_modules"
         || entry.file_type().is_dir() && entry.path().join("CACHEDIR.TAG").exists();
     entry.depth() == 0 || !(is_hidden || is_output)
 }

@@ -25,3 +25,9 @@ pub(super) const RULE: Template = Template {
     sdk_manifest: "sdk/rule/Cargo.toml",
     files: include!(concat!(env!("OUT_DIR"), "/rule_template.rs")),
 };
+
+pub(super) const JAVASCRIPT_RULE: Template = Template {
+    kind: "rule",
+    sdk_manifest: "sdk/build.js",
+    files: include!(concat!(env!("OUT_DIR"), "/javascript_template.rs")),
+};

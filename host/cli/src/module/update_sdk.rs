@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use semver::Version;
 
-use super::template::{MODULE, RULE, SDK, Template};
+use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, Template};
 use crate::{Exit, table};
 
 /// The version of the SDK in this program.
@@ -56,7 +56,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Exit> {
         let lines = ADAPTER.join("\n");
         table::print_error(&format!("to use `cargo component build`, add to Cargo.toml:\n{lines}"));
     }
-    table::print_error("next: cargo test; a cluster takes the new build under a new version only");
+    let tool = if super::project::is_javascript(folder) { "npm" } else { "cargo" };
+    table::print_error(&format!(
+        "next: {tool} test; a cluster takes the new build under a new version only"
+    ));
     Ok(())
 }
 
@@ -65,7 +68,9 @@ fn template_of(folder: &Path) -> anyhow::Result<&'static Template> {
     let with_manifest = |template: &'static Template| {
         Some((template, fs::read_to_string(folder.join(template.sdk_manifest)).ok()?))
     };
-    let Some((template, manifest)) = [&MODULE, &RULE].into_iter().find_map(with_manifest) else {
+    let Some((template, manifest)) =
+        [&MODULE, &RULE, &JAVASCRIPT_RULE].into_iter().find_map(with_manifest)
+    else {
         bail!(
             "{} has no copy of the SDK in {SDK}; name the folder of a crate that `quorate module \
              new` has created",
