@@ -15,7 +15,7 @@ use crate::iceberg::state::model::Properties;
 const JSON_BYTES_MAX: usize = 6 << 20;
 /// The size of the schemas, specs and orders that they get besides. Further changes lack these
 /// members, so a rule that does not read them judges as many tables as in release 0.2.3.
-const STRUCTURES_BYTES_MAX: usize = 4 << 20;
+const STRUCTURES_BYTES_MAX: usize = 2 << 20;
 /// The advice if a rule fails on such a change.
 const LACKING: &str = " (the change lacks members: the table is too wide, has had no commit since \
                        the upgrade, or the command is too large)";
