@@ -235,7 +235,7 @@ fn nothing_below_the_log_depends_on_a_hash_order() {
 fn only_queries_know_time_zones() {
     let crate_name = concat!("ji", "ff");
     // The catalog has a database of zones in its own bytes, so all frontends have the same one.
-    let allowed = ["host/src/query/", "modules/catalog/src/starrocks/clock.rs"];
+    let allowed = ["host/src/query/", "modules/catalog/src/shared/zone.rs"];
     check_lines(|name, line| {
         let is_found =
             line.contains(crate_name) && !allowed.iter().any(|one| name.starts_with(one));

@@ -22,3 +22,4 @@ pub mod refusal;
 pub mod sql;
 #[cfg(test)]
 pub mod testing;
+pub(crate) mod zone;
