@@ -28,6 +28,7 @@ GUIDES = [
     "use/concurrent-writes",
     "use/events",
     "use/maintenance",
+    "use/rule-expressions",
     "use/testing",
     "use/time-travel",
 ]

@@ -51,7 +51,8 @@ pub enum RuleStatement {
     Try(RuleUse),
 }
 
-/// `USING 'rule' ON .. [PROPERTIES (..)]`.
+/// `USING 'rule' ON .. [PROPERTIES (..)]`. The form `ON .. CHECK (expression) [MESSAGE '..']` is
+/// short for the rule [`Self::CEL`] with these two settings, also in `ALTER COMMIT RULE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RuleUse {
     /// The rule, such as `needs-owner@1.0.0`.
@@ -60,6 +61,15 @@ pub struct RuleUse {
     pub on: RuleTarget,
     /// The settings of the rule.
     pub properties: Vec<Property>,
+}
+
+impl RuleUse {
+    /// The rule that evaluates an expression.
+    pub const CEL: &str = "cel";
+    /// The setting with the expression.
+    pub const CHECK: &str = "check";
+    /// The setting with the reason for a refusal.
+    pub const MESSAGE: &str = "message";
 }
 
 /// The place whose changes a rule judges.

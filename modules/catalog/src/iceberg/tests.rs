@@ -7,6 +7,7 @@ mod config;
 mod creators;
 mod delegation;
 mod drafts;
+mod expressions;
 mod filters;
 mod folders;
 mod grants;

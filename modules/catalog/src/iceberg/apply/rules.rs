@@ -13,7 +13,9 @@ use crate::iceberg::state::keys::{
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
 use crate::iceberg::state::publication::Warning;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
-use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, guards};
+use crate::iceberg::state::rules::{
+    FullCase, Judge, Operation, Side, Switches, expression, guards,
+};
 use crate::iceberg::state::{changes, removal};
 
 /// The number of warnings of one command.
@@ -207,6 +209,10 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        if binding.rule == expression::RULE && action != DROP {
+            expression::check(&binding.settings)
+                .map_err(|why| Refusal::new(Reason::Invalid, why))?;
+        }
         match action {
             DROP => drop(BINDINGS.delete(self.store, &name)),
             _ => BINDINGS.put(self.store, &name, &binding),
@@ -244,7 +250,7 @@ pub(super) fn retaining(
     let old = BINDINGS.get(store, name).map(|binding| binding.rule);
     let reply = command(store)?;
     let new = BINDINGS.get(store, name).map(|binding| binding.rule);
-    if let Some(new) = new.as_ref().filter(|_| new != old) {
+    if let Some(new) = new.as_ref().filter(|rule| new != old && *rule != expression::RULE) {
         quorate_guest::rules::retain(store, new).map_err(|why| {
             Failure::of(errors::OTHER, format!("Commit rule '{name}' cannot use {new}: {why}"))
         })?;

@@ -7,6 +7,7 @@
 //!   where the rule was set: see [`Switches`]. A commit that changes the property itself is judged
 //!   by its old value.
 //! - An installed component is named by one of the [`bindings`], and gets the change as `json`.
+//!   A binding can also have an `expression` over that JSON.
 //!
 //! To add a built-in rule, write a file like `columns` and add its constant to `RULES`. One that
 //! has a parameter or judges drops is written like `format` or `no_drop`, and goes to `FULL_RULES`.
@@ -22,6 +23,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 mod append_only;
 pub mod bindings;
 mod columns;
+pub(crate) mod expression;
 mod format;
 pub mod guards;
 pub(crate) mod json;

@@ -10,8 +10,8 @@ use crate::iceberg::prepare;
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::rules::PREFIX;
 use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
+use crate::iceberg::state::rules::{PREFIX, expression};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
@@ -45,7 +45,14 @@ pub fn evaluate(
         }
         RuleStatement::Alter { name, rule, properties, warns } => {
             rule.as_deref().map(check_rule).transpose()?;
-            (key(&name)?, Edit::Alter { rule, settings: settings(properties), warns })
+            let (name, mut settings) = (key(&name)?, settings(properties));
+            // An expression and an installed rule have no settings in common.
+            if let (Some(new), Some(old)) = (&rule, BINDINGS.get(scope.store, &name))
+                && (new == expression::RULE) != (old.rule == expression::RULE)
+            {
+                old.settings.into_keys().for_each(|name| _ = settings.entry(name).or_default());
+            }
+            (name, Edit::Alter { rule, settings, warns })
         }
         RuleStatement::Drop { name, if_exists } => {
             let name = key(&name)?;
@@ -64,6 +71,9 @@ pub fn evaluate(
             return list_trial(&access, &RuleStatement::Check { name, on });
         }
         RuleStatement::Try(using) => {
+            if using.rule == expression::RULE {
+                expression::check(&settings(using.properties.clone())).map_err(refusal::invalid)?;
+            }
             let on = qualified(scope, using.on)?;
             return list_trial(&access, &RuleStatement::Try(RuleUse { on, ..using }));
         }
@@ -111,12 +121,13 @@ pub(super) fn key(name: &str) -> Result<String, Failure> {
     }))
 }
 
-/// Checks the form of the name of an installed rule.
+/// Checks the form of the name of a rule.
 pub(super) fn check_rule(rule: &str) -> Result<(), Failure> {
     let parts = rule.split_once('@').filter(|(name, version)| {
         !name.is_empty() && !version.is_empty() && rule.len() <= RULE_BYTES_MAX
     });
-    match parts.is_some() && rule.chars().all(|c| c.is_ascii_graphic()) {
+    match rule == expression::RULE || parts.is_some() && rule.chars().all(|c| c.is_ascii_graphic())
+    {
         true => Ok(()),
         false => Err(refusal::invalid(
             "Name the rule with its version, as in USING 'needs-owner@1.0.0'. SHOW MODULES lists \

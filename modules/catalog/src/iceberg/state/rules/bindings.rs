@@ -31,7 +31,7 @@ pub const BY_RULE: Index<String, Binding, String> =
 /// The use of an installed rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Binding {
-    /// The rule, as `name@version`.
+    /// The rule, as `name@version`, or `cel` for an expression.
     pub rule: String,
     /// The id of the warehouse.
     pub warehouse: u64,

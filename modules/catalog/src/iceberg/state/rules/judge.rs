@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use quorate_guest::Context;
 use quorate_guest::rules::{self, Verdict};
 
+use super::expression::{self, Expressions};
 use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
+use crate::iceberg::format::cel::Document;
 use crate::iceberg::format::metadata::Summary;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::model::Properties;
@@ -19,6 +21,10 @@ const STRUCTURES_BYTES_MAX: usize = 2 << 20;
 /// The advice if a rule fails on such a change.
 const LACKING: &str = " (the change lacks members: the table is too wide, has had no commit since \
                        the upgrade, or the command is too large)";
+/// The number of bytes of JSON as which a step of an expression counts.
+const STEP_BYTES: usize = 3;
+/// The reason of a failure at [`JSON_BYTES_MAX`].
+const TOO_LARGE: &str = "the command has too many or too wide tables for its rules; split it";
 /// The length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 500;
 
@@ -51,7 +57,7 @@ impl Objection {
 /// The judge of the changes of one command.
 #[derive(Default)]
 pub struct Judge {
-    /// The size of the JSON that rules have got.
+    /// The size of the JSON that rules have got, with the steps of expressions.
     pub(crate) bytes: usize,
     /// The part of that size which does not count against [`JSON_BYTES_MAX`].
     further_bytes: usize,
@@ -62,6 +68,9 @@ pub struct Judge {
     /// The reasons of the bindings whose rules have failed. They are not asked again, because an
     /// endless one would use up the fuel of the catalog.
     failed: BTreeMap<String, String>,
+    expressions: Expressions,
+    /// The present change, once an expression has judged it. The other expressions share it.
+    document: Option<Document>,
 }
 
 impl Judge {
@@ -91,8 +100,11 @@ impl Judge {
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let mut change = None;
+        self.document = None;
         let bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
-        let count = bound.len();
+        // All expressions share one input.
+        let installed = bound.iter().filter(|(_, it)| it.rule != expression::RULE).count();
+        let count = bound.len().min(installed + 1);
         if count > 0 && case.summary.is_some_and(Summary::lacks_evidence) {
             self.is_outdated = true;
             let (rule, reason) = (bound[0].0.clone(), "it was bound meanwhile".to_owned());
@@ -103,9 +115,11 @@ impl Judge {
                 break;
             }
             let change = change.get_or_insert_with(|| self.input(context, case, count));
-            self.further_bytes += change.further_bytes;
+            let is_read = binding.rule == expression::RULE && self.document.is_some();
+            self.further_bytes += if is_read { 0 } else { change.further_bytes };
             let verdict = match self.failed.get(&name) {
                 Some(why) => Verdict::Failed(why.clone()),
+                None if is_read => self.evaluate(&binding.settings),
                 None => self.ask(case, &change.text, &binding.rule, &binding.settings),
             };
             let (reason, has_failed) = match verdict {
@@ -137,7 +151,7 @@ impl Judge {
         input
     }
 
-    /// Runs an installed rule.
+    /// Runs an installed rule or an expression.
     pub(crate) fn ask(
         &mut self,
         case: &FullCase<'_>,
@@ -146,12 +160,29 @@ impl Judge {
         settings: &Properties,
     ) -> Verdict {
         self.bytes += change.len();
-        if self.bytes > JSON_BYTES_MAX + self.further_bytes {
-            let why = "the command has too many or too wide tables for its rules; split it";
-            return Verdict::Failed(why.to_owned());
+        if !self.has_room() {
+            return Verdict::Failed(TOO_LARGE.to_owned());
+        }
+        if rule == expression::RULE {
+            self.document = Some(Document::of_json(change));
+            return self.evaluate(settings);
         }
         let settings: Vec<_> = settings.clone().into_iter().collect();
         rules::judge(case.store, rule, change, &settings)
+    }
+
+    fn has_room(&self) -> bool {
+        self.bytes <= JSON_BYTES_MAX + self.further_bytes
+    }
+
+    /// Evaluates an expression for the present change.
+    fn evaluate(&mut self, settings: &Properties) -> Verdict {
+        let Some(document) = self.document.as_ref().filter(|_| self.has_room()) else {
+            return Verdict::Failed(TOO_LARGE.to_owned());
+        };
+        let (verdict, steps) = self.expressions.judge(document, settings);
+        self.bytes += STEP_BYTES * steps;
+        verdict
     }
 }
 

@@ -1,0 +1,77 @@
+//! The rule that judges a change by an expression in its settings. The catalog runs this rule
+//! itself, so nothing is installed or compiled for it.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::rules::Verdict;
+use quorate_sql::RuleUse;
+
+use crate::iceberg::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
+use crate::iceberg::state::model::Properties;
+
+pub(crate) mod shape;
+
+/// The name of the rule in a binding. The name of an installed rule has an `@`.
+pub(crate) const RULE: &str = RuleUse::CEL;
+/// The steps of one evaluation.
+const STEPS_MAX: usize = 1_000_000;
+/// The steps for reading one byte of an expression.
+const PARSING_STEPS: usize = 4;
+/// The size of an expression, in bytes.
+const BYTES_MAX: usize = 8 << 10;
+/// The members that every drop has.
+const DROP: &str = r#"{"operation": "drop", "kind": "table", "after": null, "roles": [],
+    "changed": [], "updates": [], "refs": [], "snapshots": []}"#;
+
+/// Checks the settings of a binding.
+///
+/// # Errors
+/// Returns the message for the user, with the place of a mistake in the expression.
+pub(crate) fn check(settings: &Properties) -> Result<(), String> {
+    let is_known = |name: &String| name == RuleUse::CHECK || name == RuleUse::MESSAGE;
+    let Some(text) = settings.get(RuleUse::CHECK).filter(|_| settings.keys().all(is_known)) else {
+        return Err("Such a rule has CHECK (expression), may have MESSAGE, and has no other \
+                    properties"
+            .to_owned());
+    };
+    if text.len() > BYTES_MAX {
+        return Err(format!("An expression has at most {BYTES_MAX} bytes. Split the rule"));
+    }
+    let condition = Condition::new(text, shape::CHANGE, Scrutiny::Full)
+        .map_err(|error| format!("Wrong expression at {}", error.describe(text)))?;
+    // A trial on the present tables meets no drop.
+    match condition.holds(&Document::of_json(DROP), &mut Steps(STEPS_MAX)) {
+        Err(error) if error.kind == ErrorKind::Null => Err(format!(
+            "The expression cannot judge a drop, in which `after` is null. Begin with \
+             `after == null ||`. See {}",
+            error.describe(text)
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// The expressions that one command has read, by their texts.
+#[derive(Default)]
+pub(super) struct Expressions(BTreeMap<String, Result<Condition, String>>);
+
+impl Expressions {
+    /// Returns the verdict of a binding on a change, and the number of steps for the verdict.
+    pub fn judge(&mut self, change: &Document, settings: &Properties) -> (Verdict, usize) {
+        let text = settings.get(RuleUse::CHECK).map_or("", String::as_str);
+        let (mut steps, mut parsing) = (Steps(STEPS_MAX), text.len() / 8);
+        let condition = self.0.entry(text.to_owned()).or_insert_with(|| {
+            parsing = PARSING_STEPS * text.len();
+            Condition::new(text, shape::CHANGE, Scrutiny::Types).map_err(|it| it.describe(text))
+        });
+        let message = settings.get(RuleUse::MESSAGE).filter(|message| !message.is_empty());
+        let verdict = match condition.as_ref().map(|it| it.holds(change, &mut steps)) {
+            Ok(Ok(true)) => Verdict::Accepted,
+            Ok(Ok(false)) => {
+                Verdict::Refused(message.cloned().unwrap_or_else(|| format!("({text}) is false")))
+            }
+            Ok(Err(error)) => Verdict::Failed(error.describe(text)),
+            Err(mistake) => Verdict::Failed(mistake.clone()),
+        };
+        (verdict, parsing + STEPS_MAX - steps.0)
+    }
+}
