@@ -21,7 +21,7 @@ fn pyiceberg_and_duckdb_do_all_their_work_through_different_frontends_at_the_sam
     lake::create(&cluster, warehouse.path());
     let python = Python::of(&cluster).with(lake::tools(&cluster));
     thread::scope(|scope| {
-        for module in ["test_tables", "test_rows", "test_duckdb", "test_counts"] {
+        for module in ["test_tables", "test_rows", "test_duckdb", "test_counts", "test_rules"] {
             let python = &python;
             scope.spawn(move || run(python, &[module]));
         }

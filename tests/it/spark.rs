@@ -20,7 +20,7 @@ pub fn python_with(part: &str, cluster: &Cluster) -> Python {
 fn spark_shares_tables_in_a_folder() {
     let (dir, cluster) = (crate::folder(), Cluster::start(3));
     lake::create(&cluster, dir.path());
-    run(&python_with("spark", &cluster), &["test_spark", "test_spark_moments"]);
+    run(&python_with("spark", &cluster), &["test_spark", "test_spark_moments", "test_spark_rules"]);
     cluster.assert_agreement(0);
 }
 
