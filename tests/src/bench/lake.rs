@@ -41,6 +41,8 @@ pub enum Part {
     Rustberg,
     /// Commits with history beside those without
     History,
+    /// Commits under five expressions beside those without rules
+    Rules,
     /// The change to a catalog with a few other lines
     Swap,
     /// Work on one table, searches and a restore, in lakes of many tables
@@ -102,6 +104,7 @@ async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
         }
         Part::Rustberg => many::run(&site(Store::Folder, two).await?, options).await,
         Part::History => many::history(&site(Store::Folder, alone).await?, options).await,
+        Part::Rules => many::rules(&site(Store::Folder, alone).await?, options).await,
         Part::Swap => swap::run(dir, &options.module, rounds).await,
         Part::Large => large::run(dir, &options.sizes, rounds).await,
     }

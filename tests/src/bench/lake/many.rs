@@ -1,5 +1,5 @@
-//! Commits to many tables and loads of them, beside rustberg. Commits to a catalog with history,
-//! beside one without.
+//! Commits to many tables and loads of them, beside rustberg. Commits to a catalog with history
+//! or rules, beside one without.
 
 use std::sync::Arc;
 
@@ -20,9 +20,17 @@ use crate::lake::addresses;
 use crate::lake::appender::create_namespace;
 use crate::lake::http::Client;
 
-/// The catalog that keeps its history.
-const REMEMBERING: &str = "remembering";
-/// Number of snapshots with which the tables begin when the price of history is measured.
+/// The catalog with the feature whose price is measured.
+const FEATURED: &str = "featured";
+/// Expressions that the commits fulfil. Together they read each large part of a change.
+const EXPRESSIONS: [&str; 5] = [
+    "size(dropped_columns) == 0 && size(renamed_columns) == 0",
+    "after == null || after.fields.all(f, !f.name.endsWith('email') || f.doc.contains('[pii]'))",
+    "refs.all(r, !r.name.startsWith('release-') || r.action == 'create')",
+    "snapshots.all(s, int(s.summary[?'added-data-files'].orValue('0')) <= 500)",
+    "lost_rows <= 1000",
+];
+/// Number of snapshots with which the tables begin when the price of a feature is measured.
 const FIRST_SNAPSHOTS: usize = 10;
 
 /// A catalog that is measured.
@@ -79,24 +87,41 @@ pub async fn run(site: &Site, options: &Options) -> Result<()> {
 /// These commits remove no snapshot. History would keep it, and the metadata files of the two
 /// catalogs would no longer have the same size.
 pub async fn history(site: &Site, options: &Options) -> Result<()> {
-    let warehouse = site.dir.join(REMEMBERING);
+    let switch = format!("ALTER CATALOG {FEATURED} SET ('history.retention' = '7d')");
+    price(site, options, ["history", "no history"], &switch, usize::MAX).await
+}
+
+/// Measures commits to two catalogs of one cluster, of which one has five expressions as rules, and
+/// prints the results.
+pub async fn rules(site: &Site, options: &Options) -> Result<()> {
+    let bind =
+        |(at, text)| format!("CREATE COMMIT RULE r{at} ON CATALOG {FEATURED} CHECK ({text})");
+    let switch = EXPRESSIONS.iter().enumerate().map(bind).collect::<Vec<_>>().join("; ");
+    price(site, options, ["five rules", "no rules"], &switch, FIRST_SNAPSHOTS).await
+}
+
+/// Compares a catalog after the statements `switch` with a plain one. Each table keeps at most
+/// `kept` snapshots.
+async fn price(
+    site: &Site,
+    options: &Options,
+    names: [&'static str; 2],
+    switch: &str,
+    kept: usize,
+) -> Result<()> {
+    let warehouse = site.dir.join(FEATURED);
     std::fs::create_dir_all(&warehouse)?;
     site.cluster.frontends[0].mariadb().ok(&format!(
-        "CREATE EXTERNAL CATALOG {REMEMBERING} PROPERTIES ('type' = 'iceberg', \
-         'iceberg.catalog.warehouse' = 'file://{}'); \
-         ALTER CATALOG {REMEMBERING} SET ('history.retention' = '7d')",
+        "CREATE EXTERNAL CATALOG {FEATURED} PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}'); {switch}",
         warehouse.display()
     ));
-    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{REMEMBERING}"));
+    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{FEATURED}"));
     let client = |number| Client::with_prefix(&prefix, addresses.clone(), number);
     create_namespace(&mut client(0), NAMESPACE).await?;
-    let [mut with, mut without] = ["history", "no history"].map(|name| Catalog {
-        name,
-        site,
-        server: Server::Quorate,
-        workers: Vec::new(),
-    });
-    let (none, sizes) = (json!({}), (FIRST_SNAPSHOTS, usize::MAX));
+    let [mut with, mut without] =
+        names.map(|name| Catalog { name, site, server: Server::Quorate, workers: Vec::new() });
+    let (none, sizes) = (json!({}), (FIRST_SNAPSHOTS, kept));
     with.fill(client, options, &none, sizes).await?;
     without.fill(|number| site.client(Server::Quorate, number), options, &none, sizes).await?;
     println!("{}", report::header());
