@@ -56,6 +56,7 @@ mod view;
 pub use append::{Append, Rebased, rebased_request};
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
+pub(crate) use commit::ALL_UPDATES;
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;
 pub use effects::{Effects, Origin, Path};

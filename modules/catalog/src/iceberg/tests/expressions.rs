@@ -155,6 +155,9 @@ fn each_statement_refuses_a_wrong_expression_with_its_place() {
         ("after == null || has(after.propertys.owner)", "line 1, column 28, near `propertys"),
         ("!('shema' in changed)", "'shema' never occurs"),
         ("'owner' in after.properties", "cannot judge a drop"),
+        ("before == null || user == 'etl' || before.name == after.name", "cannot judge a drop"),
+        ("operation == 'drop' || after.name != ''", "or an erasure"),
+        ("!('remove-snapshot' in updates)", "'remove-snapshot' never occurs"),
     ] {
         for statement in [
             format!("CREATE COMMIT RULE s ON CATALOG lake CHECK ({expression})"),

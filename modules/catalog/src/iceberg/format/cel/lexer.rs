@@ -27,6 +27,8 @@ pub(super) fn token(expression: &str, from: usize) -> Result<Token<'_>> {
 fn scan(text: &str) -> Result<(usize, Option<Value>)> {
     Ok(match text.as_bytes() {
         [] => (0, None),
+        // CEL would compute with the comment of SQL.
+        [b'-', b'-', ..] => return Err(Error::new("a comment in an expression begins with //")),
         [b'\'' | b'"', ..] | [b'r' | b'R', b'\'' | b'"', ..] => string(text)?,
         [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => number(text)?,
         [b'a'..=b'z' | b'A'..=b'Z' | b'_', ..] => match &text[..word(text)] {

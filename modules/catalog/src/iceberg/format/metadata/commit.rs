@@ -42,6 +42,14 @@ const TABLE_UPDATES: [&str; 23] = [
 ];
 /// The updates that only views have.
 const VIEW_UPDATES: [&str; 2] = ["add-view-version", "set-current-view-version"];
+/// The actions of both kinds.
+pub(crate) const ALL_UPDATES: [&str; TABLE_UPDATES.len() + VIEW_UPDATES.len()] = {
+    let mut all = [""; _];
+    let (first, last) = all.split_at_mut(TABLE_UPDATES.len());
+    first.copy_from_slice(&TABLE_UPDATES);
+    last.copy_from_slice(&VIEW_UPDATES);
+    all
+};
 /// The updates of which a client sends one for each snapshot that expires.
 const EXPIRY: [&str; 3] = ["remove-snapshots", "remove-statistics", "remove-partition-statistics"];
 /// The number of updates in a request, and of those that are not in [`EXPIRY`].

@@ -19,9 +19,14 @@ const STEPS_MAX: usize = 1_000_000;
 const PARSING_STEPS: usize = 4;
 /// The size of an expression, in bytes.
 const BYTES_MAX: usize = 8 << 10;
-/// The members that every drop has.
-const DROP: &str = r#"{"operation": "drop", "kind": "table", "after": null, "roles": [],
-    "changed": [], "updates": [], "refs": [], "snapshots": []}"#;
+/// The members of the drop or erasure of a plain table, besides `operation`.
+const REMOVAL: &str = r#""version": 1, "kind": "table", "time": "2030-01-01T00:00:00Z",
+    "user": "", "roles": [], "catalog": "", "database": [""], "name": "", "after": null,
+    "before": {"database": [""], "name": "", "format-version": 2, "location": "", "properties": {},
+        "columns": [], "fields": [], "partition": [], "order": []},
+    "changed": [], "updates": [], "refs": [], "snapshots": [], "dropped-columns": [],
+    "renamed-columns": [], "rollback": false, "lost-rows": 0, "removed-snapshots": 0,
+    "partial": false"#;
 
 /// Checks the settings of a binding.
 ///
@@ -40,14 +45,19 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
     let condition = Condition::new(text, shape::CHANGE, Scrutiny::Full)
         .map_err(|error| format!("Wrong expression at {}", error.describe(text)))?;
     // A trial on the present tables meets no drop.
-    match condition.holds(&Document::of_json(DROP), &mut Steps(STEPS_MAX)) {
-        Err(error) if error.kind == ErrorKind::Null => Err(format!(
-            "The expression cannot judge a drop, in which `after` is null. Begin with \
-             `after == null ||`. See {}",
-            error.describe(text)
-        )),
-        _ => Ok(()),
+    for operation in ["drop", "erase"] {
+        let change = Document::of_json(&format!(r#"{{"operation": "{operation}", {REMOVAL}}}"#));
+        if let Err(error) = condition.holds(&change, &mut Steps(STEPS_MAX))
+            && error.kind == ErrorKind::Null
+        {
+            return Err(format!(
+                "The expression cannot judge a drop or an erasure, in which `after` is null. Begin \
+                 with `after == null ||`. See {}",
+                error.describe(text)
+            ));
+        }
     }
+    Ok(())
 }
 
 /// The expressions that one command has read, by their texts.

@@ -2,6 +2,7 @@
 
 use crate::iceberg::format::cel::Members;
 use crate::iceberg::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
+use crate::iceberg::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
 pub(crate) const CHANGE: Members = &[
@@ -16,7 +17,7 @@ pub(crate) const CHANGE: Members = &[
     ("catalog", Text),
     ("database", List(&Text)),
     ("name", Text),
-    ("updates", List(&Text)),
+    ("updates", List(&Word(&ALL_UPDATES))),
     ("refs", List(&REFERENCE)),
     ("lost-rows", Int),
     ("new-rows", NEW_ROWS),
@@ -67,8 +68,12 @@ const FIELD: Shape = Object(&[
     ("required", Bool),
     ("doc", Text),
 ]);
-const SORT_FIELD: Shape =
-    Object(&[("source", Text), ("transform", Text), ("direction", Text), ("null-order", Text)]);
+const SORT_FIELD: Shape = Object(&[
+    ("source", Text),
+    ("transform", Text),
+    ("direction", Word(&["asc", "desc"])),
+    ("null-order", Word(&["nulls-first", "nulls-last"])),
+]);
 const TOTALS: Shape = Object(&[
     ("rows", Int),
     ("files", Int),
