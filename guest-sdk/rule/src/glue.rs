@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 
-use crate::{Change, Judge};
+use crate::{Change, CheckSettings, Judge, SETTINGS_CALL, SETTINGS_TAG};
 
 #[allow(unsafe_code, missing_docs, clippy::all)]
 #[rustfmt::skip]
@@ -27,20 +27,37 @@ pub fn panic_buffer() -> *const AtomicUsize {
 
 /// Implements `judge` of the interface `judging`.
 pub fn judge(rule: Judge, change: &str, settings: Vec<(String, String)>) -> Option<String> {
+    answer((rule, |_| Ok(())), change, settings)
+}
+
+/// Works as [`judge`], for a rule that checks its settings.
+pub fn answer(
+    (rule, check): (Judge, CheckSettings),
+    change: &str,
+    settings: Vec<(String, String)>,
+) -> Option<String> {
     std::panic::set_hook(Box::new(|panic| {
         let text = panic.to_string();
         PANIC.iter().zip(text.bytes()).for_each(|(place, byte)| place.store(byte, Relaxed));
     }));
+    let settings = settings.into_iter().collect();
+    if change == SETTINGS_CALL {
+        return check(&settings).err().map(|why| format!("{SETTINGS_TAG}{why}"));
+    }
     let change = Change::parse(change).unwrap_or_else(|error| panic!("{error}"));
-    rule(&change, &settings.into_iter().collect()).err()
+    rule(&change, &settings).err()
 }
 
 /// Exports a function of the type [`Judge`] as a rule, with the name and the version in
-/// `Cargo.toml`. Use it once, at the top level of the crate.
+/// `Cargo.toml`. Use it once, at the top level of the crate. A second argument is of the type
+/// [`CheckSettings`].
 #[macro_export]
 macro_rules! export {
     ($judge:expr) => {
-        const QUORATE_JUDGE: $crate::Judge = $judge;
+        $crate::export!($judge, |_| ::core::result::Result::Ok(()));
+    };
+    ($judge:expr, $check:expr) => {
+        const QUORATE_JUDGE: ($crate::Judge, $crate::CheckSettings) = ($judge, $check);
 
         #[allow(unsafe_code)] // generated
         mod quorate_export {
@@ -55,7 +72,7 @@ macro_rules! export {
                 }
 
                 fn judge(change: String, settings: Vec<(String, String)>) -> Option<String> {
-                    $crate::glue::judge(super::QUORATE_JUDGE, &change, settings)
+                    $crate::glue::answer(super::QUORATE_JUDGE, &change, settings)
                 }
             }
 

@@ -39,19 +39,26 @@ mod structure;
 
 pub use change::{Change, Column, Definition, Kind, Operation, Renamed, Snapshot};
 pub use refs::{Ref, RefAction, Size, Totals};
-pub use settings::Settings;
+pub use settings::{SETTINGS_CALL, SETTINGS_TAG, Settings};
 pub use structure::{Field, PartitionField, SortField};
 
 /// The function of a rule.
 pub type Judge = fn(&Change, &Settings) -> Result<(), String>;
 
+/// The function that returns the reason if a rule cannot work with its settings. `CREATE` and
+/// `ALTER COMMIT RULE` then fail.
+pub type CheckSettings = fn(&Settings) -> Result<(), String>;
+
 /// Exports a function of the type [`Judge`] as a rule, with the name and the version in
 /// `Cargo.toml`. Use it once, at the top level of the crate. On native targets it only checks the
-/// type of the function.
+/// type of the function. A second argument is of the type [`CheckSettings`].
 #[cfg(not(target_family = "wasm"))]
 #[macro_export]
 macro_rules! export {
     ($judge:expr) => {
         const _: $crate::Judge = $judge;
+    };
+    ($judge:expr, $check:expr) => {
+        const _: ($crate::Judge, $crate::CheckSettings) = ($judge, $check);
     };
 }

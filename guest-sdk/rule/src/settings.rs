@@ -4,6 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::str::FromStr;
 
+/// The text that a rule gets in the place of a change when the catalog asks about its settings.
+pub const SETTINGS_CALL: &str = r#"{"version":1,"operation":"settings"}"#;
+/// The tag before the reason with which a rule rejects its settings in that call.
+pub const SETTINGS_TAG: &str = "invalid-settings:";
+
 /// The `PROPERTIES` with which a rule was bound. A test writes `Settings::from([("key", "value")])`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Settings(BTreeMap<String, String>);
@@ -22,6 +27,18 @@ impl Settings {
         let Some(value) = self.get(key) else { return Ok(None) };
         let wrong = |error| format!("the setting '{key}' of the rule cannot be '{value}': {error}");
         value.parse().map(Some).map_err(wrong)
+    }
+
+    /// Checks that there are no other settings than these, so that a misspelled one is noticed.
+    ///
+    /// # Errors
+    /// Returns a reason that names the first other setting.
+    pub fn only(&self, known: &[&str]) -> Result<(), String> {
+        let Some((key, _)) = self.iter().find(|(key, _)| !known.contains(key)) else {
+            return Ok(());
+        };
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        Err(format!("there is no setting '{key}'; the rule has {known}"))
     }
 
     /// Returns all settings, ordered by key.

@@ -8,12 +8,17 @@
 //! | `grow`    | takes more and more memory     |
 //! | `ramble`  | refuses with a reason of 1 MiB |
 //! | none      | accepts                        |
+//!
+//! With the setting `table`, the rule accepts all changes of other tables.
 
 use std::hint::black_box;
 
 use quorate_rule::{Change, Settings};
 
 fn judge(change: &Change, settings: &Settings) -> Result<(), String> {
+    if settings.get("table").is_some_and(|table| table != change.name) {
+        return Ok(());
+    }
     match settings.get("fault") {
         None => Ok(()),
         Some("trap") => panic!("no verdict on '{}'", change.name),
@@ -33,4 +38,4 @@ fn depth(here: u64) -> u64 {
     if black_box(here) == u64::MAX { 0 } else { black_box(depth(here + 1)) }
 }
 
-quorate_rule::export!(judge);
+quorate_rule::export!(judge, |settings| settings.only(&["fault", "table"]));
