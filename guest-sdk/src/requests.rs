@@ -9,6 +9,8 @@ use crate::store::ReadStore;
 
 /// The maximum length of a follow-up statement, in bytes. A longer one traps.
 pub const FOLLOW_UP_BYTES_MAX: usize = 4 << 10;
+/// The prefix that makes a follow-up an [epilogue](end_with).
+pub(crate) const EPILOGUE: &str = "epilogue:";
 
 /// Names the statement that follows the one of this call of
 /// [`evaluate`](crate::Machine::evaluate). Traps in all other functions.
@@ -30,6 +32,19 @@ pub fn continue_with(store: &dyn ReadStore, statement: &str) {
     }
     #[cfg(not(target_family = "wasm"))]
     store.native_continue_with(statement);
+}
+
+/// Names the *epilogue* of a request, in the place of a [follow-up](continue_with): a statement
+/// that the host sends to the module after the request, also after a refused one or one by HTTP. So
+/// a module can record a refusal. An empty statement withdraws the epilogue. Needs release 0.3.0.
+///
+/// Only the epilogue of the request's last evaluation runs, at most once, with the host as its
+/// caller. The client gets its own answer, whatever becomes of the epilogue.
+pub fn end_with(store: &dyn ReadStore, statement: &str) {
+    #[cfg(target_family = "wasm")]
+    continue_with(store, &format!("{EPILOGUE}{statement}"));
+    #[cfg(not(target_family = "wasm"))]
+    store.native_end_with(statement);
 }
 
 /// Returns the cluster's generation. A restore or a recovery begins a new one. Traps outside of

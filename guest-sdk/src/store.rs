@@ -108,6 +108,11 @@ pub trait ReadStore {
         panic!("only `evaluate` can name a follow-up, on a `testing::EvaluationStore`");
     }
 
+    /// Implements [`end_with`](crate::requests::end_with) on a `testing::EvaluationStore`.
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_end_with(&self, _statement: &str) {}
+
     /// Stands for the host in the other functions of [`requests`](crate::requests).
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]

@@ -10,7 +10,7 @@ use super::requests::History;
 use super::round::{Asked, Given, Round};
 use crate::documents::{DELETIONS_MAX, LOCATION_BYTES_MAX};
 use crate::machine::{Evaluation, Then, Writing};
-use crate::requests::FOLLOW_UP_BYTES_MAX;
+use crate::requests::{EPILOGUE, FOLLOW_UP_BYTES_MAX};
 use crate::rules::Verdict;
 use crate::store::{Page, ReadStore};
 
@@ -107,6 +107,10 @@ impl ReadStore for EvaluationStore<'_> {
     fn native_continue_with(&self, statement: &str) {
         assert!(statement.len() <= FOLLOW_UP_BYTES_MAX, "a follow-up of {} bytes", statement.len());
         self.follow_up.replace(Some(statement.to_owned()));
+    }
+
+    fn native_end_with(&self, statement: &str) {
+        self.native_continue_with(&format!("{EPILOGUE}{statement}"));
     }
 
     fn native_history(&self) -> &History {

@@ -7,6 +7,7 @@ use quorate_wire::{Body, Failure, HttpAnswer, HttpRequest, Reply, errors};
 use super::harness::{Harness, packed};
 use super::round::{Copied, Given};
 use crate::machine::{Context, Document, Evaluation, Machine, Request, Then};
+use crate::requests::EPILOGUE;
 use crate::turns::WAITING_MAX;
 
 /// The maximum number of times that one request can ask for documents.
@@ -146,7 +147,8 @@ impl<M: Machine> Harness<M> {
             let context = Context { native_seed, ..self.context() };
             let store = self.reading().with(Given { documents: &documents, turn, waiting });
             let evaluated = M::evaluate(&self.session, &context, &store, request, &passed);
-            self.follow_up.replace(store.follow_up().filter(|_| evaluated.is_ok()));
+            let stays = |next: &String| evaluated.is_ok() || next.starts_with(EPILOGUE);
+            self.follow_up.replace(store.follow_up().filter(stays));
             let asked = store.asked();
             self.count(asked.copied, &passed, evaluated.as_ref().ok());
             if let Some(key) = asked.turn {

@@ -6,7 +6,9 @@ use quorate_wire::{Failure, Reply};
 
 use super::cleanup::EvaluationStore;
 use super::harness::{Harness, PAGES_MAX};
+use crate::Caller;
 use crate::machine::Machine;
+use crate::requests::EPILOGUE;
 
 /// The positions that [`lsn_of`](crate::requests::lsn_of) accepts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +30,18 @@ impl<M: Machine> Harness<M> {
     /// Returns the [follow-up](crate::requests::continue_with) that the last evaluation has named.
     /// [`text`](Self::text) does not run it, so a test can act between the steps.
     pub fn follow_up(&self) -> Option<String> {
-        self.follow_up.borrow().clone()
+        self.follow_up.borrow().clone().filter(|next| !next.starts_with(EPILOGUE))
+    }
+
+    /// Runs the [epilogue](crate::requests::end_with) of the last evaluation, as the host does.
+    /// Returns `None` if there is none.
+    pub fn run_epilogue(&mut self) -> Option<Result<Reply, Failure>> {
+        let next = self.follow_up.borrow().clone()?;
+        let statement = next.strip_prefix(EPILOGUE).filter(|text| !text.is_empty())?;
+        let caller = std::mem::replace(&mut self.caller, Caller::HOST);
+        let result = self.text(statement);
+        self.caller = caller;
+        Some(result)
     }
 
     /// Runs a statement and its follow-ups, as the host does, and returns the last reply.

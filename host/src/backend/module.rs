@@ -12,10 +12,11 @@ mod turns;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
+use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, Reply, errors};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use self::documents::Written;
 use self::failures::rejected;
@@ -24,7 +25,10 @@ use self::turns::Progress;
 use super::Services;
 use crate::raft::ProposeError;
 use crate::session::{Answer, Request, StatementContext};
-use crate::types::{Action, Lsn, Outcome, Rejection};
+use crate::types::{Action, Caller, Lsn, Outcome, Rejection};
+
+/// Maximum time by which an epilogue delays the answer to its request.
+const EPILOGUE_TIME: Duration = Duration::from_secs(3);
 
 /// The requests that wait for turns.
 pub(super) type Queues = queue::Queues<turns::Share>;
@@ -51,9 +55,41 @@ impl Services {
         context: StatementContext,
         request: Request,
     ) -> Result<Answer, Failure> {
+        let mut epilogue = None;
+        let answer = self.run_stages(&context, request, &mut epilogue).await;
+        if let Some(statement) = epilogue {
+            Box::pin(self.run_epilogue(&context, statement)).await;
+        }
+        answer
+    }
+
+    /// Sends the module the statement that it has named for the end of a request. The client waits
+    /// meanwhile, so there are never more epilogues than requests.
+    async fn run_epilogue(&self, of: &StatementContext, statement: String) {
+        let deadline = of.deadline.min(Instant::now() + EPILOGUE_TIME);
+        let context = StatementContext {
+            caller: Caller::HOST,
+            module: of.module.clone(),
+            cancel: of.cancel.clone(),
+            ..StatementContext::without_session(deadline)
+        };
+        let mut further = None;
+        let stages = self.run_stages(&context, Request::Text(statement), &mut further);
+        if let Ok(Err(failure)) = timeout_at(deadline, stages).await {
+            tracing::debug!("an epilogue has failed: {failure}");
+        }
+    }
+
+    async fn run_stages(
+        &self,
+        context: &StatementContext,
+        request: Request,
+        epilogue: &mut Option<String>,
+    ) -> Result<Answer, Failure> {
         let progress = Progress::default();
         let is_http = matches!(request, Request::Http(_));
-        let mut stages = pin!(StagedRequest::new(self, &context, request, &progress).run());
+        let mut stages =
+            pin!(StagedRequest::new(self, context, request, &progress, epilogue).run());
         let mut answer = pin!(poll_fn(|waker| {
             match context.cancel.is_cancelled() && progress.withdraw() {
                 true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),

@@ -25,6 +25,9 @@ const ROUNDS_MAX: usize = 8;
 /// The prefix with which a module names a location to read during a tentative write.
 const MEANWHILE: &str = "meanwhile:";
 
+/// The prefix with which a module names an epilogue in the place of a follow-up.
+const EPILOGUE: &str = "epilogue:";
+
 /// Maximum time that a request waits for the deletion of its tentative documents.
 const ABANDON_TIME: std::time::Duration = std::time::Duration::from_secs(2);
 
@@ -97,6 +100,12 @@ impl Evaluated {
             Ok(Evaluation::Write(writing)) => writing.documents == begun.documents,
             result => matches!(result, Ok(Evaluation::Read(_))),
         }
+    }
+
+    /// Takes the statement that the module wants to get after the request.
+    pub fn take_epilogue(&mut self) -> Option<String> {
+        let next = self.asked.follow_up.take_if(|next| next.starts_with(EPILOGUE))?;
+        next.strip_prefix(EPILOGUE).filter(|text| !text.is_empty()).map(str::to_owned)
     }
 
     /// Returns the key whose turn the request must wait for. The result does not count then.

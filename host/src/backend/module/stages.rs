@@ -110,6 +110,8 @@ pub(super) struct StagedRequest<'a> {
     missing: Option<String>,
     /// The statement that follows the last decision.
     follow_up: Option<FollowUp>,
+    /// The epilogue of the last evaluation, if that has led to a decision.
+    epilogue: &'a mut Option<String>,
     /// The admission for which the request has given up a turn. It covers all later commands.
     paid: Option<Admitted>,
     turn: Option<OwnTurn<'a>>,
@@ -121,6 +123,7 @@ impl<'a> StagedRequest<'a> {
         context: &'a StatementContext,
         request: Request,
         progress: &'a Progress,
+        epilogue: &'a mut Option<String>,
     ) -> Self {
         Self {
             services,
@@ -132,6 +135,7 @@ impl<'a> StagedRequest<'a> {
             is_deferred: false,
             missing: None,
             follow_up: None,
+            epilogue,
             paid: None,
             turn: None,
         }
@@ -206,6 +210,7 @@ impl<'a> StagedRequest<'a> {
             return Err(rejected(&self.request, Rejection::ModuleChanged).into());
         }
         self.evaluations += 1;
+        *self.epilogue = None;
         let (began, given) = (Instant::now(), self.turn.as_mut().map(OwnTurn::offer));
         let evaluated = services.evaluate_with_documents(context, &self.request, given).await;
         let evaluated = match evaluated.map_err(|why| passing(&self.request, why)) {
@@ -243,7 +248,8 @@ impl<'a> StagedRequest<'a> {
         Ok(RequestStage::Evaluate)
     }
 
-    async fn decide(&mut self, evaluated: Evaluated, began: Instant) -> NextStage {
+    async fn decide(&mut self, mut evaluated: Evaluated, began: Instant) -> NextStage {
+        *self.epilogue = evaluated.take_epilogue();
         let decided = self.services.decide(self.context, &self.request, evaluated).await;
         let Decided { lsn, digest, decision, follow_up, served, work } = match decided {
             Ok(decided) => decided,
