@@ -228,3 +228,24 @@ tests:
         exp_samples:
           - labels: '{alertname="QuorateLakeTasksFail",job="fe",catalog="lake",kind="merge"}'
             value: 1
+  - name: a commit rule fails, and another one keeps refusing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - series: 'quorate_lake_rule_failures_total{job="fe",instance="a",rule="bad"}'
+        values: 0x35 1x25
+      - series: 'quorate_lake_rule_failures_total{job="fe",instance="b",rule="bad"}'
+        values: 0x35 1x25
+      - series: 'quorate_lake_rule_failures_total{job="fe",instance="a",rule="mended"}'
+        values: 0 7x59
+      - series: 'quorate_lake_rule_refusals_total{job="fe",instance="a",rule="strict"}'
+        values: 0+1x60
+      - series: 'quorate_lake_rule_refusals_total{job="fe",instance="a",rule="once"}'
+        values: 0x35 1x25
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateRuleFails",job="fe",rule="bad"}', value: 1}
+          - {labels: '{alertname="QuorateRuleKeepsRefusing",job="fe",rule="strict"}', value: 1}

@@ -203,3 +203,23 @@ groups:
         annotations:
           summary: Tasks of the kind {{ $labels.kind }} keep failing in {{ $labels.catalog }}
           action: SELECT * FROM quorate.maintenance WHERE Failures > 0 has the errors.
+      - alert: QuorateRuleFails
+        expr: >-
+          max by (cluster, namespace, job, catalog, rule)
+          (increase(quorate_lake_rule_failures_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The commit rule {{ $labels.rule }} gives no verdict in {{ $labels.catalog }}
+          action: >-
+            CHECK COMMIT RULE {{ $labels.rule }} or `quorate module logs` has the reason.
+            ALTER COMMIT RULE {{ $labels.rule }} WARN lets writers pass.
+      # A single refusal is a rule at work. Refusals that go on are a job that cannot write.
+      - alert: QuorateRuleKeepsRefusing
+        expr: >-
+          max by (cluster, namespace, job, catalog, rule)
+          (increase(quorate_lake_rule_refusals_total[15m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The commit rule {{ $labels.rule }} keeps refusing in {{ $labels.catalog }}
+          action: Mend the job, or run ALTER COMMIT RULE {{ $labels.rule }} WARN.

@@ -4,6 +4,7 @@ pub mod apart;
 mod engines;
 pub mod inside;
 mod metrics;
+mod rules;
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

@@ -23,6 +23,7 @@ use crate::iceberg::state::lifecycle::Upkeep;
 use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
+use crate::iceberg::state::rules::counts::Refused;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
@@ -76,7 +77,7 @@ fn observed(
         _ => None,
     };
     let run = |store: &mut dyn WriteStore| {
-        run_with(context, store, command, seen, Upkeep::Done).map_err(conflict)
+        run_with(context, store, command, seen, Upkeep::Done).0.map_err(conflict)
     };
     match binding {
         Some(name) => rules::retaining(store, &name, run),
@@ -93,15 +94,16 @@ pub fn run(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Refusal> {
-    run_with(context, store, command, &Observed::default(), Upkeep::Done)
+    run_with(context, store, command, &Observed::default(), Upkeep::Done).0
 }
 
-/// Returns the result of [`run`], for a draft that nothing reads afterwards.
+/// Returns the result of [`run`], for a draft that nothing reads afterwards, and the commit rule
+/// that has refused the command.
 pub(crate) fn rehearse(
     context: &Context,
     draft: &mut Draft<'_>,
     command: Command,
-) -> Result<Reply, Refusal> {
+) -> (Result<Reply, Refusal>, Option<Refused>) {
     let upkeep = match &command.action {
         Action::Commit(_) => Upkeep::Skipped,
         Action::Transaction { swaps, .. } if swaps.len() == 1 => Upkeep::Skipped,
@@ -115,21 +117,26 @@ pub(crate) fn rehearse(
 fn run_with(
     context: &Context,
     store: &mut dyn WriteStore,
-    Command { action, client }: Command,
+    command: Command,
     seen: &Observed,
     upkeep: Upkeep,
-) -> Result<Reply, Refusal> {
+) -> (Result<Reply, Refusal>, Option<Refused>) {
+    let store = &mut Recorder::new(store, Stamp::of(context));
+    let mut change = Change { upkeep, ..Change::new(context, store, seen) };
+    (run_in(&mut change, command), change.hearing.take().refused)
+}
+
+fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Result<Reply, Refusal> {
+    let context = change.context;
     let key = match client {
         Client::Sql => None,
         Client::Http { key } | Client::Engine { key } => key,
     };
     let keys: Vec<_> = action.further().iter().filter_map(|one| one.key).chain(key).collect();
-    if keys.iter().any(|key| OUTCOMES.contains(store, key)) {
+    if keys.iter().any(|key| OUTCOMES.contains(change.store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
     let wants_keys = matches!(client, Client::Engine { .. });
-    let store = &mut Recorder::new(store, Stamp::of(context));
-    let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.check_privileges(&action)?;
     publication::gate::check(change.store, &action)?;
     if let Action::Restore(step) = action {

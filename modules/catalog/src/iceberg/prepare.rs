@@ -262,7 +262,8 @@ impl<'a> Scope<'a> {
             command_bytes = command.pack().len();
         }
         let mut draft = Draft::new(self.store);
-        let reply = apply::rehearse(self.context, &mut draft, command.clone())?;
+        let (reply, refused) = apply::rehearse(self.context, &mut draft, command.clone());
+        let reply = reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(self.store)))?;
         // In the log, a tag of one byte precedes the command.
         let bytes = (1 + command_bytes).max(reply.pack().len()).max(draft.largest());
         if bytes > COMMAND_BYTES_MAX {

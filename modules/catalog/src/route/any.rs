@@ -17,6 +17,7 @@ use crate::iceberg::front::sql::rollback;
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
 use crate::iceberg::state::restore::large::LargeStep;
+use crate::iceberg::state::rules::counts::Refused;
 use crate::shared::sql::Scope;
 
 /// The tag before a command that concerns the holds. A [`Command`] has lower ones.
@@ -25,6 +26,8 @@ const CARE: u8 = 128;
 const RESTORE: u8 = 140;
 /// The tag before a batch.
 const BATCH: u8 = 170;
+/// The tag before the count of a refusal by a commit rule.
+const REFUSED: u8 = 180;
 
 /// A change of the state. A [`Command`] converts into one with the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,6 +39,7 @@ enum Family {
     Care(Box<Care>),
     Restore(Box<LargeStep>),
     Batch(Batch),
+    Refused(Refused),
 }
 
 impl AnyCommand {
@@ -43,7 +47,7 @@ impl AnyCommand {
     pub fn into_plain(self) -> Option<Command> {
         match self.0 {
             Family::Plain(command) => Some(command),
-            Family::Restore(_) => None,
+            Family::Restore(_) | Family::Refused(_) => None,
             Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
@@ -71,6 +75,10 @@ impl Codec for AnyCommand {
                 out.byte(BATCH);
                 batch.encode(out);
             }
+            Family::Refused(refused) => {
+                out.byte(REFUSED);
+                refused.encode(out);
+            }
             Family::Restore(step) => {
                 out.byte(RESTORE);
                 step.encode(out);
@@ -83,6 +91,7 @@ impl Codec for AnyCommand {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
             Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
             Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
+            Some(&REFUSED) => input.byte().and_then(|_| Codec::decode(input)).map(of_refused),
             _ => Command::decode(input).map(Self::from),
         }
     }
@@ -94,6 +103,10 @@ fn of_care(care: Care) -> AnyCommand {
 
 fn of_batch(batch: Batch) -> AnyCommand {
     AnyCommand(Family::Batch(batch))
+}
+
+fn of_refused(refused: Refused) -> AnyCommand {
+    AnyCommand(Family::Refused(refused))
 }
 
 fn of_restore(step: LargeStep) -> AnyCommand {
@@ -130,6 +143,9 @@ pub fn evaluate(
         }
         if let Some(evaluation) = rollback::evaluate(scope, text)? {
             return Ok(converted(evaluation, AnyCommand::from));
+        }
+        if let Some(refused) = Refused::parse(scope.context, text)? {
+            return Ok(Evaluation::Command(of_refused(refused)));
         }
         if let Some(way) = large::evaluate(scope, text)? {
             return Ok(match way {
@@ -174,6 +190,10 @@ pub fn apply(
         Family::Plain(command) => super::apply(context, store, command),
         Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
         Family::Batch(batch) => batch::apply(context, store, batch),
+        Family::Refused(refused) => {
+            refused.apply(context, store);
+            Ok(Reply::done())
+        }
         // After a conflict, the next evaluation finds the reason and gives the restore up.
         Family::Restore(step) => iceberg::apply::restore::large::run(context, store, *step)
             .map(|()| Reply::done())

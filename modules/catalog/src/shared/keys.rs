@@ -88,6 +88,7 @@ pub mod tag {
     pub const BINDING_PLACES: u8 = 61;
     pub const BINDING_RULES: u8 = 62;
     pub const GUARDS: u8 = 63;
+    pub const OBJECTIONS: u8 = 64;
     pub const STRUCTURES: u8 = 68;
 
     // The tables in `iceberg/state/restore/model.rs`.

@@ -1,7 +1,7 @@
 //! The worker inside a frontend. It has a thread and a runtime of its own, with a low priority.
 //! With `lake_worker = false` it claims nothing, and only keeps the metrics current.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -22,7 +22,7 @@ use quorate_wire::{Body, Rows};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, work};
+use super::{RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, rules, work};
 use crate::lake::files::{Files, location};
 
 /// The name of the worker as a user.
@@ -61,7 +61,7 @@ impl Inside {
         let inside = Self { stop: CancellationToken::new(), ended: CancellationToken::new() };
         let (identity, stores) = (frontend.identity(), Stores::of_frontend(config));
         let (local, files) = (frontend.local(), Files::real(stores.clone()));
-        local.set_metrics(metrics::render(&[]));
+        local.set_metrics(no_metrics().concat());
         let own = Own { local, stores, files, owner: (identity.cluster, identity.generation) };
         let (config, stop) = (config.clone(), inside.stop.clone());
         let ended = inside.ended.clone().drop_guard();
@@ -103,21 +103,36 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         memory_bytes: Some(config.lake_worker.mem_limit),
     };
     let (local, shown) = (own.local.clone(), own.local.clone());
+    let texts = Arc::new(Mutex::new(no_metrics()));
+    let show = move |part: usize, text| {
+        let mut texts = texts.lock().unwrap_or_else(PoisonError::into_inner);
+        texts[part] = text;
+        shown.set_metrics(texts.concat());
+    };
+    let (own, show_rules) = (Arc::new(own), show.clone());
     let tell = Box::new(move |event: Event<'_>| match event {
-        Event::Counts(counts) => shown.set_metrics(metrics::render(counts)),
+        Event::Counts(counts) => show(0, metrics::render(counts)),
         event => log(&event),
     });
     let store = Arc::new(own.files.clone());
-    let parts = Parts { cluster: Arc::new(own), store, engines: engines.clone(), tell };
+    let parts = Parts { cluster: own.clone(), store, engines: engines.clone(), tell };
     let worker = Worker::new(parts, settings);
     runtime.block_on(async {
         while !stop.is_cancelled() && !local.has_module() {
             stop.run_until_cancelled(sleep(MODULE_PAUSE)).await;
         }
-        work(&worker, &engines, stop.cancelled()).await;
+        tokio::select! {
+            () = work(&worker, &engines, stop.cancelled()) => {}
+            () = rules::watch(&*own, |text| show_rules(1, text)) => {}
+        }
     });
     runtime.shutdown_background();
     Ok(())
+}
+
+/// Returns the metrics of maintenance and of commit rules, without samples.
+fn no_metrics() -> [String; 2] {
+    [metrics::render(&[]), rules::render(&[])]
 }
 
 /// The frontend in which the worker runs.

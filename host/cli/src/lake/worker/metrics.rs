@@ -22,11 +22,15 @@ pub fn render(counts: &[Count]) -> String {
         let name = format!("quorate_lake_{name}");
         text += &format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
         for count in counts {
-            let catalog =
-                count.catalog.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+            let catalog = label(&count.catalog);
             let (kind, value) = (count.kind.name(), value(count));
             text += &format!("{name}{{catalog=\"{catalog}\",kind=\"{kind}\"}} {value}\n");
         }
     }
     text
+}
+
+/// Returns a text as the value of a label.
+pub fn label(text: &str) -> String {
+    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -13,6 +13,7 @@ use crate::iceberg::state::keys::{
 use crate::iceberg::state::model::{Namespace, Object, Warehouse};
 use crate::iceberg::state::publication::Warning;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
+use crate::iceberg::state::rules::counts::{self, Counted, Refused};
 use crate::iceberg::state::rules::{
     FullCase, Judge, Operation, Side, Switches, expression, guards,
 };
@@ -35,6 +36,10 @@ const SETTINGS_BYTES_MAX: usize = 8 << 10;
 pub(super) struct Hearing {
     judge: Judge,
     pub warnings: Vec<Warning>,
+    /// The positions of the warnings whose rules gave no verdict.
+    failed: Vec<usize>,
+    /// The objection that has ended the command.
+    pub refused: Option<Refused>,
     /// True while the changes are those of a restore.
     pub is_restore: bool,
     /// True while they are those of maintenance, which no rule judges, or were judged before.
@@ -45,6 +50,7 @@ impl Hearing {
     /// Forgets the warnings.
     pub fn withdraw(&mut self) {
         self.warnings.clear();
+        self.failed.clear();
     }
 }
 
@@ -65,12 +71,15 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
+                let (rule, has_failed) = (objection.rule, objection.has_failed);
+                hearing.refused = Some(Refused { rule, has_failed });
                 return Err(Refusal::new(Reason::Forbidden, message));
             }
             if hearing.warnings.len() < WARNINGS_MAX {
                 let (side, Warehouse { id, name, .. }) = (case.named(), case.warehouse);
                 let object = format!("{name}.{}", dotted(side.levels, Some(side.name)));
                 let on = case.object.securable(*id);
+                hearing.failed.extend(objection.has_failed.then_some(hearing.warnings.len()));
                 hearing.warnings.push(Warning { on, object, rule: objection.rule, message });
             }
         }
@@ -148,7 +157,10 @@ impl Change<'_> {
 
     /// Records the warnings of the rules, and adds them to the answer to a statement.
     pub(super) fn warned(&mut self, mut reply: Reply, is_sql: bool) -> Reply {
-        for Warning { on, object, rule, message } in self.hearing.take().warnings {
+        let Hearing { warnings, failed, .. } = self.hearing.take();
+        for (at, Warning { on, object, rule, message }) in warnings.into_iter().enumerate() {
+            let counted = if failed.contains(&at) { Counted::Failure } else { Counted::Warning };
+            counts::count(self.store, &rule, counted, self.stamp.time_us);
             let (action, rule) = ("rule warning", Some([rule.as_str(), message.as_str()]));
             let who = (self.stamp, self.context.caller.name.as_str());
             let event = Event { action, rule, ..Event::default() };
@@ -214,7 +226,7 @@ impl Change<'_> {
                 .map_err(|why| Refusal::new(Reason::Invalid, why))?;
         }
         match action {
-            DROP => drop(BINDINGS.delete(self.store, &name)),
+            DROP => drop(bindings::remove(self.store, &name)),
             _ => BINDINGS.put(self.store, &name, &binding),
         }
         let text = format!("USING {}{}", binding.rule, if binding.warns { " WARN" } else { "" });

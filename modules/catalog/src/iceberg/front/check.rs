@@ -87,7 +87,7 @@ impl<'a> Check<'a> {
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {
                 self.row_of_tasks(tag, stored, value)
             }
-            tag::BINDINGS..=tag::GUARDS => self.row_of_rules(tag, stored, value),
+            tag::BINDINGS..=tag::OBJECTIONS => self.row_of_rules(tag, stored, value),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
             tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),

@@ -23,6 +23,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 mod append_only;
 pub mod bindings;
 mod columns;
+pub(crate) mod counts;
 pub(crate) mod expression;
 mod format;
 pub mod guards;

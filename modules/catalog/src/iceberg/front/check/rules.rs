@@ -6,6 +6,7 @@ use super::Check;
 use crate::iceberg::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::iceberg::state::model::{Definition, Namespace, Object, Properties, Warehouse};
 use crate::iceberg::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
+use crate::iceberg::state::rules::counts::Objections;
 use crate::iceberg::state::rules::{self, guards};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
@@ -20,6 +21,11 @@ impl Check<'_> {
             tag::BINDINGS => self.binding(&decoded_key(&stored[1..])?, &decoded(value)?),
             tag::BINDING_PLACES => self.audit.index_key(&BY_PLACE, &BINDINGS, stored),
             tag::BINDING_RULES => self.audit.index_key(&BY_RULE, &BINDINGS, stored),
+            tag::OBJECTIONS => {
+                let (name, _): (String, Objections) = (decoded_key(&stored[1..])?, decoded(value)?);
+                let binding: Option<Binding> = self.audit.read(&BINDINGS.stored_key(&name))?;
+                ensure(binding.is_some(), || format!("the unknown commit rule '{name}' has counts"))
+            }
             _ => {
                 let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
                 let is_guarded = self.properties(id)?.is_some_and(|all| guards::is_guarded(&all));

@@ -9,6 +9,7 @@ use crate::iceberg::format::metadata::Commit;
 use crate::iceberg::prepare::appends::{Company, Waiting};
 use crate::iceberg::state::appends::Further;
 use crate::iceberg::state::command::Client;
+use crate::iceberg::state::rules::counts::Refused;
 
 /// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
 pub(super) const SHORT_BYTES_MAX: usize = 64 << 10;
@@ -47,7 +48,10 @@ impl Call<'_> {
         if waiting.is_empty() {
             return run(&Company::of(1));
         }
-        let evaluation = run(&Company::with(&waiting)).or_else(|_| run(&Company::with(&[])))?;
+        let evaluation = run(&Company::with(&waiting)).or_else(|_| {
+            Refused::withdraw(store);
+            run(&Company::with(&[]))
+        })?;
         if let Evaluation::Write(writing) = &evaluation
             && let Then::Command(command) = &writing.then
         {

@@ -22,6 +22,7 @@ use crate::iceberg::state::restore::answer::with_warnings;
 use crate::iceberg::state::restore::model::{End, Reach, Restore, Step};
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
 use crate::iceberg::state::restore::plan::{Database, Item, Plan};
+use crate::iceberg::state::rules::counts::Refused;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 use crate::shared::refusal::invalid;
@@ -88,6 +89,7 @@ pub fn evaluate(
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
         refusal = scope.log(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
+        Refused::withdraw(scope.store);
     }
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
     Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))

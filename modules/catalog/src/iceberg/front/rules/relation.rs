@@ -1,10 +1,11 @@
 //! The relation `quorate.commit_rules`, which has the rows of `SHOW COMMIT RULES`.
 
-use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
+use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage, Value};
 
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::front::search::Search;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, Binding};
+use crate::iceberg::state::rules::counts::OBJECTIONS;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::Access;
@@ -19,7 +20,9 @@ const PAGE_ROWS: u32 = 16;
 
 pub(super) fn columns() -> Columns {
     let names = "Name, Rule, Catalog, Type, Object, Properties, Action, State, User, ChangeTime";
-    Columns::new(names.split(", ")).timestamps(&["ChangeTime"])
+    let counts = ["Refusals", "Warnings", "Failures"];
+    let columns = Columns::new(names.split(", ").chain(counts).chain(["ObjectionTime"]));
+    columns.integers(&counts).timestamps(&["ChangeTime", "ObjectionTime"])
 }
 
 /// Returns the description for the host.
@@ -61,6 +64,7 @@ fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Bindin
     }
     let mut properties = Output::default();
     properties.map(&settings);
+    let counts = OBJECTIONS.get(access.store, &name).unwrap_or_default();
     Some(vec![
         name.into(),
         rule.into(),
@@ -72,5 +76,9 @@ fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Bindin
         if found.is_dropped { "OBJECT DROPPED" } else { "ACTIVE" }.into(),
         user.into(),
         timestamp_text(changed.time_us).into(),
+        Value::Int(counts.refusals.cast_signed()),
+        Value::Int(counts.warnings.cast_signed()),
+        Value::Int(counts.failures.cast_signed()),
+        counts.last_us.map_or(Value::Null, |time_us| timestamp_text(time_us).into()),
     ])
 }

@@ -207,6 +207,11 @@ impl ReadStore for Layered<'_> {
     }
 
     #[cfg(not(target_family = "wasm"))]
+    fn native_end_with(&self, statement: &str) {
+        self.base.native_end_with(statement);
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_history(&self) -> &quorate_guest::testing::History {
         self.base.native_history()
     }

@@ -5,11 +5,13 @@
 //! | 60 | name in small letters | [`Binding`] |
 //! | 61 | warehouse id, id of the place, name | index of tag 60 |
 //! | 62 | rule, name | index of tag 60: the uses of a rule |
+//! | 64 | name in small letters | the counts of its objections |
 
 use std::collections::BTreeSet;
 
 use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, versioned};
 
+use super::counts::OBJECTIONS;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::iceberg::state::model::Properties;
@@ -130,6 +132,14 @@ pub(crate) fn of(
     names.into_iter().filter_map(|name| BINDINGS.get(store, &name).map(|one| (name, one))).collect()
 }
 
+/// Removes a binding with its counts.
+pub(crate) fn remove(store: &mut dyn WriteStore, name: &String) -> Option<Binding> {
+    if OBJECTIONS.contains(store, name) {
+        OBJECTIONS.delete(store, name);
+    }
+    BINDINGS.delete(store, name)
+}
+
 /// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of
 /// a command cannot release a rule, so a job does.
 pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
@@ -137,7 +147,7 @@ pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
         true => in_warehouse(store, warehouse).collect(),
         false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
     };
-    let gone = names.iter().filter_map(|name| BINDINGS.delete(store, name));
+    let gone = names.iter().filter_map(|name| remove(store, name));
     let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();
     rules.into_iter().for_each(|rule| removal::begin(store, &Removal::Rule { rule }));
 }
