@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use quorate_tests::{Cluster, Frontend, Mariadb, author, modules, run_program};
+use quorate_tests::{Cluster, Frontend, Mariadb, author, eventually, modules, run_program};
 
 const OWNED: &str = "(id BIGINT) PROPERTIES ('owner' = 'ann')";
 
@@ -25,6 +25,10 @@ fn a_rule_is_installed_bound_and_enforced_alike_on_every_frontend() {
         refuses_a_table_without_owner(frontend);
     }
     client.ok(&format!("CREATE TABLE lake.shop.orders {OWNED}"));
+    eventually("each frontend counts the refusals at all", || {
+        let metric = r#"quorate_lake_rule_refusals_total{catalog="lake",rule="owner"}"#;
+        cluster.frontends.iter().all(|one| one.metric(metric) == Some(3.0)).then_some(())
+    });
     client.error("RETIRE MODULE 'needs-owner@1.0.0'", "is used by module 'catalog'");
     misbehave(&client);
     cluster.assert_agreement(0);
@@ -91,9 +95,14 @@ fn refuses_a_table_without_owner(frontend: &Frontend) {
     frontend.mariadb().error("CREATE TABLE lake.shop.loose (id BIGINT)", reason);
 }
 
-/// Checks that a rule which gives no verdict refuses the change, and can be dropped.
+/// Checks that a rule which gives no verdict fails its trial. If the trial misses the fault, the
+/// rule refuses the change, and can be dropped.
 fn misbehave(client: &Mariadb) {
     client.ok("CREATE COMMIT RULE bad USING 'faulty-rule@1.0.0' ON DATABASE lake.shop");
+    client.error("ALTER COMMIT RULE bad PROPERTIES ('fualt' = 'trap')", "no setting 'fualt'");
+    client.error("ALTER COMMIT RULE bad PROPERTIES ('fault' = 'trap')", "no verdict on 'orders'");
+    client.error("ALTER COMMIT RULE bad PROPERTIES ('fault' = 'loop')", "used up its fuel");
+    client.ok("ALTER COMMIT RULE bad PROPERTIES ('table' = 'items')");
     for (fault, reason) in [
         ("trap", "no verdict on 'items'"),
         ("loop", "used up its fuel"),
@@ -104,6 +113,10 @@ fn misbehave(client: &Mariadb) {
         client.ok(&format!("ALTER COMMIT RULE bad PROPERTIES ('fault' = '{fault}')"));
         client.error(&format!("CREATE TABLE lake.shop.items {OWNED}"), reason);
     }
+    eventually("the failures are counted", || {
+        let bindings = client.ok("SHOW COMMIT RULES");
+        (bindings.column("Failures") == ["4", "0"]).then_some(())
+    });
     client.ok("DROP COMMIT RULE bad; RETIRE MODULE 'faulty-rule@1.0.0'");
     client.ok(&format!("CREATE TABLE lake.shop.items {OWNED}"));
 }

@@ -13,6 +13,7 @@ use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::restore::large::{self, Way};
+use crate::iceberg::front::rules::admission;
 use crate::iceberg::front::sql::rollback;
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::holds::{Care, Observed};
@@ -118,7 +119,14 @@ pub fn statements() -> Vec<StatementKind> {
     let of_holds = holds::statements::FORMS.map(StatementKind::writes);
     let of_workers = parts::forms().into_iter().chain(engines::forms());
     let cancel = [StatementKind::writes(large::CANCEL)];
-    super::statements().into_iter().chain(of_holds).chain(of_workers).chain(cancel).collect()
+    let of_rules = admission::FORMS.map(StatementKind::reads);
+    super::statements()
+        .into_iter()
+        .chain(of_rules)
+        .chain(of_holds)
+        .chain(of_workers)
+        .chain(cancel)
+        .collect()
 }
 
 /// Turns a request into an answer or a command.
@@ -144,6 +152,9 @@ pub fn evaluate(
         if let Some(evaluation) = rollback::evaluate(scope, text)? {
             return Ok(converted(evaluation, AnyCommand::from));
         }
+        if let Some(statement) = admission::explained(text) {
+            return dry_run(scope, statement).map(Evaluation::Reply);
+        }
         if let Some(refused) = Refused::parse(scope.context, text)? {
             return Ok(Evaluation::Command(of_refused(refused)));
         }
@@ -164,6 +175,11 @@ pub fn evaluate(
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
+        let warnings = admission::check(scope, command)?.warnings;
+        if !warnings.is_empty() {
+            let warned = |command| of_batch(Batch { commands: vec![command], warnings });
+            return Ok(converted(evaluation, warned));
+        }
         match observe(scope, request, &command.action) {
             Ok(found) => seen = found,
             Err(unread) => return Ok(Evaluation::Read(unread)),
@@ -175,6 +191,16 @@ pub fn evaluate(
         }
         command => command.into(),
     }))
+}
+
+/// Answers with the trial of a statement that creates or changes the binding of a commit rule.
+fn dry_run(scope: &Scope<'_>, statement: &str) -> Result<Reply, Failure> {
+    match super::evaluate(scope, Request::Text(statement))? {
+        Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) => {
+            Ok(admission::check(scope, &command)?.reply())
+        }
+        _ => Ok(admission::Report::default().reply()),
+    }
 }
 
 /// Runs one command.

@@ -47,7 +47,8 @@ impl Binding {
         command: &[u8],
         came: Option<&Outcome>,
     ) -> Result<Option<&'static str>, String> {
-        let Ok(catalog::Command::Iceberg(command)) = catalog::Command::unpack(command) else {
+        let command = catalog::AnyCommand::unpack(command).map(catalog::AnyCommand::into_plain);
+        let Ok(Some(catalog::Command::Iceberg(command))) = command else {
             return Ok(None);
         };
         let allows = self.allows(&command.action);

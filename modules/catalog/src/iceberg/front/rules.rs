@@ -1,5 +1,6 @@
 //! The statements and the relation of commit rules.
 
+pub(crate) mod admission;
 pub mod relation;
 pub mod statements;
 pub mod trial;

@@ -1,5 +1,8 @@
 //! Commit rules over HTTP.
 
+mod counts;
+mod trial;
+
 use quorate_guest::errors;
 use serde_json::{Value, json};
 

@@ -25,7 +25,9 @@ use crate::shared::refusal;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
 
+mod example;
 mod past;
+pub(super) mod sample;
 
 /// The number of rows that are read for a page.
 const PAGE_VISITS: u32 = 256;
@@ -75,6 +77,26 @@ struct Sheet {
     rows: Vec<Row>,
     /// True if a rule has failed. It may have used much fuel.
     has_failed: bool,
+}
+
+/// The matter on which a rule is asked.
+#[derive(Clone, Copy)]
+enum Matter<'c> {
+    /// A table or view as it is.
+    Present,
+    /// An earlier change.
+    Past(&'c Change),
+    /// An imagined append.
+    Append,
+}
+
+/// The verdict on a table or view, or on a change of it.
+struct Heard {
+    /// The full name of the table or view.
+    name: String,
+    verdict: Verdict,
+    /// True if the rule got less than a real commit gives.
+    lacks_members: bool,
 }
 
 impl Sheet {
@@ -163,12 +185,7 @@ impl<'a> Trial<'a> {
         let page = store.scan(&low, &high, true, PAGE_VISITS);
         for (key, value) in page.pairs {
             let change = Change::unpack(&value).expect("stored values decode");
-            let id = change.on.object;
-            let is_wanted = matches!(change.on.object_type, ObjectType::Table | ObjectType::View)
-                && self.places.iter().all(|(warehouse, _)| *warehouse == change.on.catalog)
-                && self.access.sees(change.on);
-            let dropped = || removal::dropped(store, id).map(|(_, dropped)| dropped.object);
-            if is_wanted && let Some(object) = OBJECTS.get(store, &id).or_else(dropped) {
+            if let Some(object) = self.subject(&change) {
                 self.judge(sheet, &object, Some(&change))?;
             }
             if sheet.progress.changes >= CHANGES_MAX {
@@ -181,6 +198,16 @@ impl<'a> Trial<'a> {
         Ok(page.next)
     }
 
+    /// Returns the table or view of a recorded change in the catalog, if the caller sees it.
+    fn subject(&self, change: &Change) -> Option<Object> {
+        let (store, id) = (self.access.store, change.on.object);
+        let is_wanted = matches!(change.on.object_type, ObjectType::Table | ObjectType::View)
+            && self.places.iter().all(|(warehouse, _)| *warehouse == change.on.catalog)
+            && self.access.sees(change.on);
+        let dropped = || removal::dropped(store, id).map(|(_, dropped)| dropped.object);
+        is_wanted.then(|| OBJECTS.get(store, &id).or_else(dropped))?
+    }
+
     /// Adds a row if the rule objects to a table or view, or to an earlier change of it.
     fn judge(
         &self,
@@ -188,35 +215,24 @@ impl<'a> Trial<'a> {
         object: &Object,
         change: Option<&Change>,
     ) -> Result<(), Failure> {
-        let store = self.access.store;
-        let Some(namespace) = live_namespace(store, object.namespace) else { return Ok(()) };
-        let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return Ok(()) };
-        let levels = namespace.levels.clone();
-        let switches = Switches::of(store, &warehouse, Some(namespace));
-        let is_in = |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|it| it == *id);
-        if !self.places.iter().all(is_in) || !self.access.sees(object.securable(warehouse.id)) {
+        let matter = change.map_or(Matter::Present, Matter::Past);
+        let Some(Heard { name, verdict, .. }) = self.hear(&mut sheet.judge, object, matter) else {
             return Ok(());
-        }
-        let Some(definition) = DEFINITIONS.get(store, &object.id) else { return Ok(()) };
-        let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
-        sheet.judge.bytes +=
-            (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
-        let side = Side::of(&levels, object, &definition);
-        let past = match change.map(|change| past::of(store, change, object)) {
-            Some(None) => return Ok(()),
-            past => past.flatten(),
         };
-        sheet.progress.changes += u64::from(past.is_some());
-        let case = match &past {
-            Some(past) => past.case(store, &warehouse, side),
-            None => FullCase::of(store, Operation::Check, (&warehouse, object), side),
+        sheet.progress.changes += u64::from(change.is_some());
+        let reason = match verdict {
+            Verdict::Accepted => return Ok(()),
+            Verdict::Refused(reason) => reason,
+            Verdict::Failed(reason) => {
+                sheet.has_failed = true;
+                sheet.progress.failures += 1;
+                if sheet.progress.failures >= FAILURES_MAX {
+                    let message = format!("The check ends after {FAILURES_MAX} failures. {reason}");
+                    return Err(Failure::of(errors::RULE_VIOLATED, message));
+                }
+                reason
+            }
         };
-        let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
-        let context = self.access.context;
-        let time_us = change.map_or(context.time_us, |change| change.at.time_us);
-        let author = json::Author { user, roles: &[], time_us };
-        let Some(reason) = self.reason(sheet, &case, &switches, &author)? else { return Ok(()) };
-        let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&object.name)));
         sheet.rows.push(match change {
             None => [object.kind.name().into(), name.into(), reason.into()]
                 .into_iter()
@@ -235,36 +251,68 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    /// Returns the reason why the rule objects.
-    fn reason(
+    /// Asks the rule about a table or view, or about a change of it. Returns `None` if the trial
+    /// does not cover that.
+    fn hear(&self, judge: &mut Judge, object: &Object, matter: Matter<'_>) -> Option<Heard> {
+        let store = self.access.store;
+        let namespace = live_namespace(store, object.namespace)?;
+        let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
+        let levels = namespace.levels.clone();
+        let switches = Switches::of(store, &warehouse, Some(namespace));
+        let is_in = |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|it| it == *id);
+        if !self.places.iter().all(is_in) || !self.access.sees(object.securable(warehouse.id)) {
+            return None;
+        }
+        let definition = DEFINITIONS.get(store, &object.id)?;
+        let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
+        judge.bytes +=
+            (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
+        let side = Side::of(&levels, object, &definition);
+        let case = |operation| FullCase::of(store, operation, (&warehouse, object), side);
+        Some(match matter {
+            Matter::Present => self.ask(judge, &case(Operation::Check), &switches, None),
+            Matter::Past(change) => {
+                let past = past::of(store, change, object)?;
+                self.ask(judge, &past.case(store, &warehouse, side), &switches, Some(change))
+            }
+            Matter::Append => {
+                let append = example::append(store, object);
+                let (before, summary) = (Some(side), Some(&append));
+                let case = FullCase { before, summary, ..case(Operation::Commit) };
+                self.ask(judge, &case, &switches, None)
+            }
+        })
+    }
+
+    /// Runs the rule, for the author of `change` or else for the caller.
+    fn ask(
         &self,
-        sheet: &mut Sheet,
+        judge: &mut Judge,
         case: &FullCase<'_>,
         switches: &Switches<'_>,
-        author: &json::Author<'_>,
-    ) -> Result<Option<String>, Failure> {
+        change: Option<&Change>,
+    ) -> Heard {
+        let side = case.named();
+        let name = format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name)));
         let (rule, settings) = match &self.tried {
             Tried::Installed(rule, settings) => (rule, settings),
             Tried::BuiltIn(rule, value) => {
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
-                return Ok(rule.objection(case, switches, value).map(|objection| objection.reason));
+                let objection = rule.objection(case, switches, value);
+                let verdict = objection.map_or(Verdict::Accepted, |it| Verdict::Refused(it.reason));
+                return Heard { name, verdict, lacks_members: false };
             }
         };
-        match sheet.judge.ask(case, &json::change(case, author).text, rule, settings) {
-            Verdict::Accepted => Ok(None),
-            Verdict::Refused(reason) => Ok(Some(plain(&reason))),
-            Verdict::Failed(why) => {
-                sheet.has_failed = true;
-                sheet.progress.failures += 1;
-                let reason = format!("{rule} failed: {}", plain(&why));
-                if sheet.progress.failures < FAILURES_MAX {
-                    return Ok(Some(reason));
-                }
-                let message = format!("The check ends after {FAILURES_MAX} failures. {reason}");
-                Err(Failure::of(errors::RULE_VIOLATED, message))
-            }
-        }
+        let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
+        let time_us = change.map_or(self.access.context.time_us, |change| change.at.time_us);
+        let input = json::change(case, &json::Author { user, roles: &[], time_us });
+        let verdict = match judge.ask(case, &input.text, rule, settings) {
+            Verdict::Accepted => Verdict::Accepted,
+            Verdict::Refused(reason) => Verdict::Refused(plain(&reason)),
+            Verdict::Failed(why) => Verdict::Failed(format!("{rule} failed: {}", plain(&why))),
+        };
+        Heard { name, verdict, lacks_members: input.lacks_members }
     }
 }
 

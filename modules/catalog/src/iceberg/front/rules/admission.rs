@@ -1,0 +1,127 @@
+//! Decides by a trial whether a binding may be created or changed, and tells the result.
+//!
+//! Only the evaluation tries a rule. So the log's old commands end as they did, and no commit waits
+//! for a trial.
+
+use quorate_guest::rules::{self, Verdict};
+use quorate_guest::{Failure, Reply, Tokens, Value, errors};
+
+use super::trial::sample::{self, Part, Subject};
+use crate::iceberg::apply;
+use crate::iceberg::state::command::{Action, Command};
+use crate::iceberg::state::rules::bindings::{BINDINGS, Binding};
+use crate::iceberg::state::rules::judge::plain;
+use crate::shared::draft::Draft;
+use crate::shared::refusal;
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+
+/// The forms of the dry run, for the description of the module.
+pub const FORMS: [&str; 2] = ["EXPLAIN CREATE COMMIT RULE ..", "EXPLAIN ALTER COMMIT RULE .."];
+/// The input with which a rule is asked about its settings, and the tag of its rejection. Any other
+/// answer is no objection, because older rules take the input for a change.
+const SETTINGS_CALL: &str = r#"{"version":1,"operation":"settings"}"#;
+const SETTINGS_TAG: &str = "invalid-settings:";
+
+/// The result of a trial that a binding has passed.
+#[derive(Default)]
+pub struct Report {
+    parts: Vec<Part>,
+    pub warnings: Vec<String>,
+}
+
+/// Returns the statement after `EXPLAIN`, if that creates or changes a binding.
+pub fn explained(text: &str) -> Option<&str> {
+    let mut tokens = Tokens::new(text);
+    let statement = tokens.accept("EXPLAIN").then(|| tokens.rest())?.ok()?;
+    let mut tokens = Tokens::new(statement);
+    (tokens.accept("CREATE COMMIT RULE") || tokens.accept("ALTER COMMIT RULE")).then_some(statement)
+}
+
+/// Tries the binding that a command leaves. The report on any other command is empty.
+///
+/// # Errors
+/// Fails if the rule rejects its settings, or would refuse changes for lack of a verdict.
+pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
+    let Action::Bind { name, .. } = &command.action else { return Ok(Report::default()) };
+    let mut draft = Draft::new(scope.store);
+    apply::run(scope.context, &mut draft, command.clone())?;
+    // No rule may keep an operator from disarming it.
+    let only_warns = |new: &Binding| {
+        let is_same = |old: Binding| old.rule == new.rule && old.settings == new.settings;
+        new.warns && BINDINGS.get(scope.store, name).is_some_and(is_same)
+    };
+    let Some(binding) = BINDINGS.get(&draft, name).filter(|new| !only_warns(new)) else {
+        return Ok(Report::default());
+    };
+    let heading = format!("Commit rule '{name}' cannot use {}", binding.rule);
+    let settings = Vec::from_iter(binding.settings.clone());
+    if let Verdict::Refused(answer) =
+        rules::judge(scope.store, &binding.rule, SETTINGS_CALL, &settings)
+        && let Some(why) = answer.strip_prefix(SETTINGS_TAG)
+    {
+        let why = plain(why.trim());
+        return Err(refusal::invalid(format!("{heading} with these PROPERTIES: {why}")));
+    }
+    let parts = sample::run(&scope.access(), &binding);
+    let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
+    if let Some((part, (object, why))) = failed.filter(|_| !binding.warns) {
+        let case = words(part.subject).1;
+        let message = format!(
+            "{heading}: in a trial on {case}{object}, {why}. Nothing was changed. Use a rule that \
+             gives a verdict, or add WARN"
+        );
+        return Err(Failure::of(errors::RULE_VIOLATED, message));
+    }
+    Ok(Report { warnings: parts.iter().flat_map(|part| warnings(name, part)).collect(), parts })
+}
+
+/// Returns the name of the cases of a kind, and the words before the object of one.
+fn words(subject: Subject) -> (&'static str, &'static str) {
+    match subject {
+        Subject::Tables => ("tables and views", ""),
+        Subject::Appends => ("imagined appends", "an imagined append to "),
+        Subject::Changes => ("recent changes", "a recent change of "),
+        Subject::Example => ("changes of an imagined table", "the imagined table "),
+    }
+}
+
+fn warnings(name: &str, part: &Part) -> Vec<String> {
+    let (tried, cases) = (part.tried, words(part.subject).0);
+    let sample = if part.is_cut { " in a sample" } else { "" };
+    let advice = match part.subject {
+        Subject::Tables | Subject::Changes => format!(". CHECK COMMIT RULE `{name}` lists them"),
+        Subject::Appends | Subject::Example => String::new(),
+    };
+    // Many good rules refuse the example, which has nothing but a column.
+    let refused = (part.subject != Subject::Example).then_some((&part.refused, "objects to"));
+    let others =
+        [(&part.failed, "fails on"), (&part.unknown, "gives no verdict on partial facts of")];
+    let told = refused.into_iter().chain(others).filter_map(|(tally, verb)| {
+        let (count, (object, reason)) = (tally.count, tally.first.as_ref()?);
+        Some(format!(
+            "Commit rule {name} {verb} {count} of {tried} {cases}{sample}, such as {object}: \
+             {reason}{advice}"
+        ))
+    });
+    told.collect()
+}
+
+impl Report {
+    /// Returns the answer to a dry run.
+    pub fn reply(&self) -> Reply {
+        let counts = ["Tried", "Refused", "Failed"];
+        let names = ["Cases"].into_iter().chain(counts).chain(["Extent", "Object", "Reason"]);
+        let row = |Part { subject, tried, refused, failed, unknown, is_cut }: &Part| {
+            let first = [failed, refused, unknown].into_iter().find_map(|it| it.first.clone());
+            let (object, reason) = first.unzip();
+            let counts = [*tried, refused.count, failed.count + unknown.count];
+            let mut row = vec![words(*subject).0.into()];
+            row.extend(counts.map(|count| Value::Int(count.cast_signed())));
+            row.push(if *is_cut { "SAMPLE" } else { "ALL" }.into());
+            row.extend([object, reason].map(|text| text.map_or(Value::Null, Value::Text)));
+            row
+        };
+        Reply::rows(Columns::new(names).integers(&counts).0, self.parts.iter().map(row).collect())
+    }
+}

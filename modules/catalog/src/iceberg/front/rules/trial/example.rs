@@ -1,0 +1,94 @@
+//! Imagines changes for a trial: an append to any table, and a table for a place without any.
+
+use quorate_guest::ReadStore;
+
+use super::{Heard, Trial};
+use crate::iceberg::format::metadata::evidence::{Evidence, Move};
+use crate::iceberg::format::metadata::structure::Parts;
+use crate::iceberg::format::metadata::{Effects, Extent, NewTable, SnapshotSummary, Summary};
+use crate::iceberg::state::history;
+use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
+use crate::iceberg::state::rules::structures::STRUCTURES;
+use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, bindings};
+use crate::shared::draft::Draft;
+use crate::shared::model::Stamp;
+
+/// The name, the request and the UUID of the imagined table. No real object has its id.
+const NAME: &str = "example";
+const REQUEST: &str = r#"{"name": "example", "schema": {"type": "struct",
+    "fields": [{"id": 1, "name": "id", "type": "long", "required": false}]}}"#;
+const UUID: &str = "00000000-0000-4000-8000-000000000000";
+const ID: u64 = 1;
+/// The id of the imagined snapshot, and the size of its file in bytes.
+const SNAPSHOT: i64 = i64::MAX;
+const FILE_BYTES: u64 = 1000;
+
+/// Returns the summary of a commit that appends one row to the branch `main`.
+pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
+    let parent = table.current.and_then(|id| history::find(store, table.history.0, id));
+    let parent = parent.map(|commit| commit.snapshot).unwrap_or_default();
+    let sum = |total: Option<u64>, added| Some(total.unwrap_or(0).saturating_add(added));
+    let snapshot = SnapshotSummary {
+        id: SNAPSHOT,
+        parent_id: table.current,
+        operation: "append".to_owned(),
+        added_records: Some(1),
+        added_files: Some(1),
+        total_records: sum(parent.total_records, 1),
+        total_files: sum(parent.total_files, 1),
+        total_bytes: sum(parent.total_bytes, FILE_BYTES),
+        ..SnapshotSummary::default()
+    };
+    let further = [("added-files-size".to_owned(), FILE_BYTES.to_string())];
+    let mut summary = Summary {
+        current: Some(SNAPSHOT),
+        added: vec![snapshot],
+        effects: Some(Effects::default()),
+        ..Summary::default()
+    };
+    summary.carry(&Evidence {
+        updates: ["add-snapshot", "set-snapshot-ref"].map(String::from).into(),
+        moves: Some(vec![Move::of_main(table.current, Some(SNAPSHOT))]),
+        summaries: [(SNAPSHOT, further.into())].into(),
+        ..Evidence::default()
+    });
+    summary
+}
+
+/// Asks the rule about the creation of the imagined table, or about a commit that appends to it.
+pub fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -> Option<Heard> {
+    let (store, &(warehouse, place)) = (trial.access.store, trial.places.first()?);
+    let levels = bindings::locate(store, warehouse, place)?.levels;
+    let levels = if levels.is_empty() { vec![NAME.to_owned()] } else { levels };
+    let warehouse = WAREHOUSES.get(store, &warehouse)?;
+    let location = format!("{}/{NAME}", warehouse.location);
+    let table = NewTable::parse(REQUEST.as_bytes()).ok()?.build(&location, UUID, 0).ok()?;
+    let columns = Summary::of_table(None, &table).ok()?.columns?;
+    let definition = Definition { columns, extent: Extent::Whole, ..Definition::default() };
+    let now = Stamp::of(trial.access.context);
+    let object = Object {
+        id: ID,
+        kind: Kind::Table,
+        namespace: place,
+        name: NAME.to_owned(),
+        version: 0,
+        metadata: Pointer { location: String::new(), digest: [0; 16] },
+        uuid: UUID.to_owned(),
+        location,
+        left: Vec::new(),
+        format: 2,
+        current: None,
+        history: (ID, 0),
+        created: now,
+        changed: now,
+    };
+    let mut draft = Draft::new(store);
+    STRUCTURES.put(&mut draft, &ID, &Parts::of_table(&table).structure());
+    let side = Side::of(&levels, &object, &definition);
+    let summary = (operation == Operation::Commit).then(|| append(store, &object));
+    let case = FullCase::of(&draft, operation, (&warehouse, &object), side);
+    let case =
+        FullCase { before: summary.as_ref().map(|_| side), summary: summary.as_ref(), ..case };
+    Some(trial.ask(judge, &case, &Switches::of(store, &warehouse, None), None))
+}

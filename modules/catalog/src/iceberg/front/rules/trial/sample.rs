@@ -1,0 +1,151 @@
+//! Tries a binding on a sample of its tables and recent changes, small enough for one evaluation.
+
+use quorate_guest::rules::Verdict;
+use quorate_guest::store::{PAGE_ROWS_MAX, prefix_end};
+use quorate_guest::{Codec, ReadStore};
+
+use super::{Heard, Matter, Trial, Tried, example};
+use crate::iceberg::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS};
+use crate::iceberg::state::model::{Kind, Object};
+use crate::iceberg::state::rules::bindings::Binding;
+use crate::iceberg::state::rules::{Judge, Operation};
+use crate::shared::changes::Change;
+use crate::shared::grants::Access;
+use crate::shared::keys::tag;
+
+/// The number of tables and views in a sample, and of the databases in which they are sought.
+const TABLES_MAX: usize = 500;
+/// The number of recent changes in a sample, and of the pages in which they are sought.
+const CHANGES_MAX: u64 = 200;
+const CHANGE_PAGES_MAX: usize = 8;
+/// The size of the definitions and of the JSON after which a part ends, in bytes.
+const PART_BYTES_MAX: usize = 3 << 20;
+
+/// The kind of the cases in a part.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Subject {
+    /// Tables and views as they are.
+    Tables,
+    /// An imagined append to each of these tables.
+    Appends,
+    /// Recent changes.
+    Changes,
+    /// The creation of an imagined table and an append, if no real table has got a verdict.
+    Example,
+}
+
+/// The number of cases with one kind of verdict, and the object and the reason of the first.
+#[derive(Default)]
+pub struct Tally {
+    pub count: u64,
+    pub first: Option<(String, String)>,
+}
+
+/// The verdicts on the cases of one kind.
+pub struct Part {
+    pub subject: Subject,
+    pub tried: u64,
+    pub refused: Tally,
+    /// The case without a verdict that has ended the part.
+    pub failed: Tally,
+    /// The cases without a verdict in which the rule got less than a real commit gives.
+    pub unknown: Tally,
+    /// True if there may be further cases.
+    pub is_cut: bool,
+}
+
+/// Returns the parts of the trial of a binding. Leaves out the objects that the caller cannot see.
+pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<Part> {
+    let (store, place) = (access.store, (binding.warehouse, binding.place));
+    let tried = Tried::Installed(binding.rule.clone(), binding.settings.clone());
+    let trial = Trial { access, tried, places: vec![place] };
+    let (objects, is_cut) = objects(store, place);
+    let tables = objects.iter().filter(|object| object.kind == Kind::Table);
+    let mut parts = vec![
+        Part::of(Subject::Tables, is_cut, &objects, |judge, one| {
+            trial.hear(judge, one, Matter::Present)
+        }),
+        Part::of(Subject::Appends, is_cut, tables, |judge, table| {
+            trial.hear(judge, table, Matter::Append)
+        }),
+    ];
+    let lacks_verdicts = |part: &Part| part.tried > 0 && part.tried == part.unknown.count;
+    let needs_example = parts[0].tried == 0 || parts.iter().any(lacks_verdicts);
+    let (changes, is_cut) = changes(store);
+    parts.push(Part::of(Subject::Changes, is_cut, changes, |judge, change| {
+        trial.hear(judge, &trial.subject(&change)?, Matter::Past(&change))
+    }));
+    if needs_example {
+        let operations = [Operation::Create, Operation::Commit];
+        parts.push(Part::of(Subject::Example, false, operations, |judge, operation| {
+            example::hear(&trial, judge, operation)
+        }));
+    }
+    parts
+}
+
+impl Part {
+    fn of<T>(
+        subject: Subject,
+        is_cut: bool,
+        cases: impl IntoIterator<Item = T>,
+        hear: impl Fn(&mut Judge, T) -> Option<Heard>,
+    ) -> Self {
+        let (refused, failed, unknown) = Default::default();
+        let mut part = Self { subject, tried: 0, refused, failed, unknown, is_cut };
+        let mut judge = Judge::default();
+        for case in cases {
+            let has_enough = subject == Subject::Changes && part.tried == CHANGES_MAX;
+            if has_enough || part.failed.count > 0 || judge.bytes >= PART_BYTES_MAX {
+                part.is_cut = true;
+                break;
+            }
+            let Some(Heard { name, verdict, lacks_members }) = hear(&mut judge, case) else {
+                continue;
+            };
+            part.tried += 1;
+            let (tally, reason) = match verdict {
+                Verdict::Accepted => continue,
+                Verdict::Refused(reason) => (&mut part.refused, reason),
+                Verdict::Failed(reason) if lacks_members => (&mut part.unknown, reason),
+                Verdict::Failed(reason) => (&mut part.failed, reason),
+            };
+            tally.count += 1;
+            tally.first.get_or_insert((name, reason));
+        }
+        part
+    }
+}
+
+/// Returns tables and views of a place, and whether there may be more. Each database gets an equal
+/// share first, so that a large one does not hide the others.
+fn objects(store: &dyn ReadStore, (warehouse, place): (u64, u64)) -> (Vec<Object>, bool) {
+    if let Some(object) = OBJECTS.get(store, &place) {
+        return (vec![object], false);
+    }
+    let (mut places, mut visited) = (vec![place], 0);
+    while let Some(&parent) = places.get(visited).filter(|_| places.len() < TABLES_MAX) {
+        let children = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, parent));
+        places.extend(children.map(|(_, id)| id).take(TABLES_MAX - places.len()));
+        visited += 1;
+    }
+    let share = TABLES_MAX / places.len();
+    let ids_in = |place| OBJECT_NAMES.scan_prefix(store, place).map(|(_, entry)| entry.id);
+    let shares = places.iter().flat_map(|place| ids_in(place).take(share));
+    let mut ids = shares.chain(places.iter().flat_map(|place| ids_in(place).skip(share)));
+    let objects = ids.by_ref().take(TABLES_MAX).filter_map(|id| OBJECTS.get(store, &id)).collect();
+    (objects, visited < places.len() || ids.next().is_some())
+}
+
+/// Returns the last changes of the cluster, the newest first, and whether there are more.
+fn changes(store: &dyn ReadStore) -> (Vec<Change>, bool) {
+    let (mut found, mut high) = (Vec::new(), prefix_end(&[tag::CHANGES]));
+    for _ in 0..CHANGE_PAGES_MAX {
+        let page = store.scan(&[tag::CHANGES], &high, true, PAGE_ROWS_MAX);
+        let changes = page.pairs.iter().map(|(_, value)| Change::unpack(value));
+        found.extend(changes.map(|change| change.expect("stored values decode")));
+        let Some(next) = page.next else { return (found, false) };
+        high = next;
+    }
+    (found, true)
+}
