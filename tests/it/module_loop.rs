@@ -161,8 +161,13 @@ fn the_bindings_of_a_rule_follow_its_versions_and_its_panics_are_shown() {
     let mut dev = rule.start("dev --any-cluster");
     dev.wait_for("published has-owner@0.2.0+dev.", 1);
     rule.edit("src/lib.rs", "unwrap_or(\"team\")", "expect(\"no setting\")");
+    dev.wait_for("no binding has moved", 1);
+    client.error(create, "the property 'team'");
+    // No trial meets a table of this name.
+    let hidden = "or((change.name != \"orders\").then_some(\"team\")).expect(";
+    rule.edit("src/lib.rs", "expect(", hidden);
     dev.wait_for("published has-owner@0.2.0+dev.", 2);
-    assert_eq!(versions(frontend, "has-owner").len(), 3, "the first build is retired");
+    assert_eq!(versions(frontend, "has-owner").len(), 3, "the earlier builds are retired");
     client.error(create, "no setting");
     rule.run("logs has-owner")
         .expect(0, &["TRAP has-owner@0.2.0+dev.", "src/lib.rs", "no setting"]);

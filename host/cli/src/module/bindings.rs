@@ -1,26 +1,31 @@
-//! Moves the bindings of a commit rule to a version that was just installed.
+//! Tries a version of a commit rule that was just installed, and moves the bindings to it.
 
 use anyhow::Context;
+use quorate::proto::client::Rows;
+use quorate_lake::statements::is_error;
 use quorate_sql::{quote_ident, quote_string};
+use quorate_wire::errors;
 
 use super::{TIMEOUT, is_refusal};
 use crate::client::{Client, execute, latest_rows};
 use crate::{Exit, table};
 
 /// Moves the bindings of the other versions of the rule `name` to `rule`, or only prints the
-/// statements for that. If the rule has no binding, prints the statement that makes one.
+/// statements for that. If the rule has no binding, prints the statement that makes one. No
+/// binding moves unless all pass their trials.
 pub(super) async fn renew(
     client: &mut Client,
     name: &str,
     rule: &str,
     moves: bool,
 ) -> Result<(), Exit> {
+    let unmoved = || format!("{rule} is installed, but no binding has moved");
     let found = match latest_rows(client, "SHOW COMMIT RULES", TIMEOUT).await {
         Err(error) if is_refusal(&error) && !moves => {
             table::print_error(&format!("cannot list the bindings: {error:#}"));
             Default::default()
         }
-        found => found.with_context(|| format!("{rule} is installed, but no binding has moved"))?,
+        found => found.with_context(unmoved)?,
     };
     let bindings = found.rows.iter().filter_map(|row| {
         let (binding, used) =
@@ -29,8 +34,20 @@ pub(super) async fn renew(
     });
     let bindings: Vec<_> = bindings.collect();
     let using = format!("USING {}", quote_string(rule));
+    // A catalog before 0.3.0 has neither the counts nor the trial.
+    let has_trials = found.columns.iter().any(|column| column.name == "Failures");
+    let moving = |binding: &str| format!("ALTER COMMIT RULE {} {using}", quote_ident(binding));
+    for (binding, _) in bindings.iter().filter(|(_, used)| has_trials && used != rule) {
+        table::print_error(&format!("trying {rule} for the binding {binding}"));
+        match latest_rows(client, &format!("EXPLAIN {}", moving(binding)), TIMEOUT).await {
+            Err(error) if !moves && is_error(&error, errors::DENIED) => {
+                table::print_error(&format!("  not tried: {error:#}"));
+            }
+            trial => tell(&trial.with_context(unmoved)?),
+        }
+    }
     if bindings.is_empty() {
-        table::print_error("the rule has no binding yet; to put it in force for a catalog:");
+        table::print_error("the rule has no binding yet; to try and bind it for a catalog:");
         let binding = quote_ident(name);
         table::print(&format!("CREATE COMMIT RULE {binding} {using} ON CATALOG lake;"))?;
     }
@@ -38,7 +55,7 @@ pub(super) async fn renew(
         table::print_error("bindings use other versions; add --move-bindings, or run:");
     }
     for (binding, used) in bindings {
-        let statement = format!("ALTER COMMIT RULE {} {using}", quote_ident(&binding));
+        let statement = moving(&binding);
         if used == rule {
             table::print(&format!("the binding {binding} uses {rule} already"))?;
         } else if moves {
@@ -50,4 +67,18 @@ pub(super) async fn renew(
         }
     }
     Ok(())
+}
+
+/// Prints a trial to standard error, because scripts run the statements on standard output.
+fn tell(trial: &Rows) {
+    for row in &trial.rows {
+        let cell = |column| table::cell(trial, row, column).unwrap_or_default();
+        let [cases, tried, refused, failed] = ["Cases", "Tried", "Refused", "Failed"].map(cell);
+        let sample = if cell("Extent") == "SAMPLE" { " as a sample" } else { "" };
+        let counts = format!("{tried} tried{sample}, {refused} refused, {failed} failed");
+        table::print_error(&format!("  {cases}: {counts}"));
+        if refused != "0" || failed != "0" {
+            table::print_error(&format!("    {}: {}", cell("Object"), cell("Reason")));
+        }
+    }
 }
