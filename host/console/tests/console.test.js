@@ -10,6 +10,7 @@ import { launch, Tab } from "./browser.js";
 import { Cluster, eventually, python, setting } from "./cluster.js";
 import { showsHolds } from "./holds.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
+import { triesRules } from "./rules.js";
 
 const cluster = new Cluster();
 /** @type {import("playwright-core").Browser} */
@@ -224,7 +225,7 @@ step("a task runs, and Maintenance lists its result", async () => {
 
 step("Maintenance and a table say why files are kept", () => showsHolds(cluster, tab));
 
-step("a module is uploaded, checked, activated and rolled back, and a rule is bound", async () => {
+step("a module is uploaded, checked, activated and rolled back", async () => {
   const active = async () =>
     (await cluster.sql("SHOW MODULES")).find((row) => row[2] === "ACTIVE")?.[1];
   const shipped = await active();
@@ -257,22 +258,9 @@ step("a module is uploaded, checked, activated and rolled back, and a rule is bo
   assert.equal(await active(), shipped);
   await tab.sees("after catalog@2.0.0", tab.card("Time line"));
   await tab.shoot("modules");
-  await tab.go("modules", "rules");
-  await tab.press("Add a rule");
-  const rule = {
-    Rule: "An installed rule",
-    "Name and version": "needs-owner@1.0.0",
-    "Name of the binding": "owner",
-  };
-  await tab.answer(
-    { Catalog: "lake", Database: "books", ...rule },
-    "Add rule",
-    "The rule was added",
-  );
-  await tab.press("Check", tab.row("needs-owner"));
-  await tab.sees("lake.books.invoices", tab.dialog);
-  await tab.press("Close");
 });
+
+step("a rule is tried, bound, counted and changed", () => triesRules(cluster, tab));
 
 step("hostile names stay text, and are quoted in each statement", async () => {
   const table = `lake.${HOSTILE_NAME}.${HOSTILE_NAME}`;

@@ -1,15 +1,17 @@
-// Commit rules: their bindings, and the dialogs that add, check and drop them.
+// Commit rules: their bindings, and the dialogs that try, add, change, check and drop them.
 
-import { useRows } from "../../core/load.js";
-import { objects, rows } from "../../core/server.js";
+import { count } from "../../core/format.js";
+import { LIVE_MS, useRows } from "../../core/load.js";
+import { objects, read, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask, report } from "../../parts/ask.js";
-import { badge, button, card, loaded, mono, muted } from "../../parts/basics.js";
+import { badge, button, card, loaded, mono, muted, notice, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { kindOf } from "../lake/names.js";
 
 /** @import { Row } from "../../core/server.js" */
+/** @import { Field, Values } from "../../parts/ask.js" */
 
 /** The built-in rules: the value that switches each on, and its condition. */
 const BUILT_IN = new Map([
@@ -20,33 +22,137 @@ const BUILT_IN = new Map([
   ["rule.max-format-version", ["2", "No table gets a higher format version."]],
   ["rule.required-properties", ["owner", "Each table has these properties."]],
 ]);
+/** The other choices of the form. */
+const [EXPRESSION, INSTALLED, WARNS] = ["An expression", "An installed rule", "gets a warning"];
+/** The rule of each binding with an expression. */
+const CEL = "cel";
+/** The number of findings that a form shows. */
+const FINDINGS_MAX = 5;
 
 /** @param {string} rule a quoted binding, or a built-in rule with its place */
 export function checkRule(rule) {
-  report("Check of a rule", `CHECK COMMIT RULE ${rule}`, (result) =>
-    grid(
-      objects(result),
-      [
-        ["Kind", (row) => badge(row.Kind, row.Kind === "commit" ? "" : "bad")],
-        ["Object", (row) => row.Object, "name"],
-        ["Reason", (row) => row.Reason, "wide"],
-        ["Time", (row) => muted(row.Time), "minor"],
-      ],
-      "No table and no recent change breaks this rule.",
-    ),
+  report("Check of a rule", `CHECK COMMIT RULE ${rule}`, (result) => findings(objects(result)));
+}
+
+/** @param {Row[]} all the answer to `CHECK COMMIT RULE` */
+function findings(all) {
+  return grid(
+    all,
+    [
+      ["Kind", (row) => badge(row.Kind, row.Kind === "commit" ? "" : "bad")],
+      ["Object", (row) => row.Object, "name"],
+      ["Reason", (row) => row.Reason, "wide"],
+      ["Time", (row) => muted(row.Time), "minor"],
+    ],
+    "No table and no recent change breaks this rule.",
   );
 }
 
 /**
- * Adds a built-in or an installed rule to an object. Without `names`, the dialog asks for it.
- * @param {string[]} [names]
+ * @param {string | undefined} value
+ * @param {"warn" | "bad"} tone the colour of a number above 0
  */
-export async function bindRule(names) {
+const tally = (value, tone) => (Number(value) ? badge(count(Number(value)), tone) : muted(value));
+
+/**
+ * Shows the trial of a statement that creates or changes a binding.
+ * @param {string} statement
+ * @param {AbortSignal} signal
+ */
+async function trial(statement, signal) {
+  const { columns } = await read("SELECT * FROM quorate.commit_rules LIMIT 0", signal);
+  if (!columns.some((column) => column.name === "Failures")) {
+    return { allows: true, view: notice("warn", "Rules are tried only after quorate upgrade.") };
+  }
+  const view = grid(
+    await rows(`EXPLAIN ${statement}`, signal),
+    [
+      ["Trial on", (row) => [row.Cases, " ", row.Extent === "SAMPLE" && badge("sample")]],
+      ["Tried", (row) => count(row.Tried), "number"],
+      ["Refused", (row) => tally(row.Refused, "warn"), "number"],
+      ["Failed", (row) => tally(row.Failed, "bad"), "number"],
+      ["For example", (row) => row.Object && `${row.Object}: ${row.Reason}`, "wide"],
+    ],
+    "The same rule needs no trial to warn.",
+  );
+  return { allows: true, view };
+}
+
+/**
+ * Returns the fields of a binding, with the values of the present one if there is any.
+ * @param {(values: Values) => string} kind returns `EXPRESSION`, `INSTALLED` or a built-in rule
+ * @param {Row} [old]
+ * @returns {Promise<Field[]>}
+ */
+async function bindingFields(kind, old) {
   // Only operators can list the installed rules. Others type the name.
   const modules = await rows("SHOW MODULES").catch(() => []);
   const own = modules.filter((row) => row.Kind === "rule" && row.State !== "RETIRED");
-  const OWN = "An installed rule";
-  const isOwn = (/** @type {Record<string, string>} */ { rule }) => rule === OWN;
+  const { check, message } = JSON.parse(old?.Properties ?? "{}");
+  const isExpression = (/** @type {Values} */ values) => kind(values) === EXPRESSION;
+  const isInstalled = (/** @type {Values} */ values) => kind(values) === INSTALLED;
+  return [
+    {
+      key: "check",
+      label: "Condition",
+      value: check,
+      hint: "An expression in CEL that each change must fulfil, such as lost_rows <= 1000.",
+      shown: isExpression,
+    },
+    { key: "message", label: "Message", value: message, optional: true, shown: isExpression },
+    {
+      key: "using",
+      label: "Name and version",
+      value: old?.Rule,
+      shown: isInstalled,
+      suggestions: own.map((row) => `${row.Name}@${row.Version}`),
+    },
+    {
+      key: "settings",
+      label: "Settings",
+      value: old?.Properties,
+      hint: 'A JSON object, such as {"property": "team"}.',
+      optional: true,
+      shown: isInstalled,
+    },
+    {
+      key: "effect",
+      label: "A change that breaks it",
+      value: old?.Action === "WARN" ? WARNS : undefined,
+      choices: ["is refused", WARNS],
+    },
+  ];
+}
+
+/**
+ * Returns the clauses of a binding. Throws while the settings are no JSON object of plain values.
+ * @param {string} kind
+ * @param {Values} values
+ * @param {Row} [old] the binding whose other settings are removed
+ */
+function clauses(kind, { check, message, using, settings, effect }, old) {
+  const wanted = kind === EXPRESSION ? { check, message } : JSON.parse(settings || "{}");
+  const isObject = Object.getPrototypeOf(wanted) === Object.prototype;
+  if (!isObject || Object.values(wanted).some((value) => typeof value === "object")) {
+    throw new TypeError("The settings are no object of plain values");
+  }
+  const pairs = [
+    ...Object.keys(JSON.parse(old?.Properties ?? "{}")).map((key) => [key, ""]),
+    ...Object.entries(wanted).flatMap(([key, value]) => (value === "" ? [] : [[key, `${value}`]])),
+  ];
+  const listed = pairs.length > 0 ? `PROPERTIES ${properties(Object.fromEntries(pairs))} ` : "";
+  return {
+    using: `USING ${text(kind === EXPRESSION ? CEL : using)}`,
+    rest: `${listed}${effect === WARNS ? "WARN" : "REFUSE"}`,
+  };
+}
+
+/**
+ * Tries a rule and adds it to an object. Without `names`, the dialog asks for the object.
+ * @param {string[]} [names]
+ */
+export async function bindRule(names) {
+  const isBinding = (/** @type {Values} */ { rule }) => !BUILT_IN.has(rule);
   const place = [
     { key: "catalog", label: "Catalog" },
     { key: "database", label: "Database", optional: true },
@@ -66,36 +172,62 @@ export async function bindRule(names) {
       shown: (/** @type {Row} */ { rule }) => rule === key,
     };
   });
+  const on = (/** @type {Values} */ { catalog, database, table }) => {
+    const all = names ?? [catalog, database, database && table].filter(Boolean);
+    return `${kindOf(all)} ${name(...all)}`;
+  };
   ask({
     title: names ? `Add a rule to ${names.join(".")}` : "Add a rule",
     verb: "Add rule",
     fields: [
       ...(names ? [] : place),
-      { key: "rule", label: "Rule", choices: [...BUILT_IN.keys(), OWN] },
+      { key: "rule", label: "Rule", choices: [EXPRESSION, INSTALLED, ...BUILT_IN.keys()] },
       ...settings,
-      {
-        key: "using",
-        label: "Name and version",
-        shown: isOwn,
-        suggestions: own.map((row) => `${row.Name}@${row.Version}`),
-      },
-      { key: "binding", label: "Name of the binding", shown: isOwn },
-      {
-        key: "effect",
-        label: "A change that breaks it",
-        choices: ["is refused", "gets a warning"],
-      },
+      { key: "binding", label: "Name of the binding", shown: isBinding },
+      ...(await bindingFields(({ rule }) => rule)),
     ],
     statement: (values) => {
-      const all =
-        names ?? [values.catalog, values.database, values.database && values.table].filter(Boolean);
-      const [on, warns] = [`${kindOf(all)} ${name(...all)}`, values.effect !== "is refused"];
-      if (isOwn(values)) {
-        return `CREATE COMMIT RULE ${name(values.binding)} USING ${text(values.using)} ON ${on}${warns ? " WARN" : ""}`;
+      if (isBinding(values)) {
+        const { using, rest } = clauses(values.rule, values);
+        return `CREATE COMMIT RULE ${name(values.binding)} ${using} ON ${on(values)} ${rest}`;
       }
-      return `ALTER ${on} SET ${properties({ [values.rule]: `${warns ? "warn:" : ""}${values[values.rule]}` })}`;
+      const value = `${values.effect === WARNS ? "warn:" : ""}${values[values.rule]}`;
+      return `ALTER ${on(values)} SET ${properties({ [values.rule]: value })}`;
+    },
+    plan: async (statement, signal, values) => {
+      if (isBinding(values)) return trial(statement, signal);
+      const rule = text(`${values.rule}=${values[values.rule]}`);
+      const check = `CHECK COMMIT RULE USING ${rule} ON ${on(values)}`;
+      return { allows: true, view: html`<${FirstFindings} check=${check} />` };
     },
     done: "The rule was added",
+  });
+}
+
+/**
+ * The check of a built-in rule reads all tables, so the form does not wait for it.
+ * @param {{check: string}} props
+ */
+function FirstFindings({ check }) {
+  return loaded(useRows(check), (all) => [
+    findings(all.slice(0, FINDINGS_MAX)),
+    all.length > FINDINGS_MAX && muted(`At least ${count(all.length - FINDINGS_MAX)} more`),
+  ]);
+}
+
+/** @param {Row} row */
+async function change(row) {
+  const kind = row.Rule === CEL ? EXPRESSION : INSTALLED;
+  ask({
+    title: `Change the rule ${row.Name}`,
+    verb: "Change rule",
+    fields: await bindingFields(() => kind, row),
+    statement: (values) => {
+      const { using, rest } = clauses(kind, values, row);
+      return `ALTER COMMIT RULE ${name(row.Name)} ${using} ${rest}`;
+    },
+    plan: trial,
+    done: "The rule was changed",
   });
 }
 
@@ -111,17 +243,24 @@ function drop(row) {
   });
 }
 
+/** @param {Row} row */
+function described({ Rule, Properties }) {
+  if (Rule === CEL) return mono(JSON.parse(Properties).check);
+  return [mono(Rule), " ", muted(Properties.replace(/^{}$/, ""))];
+}
+
 export function Bindings() {
   const acts = (/** @type {Row} */ row) => [
     button("Check", () => checkRule(name(row.Name)), "small"),
+    button("Change", () => change(row), "small"),
     button("Drop", () => drop(row), "small danger"),
   ];
-  const list = loaded(useRows("SHOW COMMIT RULES"), (all) =>
+  const list = loaded(useRows("SHOW COMMIT RULES", 2 * LIVE_MS), (all) =>
     grid(
       all,
       [
         ["Binding", (row) => html`<b>${row.Name}</b>`],
-        ["Rule", (row) => mono(row.Rule)],
+        ["Rule", described, "wide"],
         ["On", (row) => row.Object, "name"],
         [
           "Effect",
@@ -130,10 +269,13 @@ export function Bindings() {
             row.State !== "ACTIVE" && badge(row.State.toLowerCase(), "warn"),
           ],
         ],
-        ["Settings", (row) => muted(row.Properties.replace(/^{}$/, "")), "wide minor"],
+        ["Refusals", (row) => tally(row.Refusals, "warn"), "number"],
+        ["Warnings", (row) => tally(row.Warnings, "warn"), "number"],
+        ["Failures", (row) => tally(row.Failures, "bad"), "number"],
+        ["Last", (row) => when(row.ObjectionTime), "minor"],
         ["", acts, "actions"],
       ],
-      "No installed rule is bound to an object.",
+      "No rule of your own is bound to an object.",
     ),
   );
   const builtIn = grid(
@@ -147,7 +289,10 @@ export function Bindings() {
   const note =
     "Properties switch them on. The page Lake shows those of each catalog, database and table.";
   return [
-    card({ title: "Rules of your own", actions: button("Add a rule", bindRule, "small") }, list),
+    card(
+      { title: "Rules of your own", actions: button("Add a rule", () => bindRule(), "small") },
+      list,
+    ),
     card({ title: "Built-in rules", note }, builtIn),
   ];
 }
