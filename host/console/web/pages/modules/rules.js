@@ -4,7 +4,7 @@ import { count } from "../../core/format.js";
 import { LIVE_MS, useRows } from "../../core/load.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
-import { html } from "../../core/view.js";
+import { html, onText } from "../../core/view.js";
 import { ask, report } from "../../parts/ask.js";
 import { badge, button, card, loaded, mono, muted, notice, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
@@ -96,7 +96,9 @@ async function bindingFields(kind, old) {
       key: "check",
       label: "Condition",
       value: check,
-      hint: "An expression in CEL that each change must fulfil, such as lost_rows <= 1000.",
+      lines: (value, set) =>
+        html`<textarea aria-label="Condition" rows="2" spellcheck=${false} value=${value}
+          placeholder="In CEL, such as: lost_rows <= 1000" onInput=${onText(set)} />`,
       shown: isExpression,
     },
     { key: "message", label: "Message", value: message, optional: true, shown: isExpression },
