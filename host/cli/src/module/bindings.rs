@@ -1,6 +1,6 @@
 //! Tries a version of a commit rule that was just installed, and moves the bindings to it.
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use quorate::proto::client::Rows;
 use quorate_lake::statements::is_error;
 use quorate_sql::{quote_ident, quote_string};
@@ -42,6 +42,10 @@ pub(super) async fn renew(
         match latest_rows(client, &format!("EXPLAIN {}", moving(binding)), TIMEOUT).await {
             Err(error) if !moves && is_error(&error, errors::DENIED) => {
                 table::print_error(&format!("  not tried: {error:#}"));
+            }
+            // The new error has no number, so `module dev` does not repeat a failed trial.
+            Err(error) if is_error(&error, errors::OTHER) => {
+                return Err(anyhow!("{}: {error:#}", unmoved()).into());
             }
             trial => tell(&trial.with_context(unmoved)?),
         }

@@ -10,6 +10,7 @@ use super::trial::sample::{self, Part, Subject};
 use crate::iceberg::apply;
 use crate::iceberg::state::command::{Action, Command};
 use crate::iceberg::state::rules::bindings::{BINDINGS, Binding};
+use crate::iceberg::state::rules::expression;
 use crate::iceberg::state::rules::judge::plain;
 use crate::shared::draft::Draft;
 use crate::shared::refusal;
@@ -56,8 +57,8 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
     };
     let heading = format!("Commit rule '{name}' cannot use {}", binding.rule);
     let settings = Vec::from_iter(binding.settings.clone());
-    if let Verdict::Refused(answer) =
-        rules::judge(scope.store, &binding.rule, SETTINGS_CALL, &settings)
+    let on_settings = rules::judge(scope.store, &binding.rule, SETTINGS_CALL, &settings);
+    if let Verdict::Refused(answer) = &on_settings
         && let Some(why) = answer.strip_prefix(SETTINGS_TAG)
     {
         let why = plain(why.trim());
@@ -67,11 +68,14 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
     let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
     if let Some((part, (object, why))) = failed.filter(|_| !binding.warns) {
         let case = words(part.subject).1;
+        let advice = match on_settings {
+            Verdict::Failed(_) if binding.rule != expression::RULE => "Install a rule that works",
+            _ => "Mend the rule, or add WARN",
+        };
         let message = format!(
-            "{heading}: in a trial on {case}{object}, {why}. Nothing was changed. Use a rule that \
-             gives a verdict, or add WARN"
+            "{heading}: in a trial on {case}{object}, {why}. Nothing was changed. {advice}"
         );
-        return Err(Failure::of(errors::RULE_VIOLATED, message));
+        return Err(Failure::of(errors::OTHER, message));
     }
     Ok(Report { warnings: parts.iter().flat_map(|part| warnings(name, part)).collect(), parts })
 }

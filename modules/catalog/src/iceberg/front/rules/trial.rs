@@ -312,7 +312,11 @@ impl<'a> Trial<'a> {
             Verdict::Refused(reason) => Verdict::Refused(plain(&reason)),
             Verdict::Failed(why) => Verdict::Failed(format!("{rule} failed: {}", plain(&why))),
         };
-        Heard { name, verdict, lacks_members: input.lacks_members }
+        // The record of a change has only a few of the numbers of its snapshots and branches.
+        let is_estimate = change.and(case.summary).is_some_and(|summary| {
+            !summary.added.is_empty() || summary.current != case.object.current
+        });
+        Heard { name, verdict, lacks_members: input.lacks_members || is_estimate }
     }
 }
 

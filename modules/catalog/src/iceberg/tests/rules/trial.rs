@@ -75,7 +75,7 @@ fn a_rule_that_traps_in_its_trial_can_only_warn() {
              PROPERTIES ('at' = '{operation}')"
         );
         let failure = client.harness.text(&create).unwrap_err();
-        assert!(errors::RULE_VIOLATED.is(&failure));
+        assert!(errors::OTHER.is(&failure));
         assert!(failure.message.contains(&format!("trial on {case}, trap@1 failed")), "{failure}");
         assert_eq!(client.harness.text(&format!("EXPLAIN {create}")), Err(failure.clone()));
         assert!(warnings(&mut client, &format!("{create} WARN"))[0].contains("fails on 1 of 1"));
@@ -156,4 +156,14 @@ fn an_expression_is_tried_like_an_installed_rule() {
     assert_eq!(found[1][..4], ["imagined appends", "1", "1", "0"]);
     let message = client.sql_refused(&bind("after == null || after.properties['absent'] == 'x'"));
     assert!(message.contains("in a trial on lake.shop.orders"), "{message}");
+}
+
+#[test]
+fn a_rule_may_read_numbers_that_the_record_of_a_change_lacks() {
+    let mut client = client();
+    assert_eq!(client.append("orders", None, 1).status, 200);
+    let sized = "snapshots.all(s, int(s.summary['added-files-size']) > 0)";
+    let told =
+        warnings(&mut client, &format!("CREATE COMMIT RULE r ON CATALOG lake CHECK ({sized})"));
+    assert!(told.len() == 1 && told[0].contains("partial facts of 1 of 2 recent"), "{told:?}");
 }

@@ -40,7 +40,14 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
         total_bytes: sum(parent.total_bytes, FILE_BYTES),
         ..SnapshotSummary::default()
     };
-    let further = [("added-files-size".to_owned(), FILE_BYTES.to_string())];
+    let further = [
+        ("operation", "append"),
+        ("added-files-size", &FILE_BYTES.to_string()),
+        ("total-delete-files", "0"),
+        ("total-position-deletes", "0"),
+        ("total-equality-deletes", "0"),
+    ]
+    .map(|(key, value)| (key.to_owned(), value.to_owned()));
     let mut summary = Summary {
         current: Some(SNAPSHOT),
         added: vec![snapshot],
