@@ -9,6 +9,7 @@
 
 mod input;
 pub mod lists;
+pub mod manifests;
 pub mod output;
 mod schema;
 

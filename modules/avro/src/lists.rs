@@ -156,7 +156,11 @@ impl<F: FnMut(&Entry) -> anyhow::Result<()>> Visitor for Reader<F> {
 }
 
 /// Returns the type of the next value, which for a union is one of its variants.
-fn chosen(schema: &Schema, input: &mut Input<impl BufRead>, of: usize) -> anyhow::Result<usize> {
+pub(crate) fn chosen(
+    schema: &Schema,
+    input: &mut Input<impl BufRead>,
+    of: usize,
+) -> anyhow::Result<usize> {
     input.count_value()?;
     let Type::Union(variants) = schema.get(of) else { return Ok(of) };
     let chosen = usize::try_from(input.long()?).ok().and_then(|at| variants.get(at));

@@ -8,3 +8,4 @@ pub mod metadata;
 pub mod names;
 pub mod random;
 pub mod refusal;
+pub(crate) mod rows;

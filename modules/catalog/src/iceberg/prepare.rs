@@ -35,6 +35,7 @@ mod metadata;
 mod probe;
 mod register;
 pub(crate) mod restore;
+mod rows;
 mod source;
 mod staging;
 mod transaction;

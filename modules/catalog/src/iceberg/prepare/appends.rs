@@ -31,6 +31,8 @@ mod replace;
 mod tentative;
 
 pub(crate) use check::Checked;
+pub(super) use check::DOCUMENTS_MAX;
+pub(super) use files::FILE_BYTES_MAX;
 pub use merge::Merged;
 pub use queue::{Company, Waiting};
 

@@ -6,7 +6,7 @@
 //! 2. `on_thin`, or else `on_whole`, reads the [`Source`] on which the further stages work.
 //! 3. `merge` may replace the commit by one that stands for several appends.
 //! 4. `change` checks the requirements and applies the updates.
-//! 5. `check` looks at the manifest lists of the new snapshots.
+//! 5. `check` looks at the manifest lists of the new snapshots, and `check_rows` at their manifests.
 //! 6. `keep` takes back what moments and backups need.
 //! 7. `write` makes the document and the command. Only a `write` that succeeds asks the host to
 //!    splice or delete a file, so the stages from 3 on can run again.
@@ -19,6 +19,7 @@ use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::evidence::Cause;
 use super::metadata::Metadata;
+use super::rows::RowChange;
 use super::source::Source;
 use super::{Documents, Place, Prepared, Scope, obsolete_documents};
 use crate::iceberg::format::folders;
@@ -29,6 +30,7 @@ use crate::iceberg::format::metadata::{
 };
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::Findings;
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::holds::list::Hold;
@@ -89,8 +91,7 @@ struct Committing<'r> {
     commit: &'r Commit<'r>,
     /// The fingerprint of the client's commit.
     request: u64,
-    /// The number of old documents that the host may delete after it.
-    deletions_max: usize,
+    company: &'r Company<'r>,
     /// `None` for a view, and once a merge has read the lists.
     appends: Option<&'r Appends<'r>>,
 }
@@ -122,14 +123,14 @@ impl Scope<'_> {
     ) -> Result<Prepared, Refusal> {
         if kind == Kind::Table && commit.creates() {
             let place = self.place_for(Some(kind.creation()), warehouse, levels)?;
-            return self.end_staging(&place, name, commit, random);
+            return self.end_staging(&place, name, commit, random, company);
         }
         let object = &self.object(kind, warehouse, levels, name)?;
         let warehouse = &self.warehouse(warehouse)?;
         let table = (kind == Kind::Table).then(|| Appends::of(self, (warehouse, object), company));
-        let (appends, deletions_max) = (table.as_ref(), company.deletions_max);
+        let appends = table.as_ref();
         let (scope, request) = (self, commit.fingerprint(self.context.caller.id));
-        let one = Committing { scope, warehouse, object, commit, request, deletions_max, appends };
+        let one = Committing { scope, warehouse, object, commit, request, company, appends };
         one.run(random).or_else(|stop| match stop {
             CommitStop::Read(locations) => Ok(Prepared::Read(locations)),
             CommitStop::Cold => unreachable!("whole metadata decides each commit"),
@@ -269,6 +270,7 @@ impl<'r> Committing<'r> {
         let own = Self { appends: None, ..self };
         Committing { commit, ..own }.finish(source, Some(merged), random).or_else(|stop| match stop
         {
+            CommitStop::Read(_) => Err(stop),
             _ if source.thin.is_some() => Err(CommitStop::Cold),
             CommitStop::Refused(why) if why.reason != Reason::Argument => Err(why.into()),
             // The history in the state may lack old snapshots, such as one with the same id.
@@ -289,7 +291,7 @@ impl<'r> Committing<'r> {
         let (needs, request) = (needs.into_iter().collect(), Some(self.request));
         let common = Effects { needs, request, ..Effects::default() };
         let (Metadata::Table(old), Metadata::Table(table)) = (source.metadata, &mut new) else {
-            return self.write(source, &new, Vec::new(), common, random);
+            return self.write(source, &new, Vec::new(), (common, Findings::default()), random);
         };
         let checked = self.check(old, table)?;
         let (lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
@@ -297,12 +299,13 @@ impl<'r> Committing<'r> {
             assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
             (merged.lists, Some(merged.appended))
         });
+        let findings = self.check_rows(old, table, &lists)?;
         let earlier = self.keep(old, table)?;
         let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
         let is_repartitioned =
             old.default_spec_id != table.default_spec_id || last(old) < last(table);
         let effects = Effects { appended, earlier, is_repartitioned, ..common };
-        let mut prepared = self.write(source, &new, lists, effects, random)?;
+        let mut prepared = self.write(source, &new, lists, (effects, findings), random)?;
         if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
             swap.summary.attach_listed(&checked.deletes);
         }
@@ -348,6 +351,13 @@ impl<'r> Committing<'r> {
         Ok(checked.transpose()?.unwrap_or_default())
     }
 
+    fn check_rows(self, old: &Table<'_>, new: &Table<'_>, lists: &Documents) -> Passed<Findings> {
+        let (warehouse, namespace) = (self.warehouse, self.object.namespace);
+        let (object, old, tables) = (Some(self.object), Some(old), self.company.tables);
+        let change = RowChange { warehouse, namespace, object, old, new, lists, tables };
+        Ok(self.scope.check_rows(&change)?)
+    }
+
     /// Returns the values that the commit replaces, if the catalog keeps moments.
     fn keep(self, old: &Table<'r>, new: &mut Table<'r>) -> Passed<Option<Box<Earlier>>> {
         let (store, table) = (self.scope.store, (self.warehouse.id, self.object));
@@ -365,13 +375,13 @@ impl<'r> Committing<'r> {
         source: &Source<'_, 'r>,
         new: &Metadata<'r>,
         lists: Documents,
-        effects: Effects,
+        (effects, findings): (Effects, Findings),
         random: &mut Random,
     ) -> Passed<Prepared> {
         let Self { scope, warehouse, object, commit, .. } = self;
         let mut next = scope.exchange((warehouse, object), source, new, random)?;
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new) {
-            scope.delete_obsolete(warehouse, object, old, new, self.deletions_max);
+            scope.delete_obsolete(warehouse, object, old, new, self.company.deletions_max);
         }
         // Setting a path again has it checked, if the catalog 1.0.0 has accepted it.
         for url in commit.paths().iter().filter_map(|value| folders::resolve(value).ok()) {
@@ -380,6 +390,7 @@ impl<'r> Committing<'r> {
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
         let sides = (Some(source.metadata), new);
         scope.testify(warehouse, sides, Cause::Commit(commit), &mut next.swap);
+        findings.attach(&mut next.swap.summary);
         Ok(next.commit(effects, lists))
     }
 

@@ -2,6 +2,7 @@
 
 use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument};
+use super::rows::RowChange;
 use super::{Documents, Place, Prepared, Scope, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
 use crate::iceberg::format::metadata::{Effects, NewTable, NewView, Origin, Table};
@@ -28,6 +29,10 @@ impl Scope<'_> {
             (request.name.clone(), request.is_staged, self.random());
         let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
+        // The table has no rows, but its condition must fit its columns.
+        if let Err(halt) = self.check_rows(&RowChange::creating(place, &table, 1)) {
+            return halt.into_step();
+        }
         let staged = is_staged.then(|| table.to_json()).transpose()?;
         let next =
             created(self, place, name, &Metadata::Table(table), Cause::Document, &mut random)?;

@@ -39,7 +39,7 @@ impl Scope<'_> {
     }
 
     /// Returns whether another table has a folder around a URL that is nearer than all in `own`.
-    fn is_foreign(&self, url: &str, own: &[String]) -> bool {
+    pub(super) fn is_foreign(&self, url: &str, own: &[String]) -> bool {
         let nearest = own.iter().filter(|one| is_in(url, one)).max_by_key(|one| one.len());
         let around = |part| owners::around(self.store, part, url, nearest.map_or("", |one| one));
         [Part::Locations, Part::Paths].into_iter().flat_map(around).any(|(folder, id)| {

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument, SHRINK};
+use super::rows::RowChange;
 use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::json::limited;
@@ -118,6 +119,13 @@ impl Scope<'_> {
             self.compare(object, sides, &mut next.swap)?;
         }
         self.testify(warehouse, sides, Cause::Document, &mut next.swap);
+        if let Metadata::Table(table) = &metadata {
+            let object = existing.as_ref();
+            match self.check_rows(&RowChange { object, ..RowChange::creating(place, table, 1) }) {
+                Ok(findings) => findings.attach(&mut next.swap.summary),
+                Err(halt) => return halt.into_step(),
+            }
+        }
         let (swap, copy) =
             next.finish(Effects { origin: Origin::Registered, ..Effects::default() });
         let documents =

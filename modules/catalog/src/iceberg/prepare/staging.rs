@@ -2,9 +2,11 @@
 
 use quorate_guest::documents::delete_after_command;
 
+use super::appends::Company;
 use super::create::{LOGGED_BYTES_MAX, created, staged_document};
 use super::evidence::Cause;
 use super::metadata::Metadata;
+use super::rows::RowChange;
 use super::{Place, Prepared, Scope};
 use crate::iceberg::format::metadata::{Commit, Effects, Origin};
 use crate::iceberg::format::random::Random;
@@ -22,6 +24,7 @@ impl Scope<'_> {
         name: &str,
         commit: &Commit<'_>,
         random: &mut Random,
+        company: &Company<'_>,
     ) -> Result<Prepared, Refusal> {
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
@@ -43,9 +46,13 @@ impl Scope<'_> {
         let given = given(&place.warehouse);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         self.check_lists(None, &table, commit)?;
+        let findings = match self.check_rows(&RowChange::creating(place, &table, company.tables)) {
+            Ok(findings) => findings,
+            Err(halt) => return halt.into_step(),
+        };
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
-        let next = created(
+        let mut next = created(
             self,
             place,
             name.to_owned(),
@@ -53,6 +60,7 @@ impl Scope<'_> {
             Cause::Commit(commit),
             random,
         )?;
+        findings.attach(&mut next.swap.summary);
         if is_long {
             delete_after_command(self.store, &staged_document(&next.swap));
         }

@@ -33,6 +33,7 @@ mod naming;
 mod no_drop;
 mod required;
 pub(crate) mod structures;
+pub(crate) mod rows;
 mod switches;
 
 pub use judge::{Judge, Objection};
@@ -225,7 +226,7 @@ impl<'a> FullCase<'a> {
 
 /// Returns all built-in rules.
 fn all() -> impl Iterator<Item = FullRule> {
-    RULES.iter().map(Rule::full).chain(FULL_RULES)
+    RULES.iter().map(Rule::full).chain(FULL_RULES).chain(rows::RULES)
 }
 
 /// Returns the properties of all built-in rules.
@@ -359,6 +360,7 @@ pub fn check_properties<'p>(
         if !name.starts_with(PREFIX) {
             continue;
         }
+        rows::check_syntax(name, value)?;
         let message = match FullRule::find(name) {
             Some(rule) if value == OFF || rule.setting(Some(value)).is_some() => continue,
             Some(FullRule {

@@ -15,6 +15,7 @@ mod missing;
 mod parents;
 mod purged;
 mod replace;
+mod rows;
 mod rules;
 mod slow;
 mod traps;

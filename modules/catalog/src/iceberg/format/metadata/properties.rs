@@ -42,6 +42,9 @@ pub(super) const PREVIOUS_MAX: &str = "write.metadata.previous-versions-max";
 pub const CHECK_APPENDS: &str = "commit.check-appends";
 /// The property that switches the merging of appends on.
 pub const MERGE_APPENDS: &str = "commit.merge-appends";
+/// The condition for new rows, and its maximum length in characters.
+pub(crate) const ROW_CONDITION: &str = "rule.rows";
+pub(crate) const CONDITION_CHARS_MAX: usize = 2000;
 /// The property that says whether files of the table may be deleted.
 pub(crate) const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.

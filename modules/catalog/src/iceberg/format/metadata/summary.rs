@@ -8,7 +8,7 @@ use quorate_guest::{Codec as _, versioned};
 use super::columns::{self, Column, Extent};
 use super::effects::Effects;
 use super::error::Result;
-use super::properties::is_essential;
+use super::properties::{CONDITION_CHARS_MAX, ROW_CONDITION, is_essential};
 use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
 use super::table::{Table, find};
@@ -285,7 +285,11 @@ fn properties(
     let none = BTreeMap::new();
     let old = old.unwrap_or(&none);
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
-    let set = set.map(|(name, value)| (name, Some(cut(value))));
+    let set = set.map(|(name, value)| match name.as_str() {
+        // A condition is whole, or still so long that `apply` refuses the condition.
+        ROW_CONDITION => (name, Some(value.chars().take(2 * CONDITION_CHARS_MAX).collect())),
+        _ => (name, Some(cut(value))),
+    });
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name, None));
     let mut changes: Vec<_> = set.chain(removed).collect();
     changes.sort_by_key(|(name, _)| (!name.starts_with("rule."), !is_essential(name), *name));

@@ -22,7 +22,7 @@ use crate::iceberg::state::appends::{Appended, Tally, name_of};
 /// The maximum number of lists that are read for one table.
 const LISTS_MAX: usize = 16;
 /// The number of documents that the host reads for a request.
-const DOCUMENTS_MAX: usize = 256;
+pub const DOCUMENTS_MAX: usize = 256;
 /// The maximum size of the lists of all tables in a request, in bytes.
 const BYTES_MAX: u64 = 64 << 20;
 /// The number of tables in a request above which the documents do not suffice to count deletes.

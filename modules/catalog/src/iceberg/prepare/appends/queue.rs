@@ -21,7 +21,7 @@ pub struct Waiting<'a> {
 /// The commits beside one: those of its transaction, and those that wait.
 pub struct Company<'a> {
     /// The number of tables in the request, at least 1.
-    pub(super) tables: usize,
+    pub(crate) tables: usize,
     pub(super) waiting: &'a [Waiting<'a>],
     /// True once the request has asked for a turn. It can have only one.
     pub(super) has_turn: Cell<bool>,

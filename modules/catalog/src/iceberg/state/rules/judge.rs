@@ -86,6 +86,7 @@ impl Judge {
         let built_in =
             |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
         let mut found: Vec<_> = super::all().filter_map(built_in).collect();
+        found.extend(super::rows::objections(case, (switches, left)));
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| {
             Objection {

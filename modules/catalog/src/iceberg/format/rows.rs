@@ -1,0 +1,99 @@
+//! Conditions for rows, and what the statistics of data files prove about them.
+
+use quorate_guest::{codec, versioned};
+
+use super::metadata::carrier::Carried;
+use super::metadata::{Field, Primitive, Schema, Type};
+
+pub mod condition;
+pub mod statistics;
+mod value;
+
+/// The answer to the question whether all rows fulfil a condition.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Verdict {
+    #[default]
+    Holds,
+    /// The statistics prove nothing, for this reason.
+    Unknown(String),
+    /// A row breaks the condition.
+    Broken(String),
+}
+codec!(enum Verdict { 0 = Holds, 1 = Unknown(why), 2 = Broken(why) });
+
+impl Verdict {
+    /// Takes in the verdict on further rows or conditions. The first of the worst verdicts stays.
+    pub fn add(&mut self, other: Self) {
+        if matches!((&*self, &other), (Self::Holds, _) | (Self::Unknown(_), Self::Broken(_))) {
+            *self = other;
+        }
+    }
+}
+
+/// The results of the checks of one change.
+#[derive(Debug, PartialEq, Eq, Default)]
+pub struct Findings {
+    /// The verdict of `rule.rows`.
+    pub rows: Verdict,
+    /// The verdict of `rule.not-null`.
+    pub not_null: Verdict,
+    /// The verdicts of both rules on the present rows, if the change sets the rule.
+    pub present_rows: Verdict,
+    pub present_not_null: Verdict,
+    /// The statistics for bound rules, as JSON.
+    pub statistics: Option<String>,
+}
+versioned!(struct Findings { 1 = { rows, not_null, present_rows, present_not_null, statistics } });
+
+impl Carried for Findings {
+    const MARK: char = 'r';
+}
+
+/// The number of characters of a column's or file's name that a finding has.
+const NAME_CHARS_MAX: usize = 200;
+
+/// Returns the beginning of a name.
+pub fn short(name: &str) -> String {
+    name.chars().take(NAME_CHARS_MAX).collect()
+}
+
+/// A column or a field of a struct that has statistics, with one value in each row.
+#[derive(Debug, Clone)]
+pub struct Leaf {
+    pub id: i64,
+    /// The beginning of the full name.
+    pub name: String,
+    pub kind: Primitive,
+    /// True if the field and all structs around the field are required. Writers count a NULL struct
+    /// as a NULL in each of its fields.
+    pub is_required: bool,
+    /// True if the field has a value in files that lack the field.
+    pub has_default: bool,
+}
+
+impl Leaf {
+    fn new(field: &Field, name: String, kind: &Primitive, is_required: bool) -> Self {
+        let has_default = field.others.iter().any(|it| it.0 == "initial-default" && it.1 != "null");
+        Self { id: field.id.into(), name, kind: kind.clone(), is_required, has_default }
+    }
+}
+
+/// Returns the leaves of a schema, in its order.
+pub fn leaves(schema: &Schema) -> Vec<Leaf> {
+    fn collect(fields: &[Field], start: &str, is_required: bool, all: &mut Vec<Leaf>) {
+        for field in fields {
+            let name = short(&format!("{start}{}", field.name));
+            let is_required = is_required && field.required;
+            match &field.kind {
+                Type::Struct(inner) => collect(inner, &format!("{name}."), is_required, all),
+                Type::Primitive(kind) if *kind != Primitive::Variant => {
+                    all.push(Leaf::new(field, name, kind, is_required));
+                }
+                _ => {}
+            }
+        }
+    }
+    let mut all = Vec::new();
+    collect(&schema.fields, "", true, &mut all);
+    all
+}

@@ -1,0 +1,196 @@
+//! Checks the rows that a change brings into `main`, from the statistics in manifests.
+//!
+//! This file decides what is tested, [`inspection`] finds the files and their verdicts, and
+//! [`shelf`] reads. The findings travel with the summary to the rules in `state/rules/rows.rs`.
+
+use std::collections::BTreeSet;
+
+use self::inspection::Inspection;
+use self::shelf::Shelf;
+use super::appends::Halt;
+use super::{Place, Prepared, Scope};
+use crate::iceberg::format::metadata::{Schema, Summary, Table};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::rows::condition::{Term, Test, parse};
+use crate::iceberg::format::rows::{Findings, Leaf, Verdict, leaves};
+use crate::iceberg::state::given::given;
+use crate::iceberg::state::keys::{self, NAMESPACES};
+use crate::iceberg::state::model::{Object, Properties, Warehouse};
+use crate::iceberg::state::rules::Switches;
+use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, invalid};
+
+mod inspection;
+mod shelf;
+
+/// The number of columns whose statistics rules get. Java's writers keep as many by default.
+const DESCRIBED_MAX: usize = 100;
+/// The size of the statistics of all tables in a request, in bytes.
+const STATISTICS_BYTES_MAX: usize = 64 << 10;
+
+/// The change of a table's document.
+pub(super) struct RowChange<'a> {
+    pub warehouse: &'a Warehouse,
+    pub namespace: u64,
+    /// The table, unless the change creates the table.
+    pub object: Option<&'a Object>,
+    /// The document that `new` continues. Without such a document, all rows are new.
+    pub old: Option<&'a Table<'a>>,
+    pub new: &'a Table<'a>,
+    /// The manifest lists that the catalog has made, and not written yet.
+    pub lists: &'a [(String, Vec<u8>)],
+    /// The number of tables in the request, which share its limits.
+    pub tables: usize,
+}
+
+impl<'a> RowChange<'a> {
+    /// Returns the change that creates a table.
+    pub fn creating(place: &'a Place, new: &'a Table<'a>, tables: usize) -> Self {
+        let (warehouse, namespace) = (&place.warehouse, place.namespace.id);
+        Self { warehouse, namespace, object: None, old: None, new, lists: &[], tables }
+    }
+}
+
+impl Findings {
+    /// Lets a summary carry the findings, if there are any.
+    pub(super) fn attach(&self, summary: &mut Summary) {
+        if *self != Self::default() {
+            summary.carry(self);
+        }
+    }
+}
+
+impl Halt {
+    /// Returns the next step of a request that has its whole metadata.
+    pub(super) fn into_step(self) -> Result<Prepared, Refusal> {
+        match self {
+            Self::Read(locations) => Ok(Prepared::Read(locations)),
+            Self::Refused(why) => Err(why),
+            Self::Cold => unreachable!("whole metadata has no cold items"),
+        }
+    }
+}
+
+impl Scope<'_> {
+    /// Checks the rows of a change. Reads no file unless a rule about rows is on.
+    ///
+    /// # Errors
+    /// Refuses a new condition that does not fit the table, and with status 503 for a slow store.
+    pub(super) fn check_rows(&self, change: &RowChange<'_>) -> Result<Findings, Halt> {
+        let RowChange { warehouse, old, new, .. } = *change;
+        let switches =
+            Switches::of(self.store, warehouse, NAMESPACES.get(self.store, &change.namespace));
+        let replaced = change.object.filter(|_| old.is_none());
+        let replaced = replaced.map(|object| keys::definition(self.store, object).properties);
+        let before = old.map(|old| &old.properties).or(replaced.as_ref());
+        let sides = [before.unwrap_or(&new.properties), &new.properties];
+        let [terms, next_terms] = sides.map(|own| {
+            ROWS.value_for(&switches, own).and_then(|text| parse(text).ok()).unwrap_or_default()
+        });
+        let [not_null, next_not_null] = sides.map(|it| NOT_NULL.value_for(&switches, it).is_some());
+        let describes = STATISTICS.value_for(&switches, sides[0]).is_some();
+        let mut found = Findings::default();
+        if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
+            return Ok(found);
+        }
+        let schema_of = |table: &Table<'_>| table.schema().map_err(|it| Halt::Refused(it.into()));
+        let schema = schema_of(new)?;
+        if states_condition(change, before) {
+            check_fit(&next_terms, &schema).map_err(|why| Halt::Refused(invalid(&why)))?;
+        }
+        let all = leaves(&schema);
+        let required = |is_wanted: &dyn Fn(&Leaf) -> bool| -> Vec<Test> {
+            all.iter().filter(|it| it.is_required && is_wanted(it)).map(Test::not_null).collect()
+        };
+        let mut tightened = Vec::new();
+        if let Some(old) = old.filter(|old| old.current_schema_id != new.current_schema_id) {
+            let earlier = schema_of(old)?;
+            found.rows = keeps_columns((&terms, &earlier), (&next_terms, &schema));
+            let filled = filled_columns(&earlier, &schema);
+            tightened = required(&|leaf| not_null && !filled.contains(&leaf.id));
+        }
+
+        let shelf = &mut Shelf::new(self, change);
+        if let Some(arrivals) = Inspection::of_arrivals(old, new)? {
+            let (tests, misfit) = tests_of(&terms, &schema);
+            let described = describes.then(|| &all[..all.len().min(DESCRIBED_MAX)]);
+            let groups = [tests, required(&|_| not_null)];
+            let ([rows, nulls], statistics) = arrivals.run(shelf, &groups, described)?;
+            found.rows.add(misfit);
+            found.rows.add(rows);
+            found.not_null = nulls;
+            let bytes_max = STATISTICS_BYTES_MAX / change.tables;
+            found.statistics = describes.then(|| statistics.json(bytes_max));
+        }
+        let further = tests_of(next_terms.iter().filter(|it| !terms.contains(it)), &schema).0;
+        let groups = [tightened, further, required(&|_| next_not_null && !not_null)];
+        if let Some(whole) = Inspection::of_arrivals(None, new)? {
+            let ([nulls, present_rows, present_not_null], _) = whole.run(shelf, &groups, None)?;
+            found.not_null.add(nulls);
+            found = Findings { present_rows, present_not_null, ..found };
+        }
+        Ok(found)
+    }
+}
+
+/// Returns whether a change sets a condition for this very table. Conditions of a database or
+/// catalog may name columns that only some tables have.
+fn states_condition(change: &RowChange<'_>, before: Option<&Properties>) -> bool {
+    let stated = change.new.properties.get(ROWS.property);
+    let is_other = |all: &Properties| all.get(ROWS.property) != stated;
+    stated.is_some() && before.is_none_or(is_other) && given(change.warehouse).iter().all(is_other)
+}
+
+fn check_fit(terms: &[Term], schema: &Schema) -> Result<(), String> {
+    terms.iter().try_for_each(|term| match term.field(schema) {
+        Some(field) => term.test(field).map(drop),
+        None => Err(format!("the table has no column {}", term.column())),
+    })
+}
+
+/// Returns the tests for the columns that a table has, and the verdict on those of a wrong type.
+fn tests_of<'t>(
+    terms: impl IntoIterator<Item = &'t Term>,
+    schema: &Schema,
+) -> (Vec<Test>, Verdict) {
+    let (mut tests, mut verdict) = (Vec::new(), Verdict::Holds);
+    for test in terms.into_iter().filter_map(|term| Some(term.test(term.field(schema)?))) {
+        match test {
+            Ok(test) => tests.push(test),
+            Err(why) => verdict.add(Verdict::Unknown(why)),
+        }
+    }
+    (tests, verdict)
+}
+
+/// Objects if a checked column loses the name by which the next condition still means the column.
+fn keeps_columns(
+    (terms, old): (&[Term], &Schema),
+    (next_terms, new): (&[Term], &Schema),
+) -> Verdict {
+    let id = |term: &Term, schema| term.field(schema).map(|field| field.id);
+    let checked: BTreeSet<_> = terms.iter().filter_map(|term| id(term, old)).collect();
+    let is_lost = |term: &&Term| {
+        id(term, old).is_some_and(|had| checked.contains(&had) && id(term, new) != Some(had))
+    };
+    next_terms.iter().find(is_lost).map_or(Verdict::Holds, |term| {
+        Verdict::Broken(format!(
+            "the condition names column {}. Change the condition before you drop or rename the \
+             column, or in the same commit",
+            term.column()
+        ))
+    })
+}
+
+/// Returns the columns whose older rows need no check when a table gets the schema `new`: the
+/// columns that were required, and new columns with a default for those rows.
+fn filled_columns(old: &Schema, new: &Schema) -> BTreeSet<i64> {
+    let defaulted = leaves(new).into_iter().filter(|leaf| leaf.has_default);
+    let mut filled: BTreeSet<_> = defaulted.map(|leaf| leaf.id).collect();
+    for leaf in leaves(old) {
+        match leaf.is_required {
+            true => filled.insert(leaf.id),
+            false => filled.remove(&leaf.id),
+        };
+    }
+    filled
+}

@@ -1,0 +1,269 @@
+//! Finds the data files that `main` gains, and the verdicts on their rows.
+//!
+//! The files are in the manifests that the new head has and the old head lacks, however `main` gets
+//! there. A file with failing rows is no proof yet: the rows may be older ones, or deleted again.
+//! The manifests that tell this are read only for such a file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_avro::lists::Entry;
+use quorate_avro::manifests::{EXISTING, File};
+
+use super::shelf::{Shelf, file_name};
+use crate::iceberg::format::appends::name_of;
+use crate::iceberg::format::metadata::{Cold, Table};
+use crate::iceberg::format::rows::condition::Test;
+use crate::iceberg::format::rows::statistics::{Spread, Statistics};
+use crate::iceberg::format::rows::{Leaf, Verdict};
+use crate::iceberg::prepare::appends::Halt;
+
+/// The number of snapshots between two heads up to which one is known to descend from the other.
+const STEPS_MAX: usize = 10_000;
+/// The id of the column in which position deletes name their data file.
+const DELETED_PATH: i64 = 2_147_483_546;
+
+/// The operations of some snapshots by id.
+type Steps = BTreeMap<i64, String>;
+
+/// A move of `main` that may bring rows.
+pub struct Inspection {
+    /// The lists of the new head and of any old head. `None` if a head has no plain list.
+    lists: Option<Vec<String>>,
+    /// The snapshots after the old head, if the new head descends from the old head.
+    steps: Option<Steps>,
+}
+
+/// The manifests in which two snapshots differ.
+struct Difference {
+    data: Vec<Entry>,
+    deletes: Vec<Entry>,
+    /// The manifests of data files that only the old snapshot has.
+    gone: Vec<Entry>,
+}
+
+/// The facts by which failing rows in a new manifest may be no fault of the change.
+#[derive(Default)]
+struct Excuses {
+    /// The digests of the files that the old head has in other manifests.
+    kept: BTreeSet<u64>,
+    /// True if the old head may have further such files.
+    is_partial: bool,
+    /// The statistics of the removed files, by column.
+    removed: BTreeMap<i64, Spread>,
+    /// The highest sequence number of the new deletes for a data file, by the file's digest. `None`
+    /// stands for any file.
+    deletes: BTreeMap<Option<u64>, i64>,
+}
+
+/// Returns the snapshots after `from` up to `to`, if `to` descends from `from`.
+fn steps(table: &Table<'_>, from: i64, mut to: i64) -> Result<Option<Steps>, Cold> {
+    let mut steps = Steps::new();
+    for _ in 0..=STEPS_MAX {
+        if to == from {
+            return Ok(Some(steps));
+        }
+        let Some(facts) = table.snapshot(to)?.and_then(|one| one.facts().ok()) else { break };
+        let Some(parent) = facts.parent() else { break };
+        steps.insert(to, facts.operation().to_owned());
+        to = parent;
+    }
+    Ok(None)
+}
+
+fn sized(manifests: &[Entry]) -> impl Iterator<Item = (&String, Option<i64>)> {
+    manifests.iter().map(|one| (&one.path, one.bytes))
+}
+
+impl Inspection {
+    /// Returns `None` if `main` stays, is removed, goes back, or is only compacted.
+    pub fn of_arrivals(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Option<Self>, Cold> {
+        let Some(to) = new.current_snapshot_id else { return Ok(None) };
+        let (mut lists, mut between) = (vec![new.snapshot(to)?.and_then(|it| it.list())], None);
+        if let Some((old, from)) = old.and_then(|old| Some((old, old.current_snapshot_id?))) {
+            between = steps(new, from, to)?;
+            let brings_nothing = match &between {
+                Some(steps) => steps.values().all(|operation| operation == "replace"),
+                None => steps(old, to, from)?.is_some(),
+            };
+            if brings_nothing {
+                return Ok(None);
+            }
+            lists.push(old.snapshot(from)?.and_then(|it| it.list()));
+        }
+        Ok(Some(Self { lists: lists.into_iter().collect(), steps: between }))
+    }
+
+    /// Returns a verdict for each group of tests, and the statistics of the `described` columns.
+    pub fn run<'l, const N: usize>(
+        &self,
+        shelf: &mut Shelf<'_>,
+        groups: &[Vec<Test>; N],
+        described: Option<&'l [Leaf]>,
+    ) -> Result<([Verdict; N], Statistics<'l>), Halt> {
+        let mut report = Report::new(groups, described.unwrap_or_default());
+        if described.is_none() && groups.iter().all(Vec::is_empty) {
+            return Ok(report.finish());
+        }
+        shelf.fetch(self.lists.iter().flatten().map(|list| (list, None)))?;
+        let difference = match self.difference(shelf) {
+            Ok(difference) => difference,
+            Err(why) => {
+                report.add_unknown(&why);
+                return Ok(report.finish());
+            }
+        };
+        let Difference { data, deletes, gone } = &difference;
+        shelf.fetch(sized(data))?;
+        self.read(shelf, data, &Excuses::default(), &mut report);
+        let is_broken = report.verdicts.iter().any(|one| matches!(one, Verdict::Broken(_)));
+        if is_broken && !(deletes.is_empty() && gone.is_empty()) {
+            shelf.fetch(sized(deletes).chain(sized(gone)))?;
+            let excuses = Excuses::read(shelf, &difference, groups);
+            report = Report::new(groups, described.unwrap_or_default());
+            self.read(shelf, data, &excuses, &mut report);
+        }
+        Ok(report.finish())
+    }
+
+    fn difference(&self, shelf: &mut Shelf<'_>) -> Result<Difference, String> {
+        let lists =
+            self.lists.as_ref().ok_or("a snapshot is encrypted, or has no manifest list")?;
+        let mut new = shelf.list(&lists[0])?;
+        let mut gone = lists.get(1).map_or(Ok(Vec::new()), |list| shelf.list(list))?;
+        let [after, before]: [BTreeSet<_>; 2] =
+            [&new, &gone].map(|all| all.iter().map(|one| name_of(&one.path)).collect());
+        new.retain(|one| !before.contains(&name_of(&one.path)));
+        gone.retain(|one| one.is_data() && !after.contains(&name_of(&one.path)));
+        let (mut data, deletes): (Vec<_>, _) = new.into_iter().partition(Entry::is_data);
+        // If not all manifests can be read, those with added files matter most.
+        data.sort_by_key(|one| one.files[0] == Some(0));
+        Ok(Difference { data, deletes, gone })
+    }
+
+    /// Adds the new files in some manifests to a report.
+    fn read<const N: usize>(
+        &self,
+        shelf: &mut Shelf<'_>,
+        manifests: &[Entry],
+        excuses: &Excuses,
+        report: &mut Report<'_, '_, N>,
+    ) {
+        let tested = report.groups.iter().flatten().map(|test| test.leaf.id);
+        let columns = tested.chain(report.statistics.columns.iter().map(|it| it.0.id)).collect();
+        for manifest in manifests {
+            let read = shelf.files(manifest, &columns, |file| {
+                let operation = self.steps.as_ref().and_then(|steps| steps.get(&file.snapshot?));
+                let is_older = self.steps.is_some() && operation.is_none();
+                if is_older && file.status == Some(EXISTING)
+                    || excuses.kept.contains(&name_of(&file.path))
+                {
+                    return;
+                }
+                let may_be_copy = operation.map_or(excuses.is_partial, |it| it != "append");
+                report.statistics.add(&file);
+                for (tests, verdict) in report.groups.iter().zip(&mut report.verdicts) {
+                    tests.iter().for_each(|test| excuses.judge(test, &file, may_be_copy, verdict));
+                }
+            });
+            read.unwrap_or_else(|why| report.add_unknown(&why));
+        }
+    }
+}
+
+/// The results for the files so far.
+struct Report<'t, 'l, const N: usize> {
+    groups: &'t [Vec<Test>; N],
+    verdicts: [Verdict; N],
+    statistics: Statistics<'l>,
+}
+
+impl<'t, 'l, const N: usize> Report<'t, 'l, N> {
+    fn new(groups: &'t [Vec<Test>; N], described: &'l [Leaf]) -> Self {
+        let verdicts = [const { Verdict::Holds }; N];
+        Self { groups, verdicts, statistics: Statistics::new(described) }
+    }
+
+    fn add_unknown(&mut self, why: &str) {
+        self.statistics.add_unknown();
+        for (_, verdict) in self.groups.iter().zip(&mut self.verdicts).filter(|it| !it.0.is_empty())
+        {
+            verdict.add(Verdict::Unknown(why.to_owned()));
+        }
+    }
+
+    fn finish(self) -> ([Verdict; N], Statistics<'l>) {
+        (self.verdicts, self.statistics)
+    }
+}
+
+impl Excuses {
+    fn read(shelf: &mut Shelf<'_>, difference: &Difference, groups: &[Vec<Test>]) -> Self {
+        let (mut excuses, mut live) = (Self::default(), BTreeSet::new());
+        for manifest in difference.data.iter().filter(|_| !difference.gone.is_empty()) {
+            // The files of an unreadable manifest count as removed, which only excuses more.
+            let _ = shelf.files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
+        }
+        let mut removed = Statistics::new(groups.iter().flatten().map(|test| &test.leaf));
+        let columns = removed.columns.iter().map(|(leaf, _)| leaf.id).collect();
+        for manifest in &difference.gone {
+            let read =
+                shelf.files(manifest, &columns, |file| match live.get(&name_of(&file.path)) {
+                    Some(name) => _ = excuses.kept.insert(*name),
+                    None => removed.add(&file),
+                });
+            if read.is_err() {
+                excuses.is_partial = true;
+                removed.add_unknown();
+            }
+        }
+        excuses.removed = removed.columns.iter().map(|(leaf, rows)| (leaf.id, *rows)).collect();
+        let mut note = |target: Option<&str>, sequence: Option<i64>| {
+            let highest = excuses.deletes.entry(target.map(name_of)).or_default();
+            *highest = sequence.unwrap_or(i64::MAX).max(*highest);
+        };
+        for manifest in &difference.deletes {
+            let read = shelf.files(manifest, &[DELETED_PATH].into(), |file| {
+                let only = match file.columns.get(&DELETED_PATH).map(|paths| &paths.bounds) {
+                    Some([Some(first), Some(last)]) if first == last => str::from_utf8(first).ok(),
+                    _ => None,
+                };
+                note(file.target.as_deref().or(only), file.sequence);
+            });
+            read.unwrap_or_else(|_| note(None, manifest.sequence));
+        }
+        excuses
+    }
+
+    /// Returns whether deletes may apply to a file. Each UPDATE has deletes beside its new rows, so
+    /// those of the same snapshot count only if they name the file.
+    fn may_be_deleted(&self, file: &File) -> bool {
+        self.deletes.contains_key(&Some(name_of(&file.path)))
+            || self.deletes.get(&None).is_some_and(|later| *later > file.sequence.unwrap_or(0))
+    }
+
+    /// Adds the result of a test on a file to a verdict. No reason shows a value of a row.
+    fn judge(&self, test: &Test, file: &File, may_be_copy: bool, verdict: &mut Verdict) {
+        let rows = Spread::of(file, &test.leaf);
+        let passes = test.passes(&rows);
+        if let (Some(true), _) | (None, Verdict::Unknown(_)) | (_, Verdict::Broken(_)) =
+            (passes, &*verdict)
+        {
+            return;
+        }
+        let name = file_name(&file.path);
+        let breach = format!("rows break {test} in the file {name}");
+        let removed = self.removed.get(&test.leaf.id).filter(|_| may_be_copy);
+        verdict.add(if passes.is_none() {
+            Verdict::Unknown(format!(
+                "the file {name} lacks the statistics for {test}. The properties \
+                 write.metadata.metrics.* tell engines which to keep"
+            ))
+        } else if removed.is_some_and(|removed| test.may_stem_from(&rows, removed)) {
+            Verdict::Unknown(format!("{breach}, but they may be older rows. Correct those first"))
+        } else if self.may_be_deleted(file) {
+            Verdict::Unknown(format!("{breach}, but they may be deleted. Compact the file first"))
+        } else {
+            Verdict::Broken(breach)
+        });
+    }
+}

@@ -1,0 +1,184 @@
+//! The manifest lists and manifests that the checks of one table read.
+//!
+//! The sizes that lists state decide which files are read, so each round of an evaluation chooses
+//! the same files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_avro::Budget;
+use quorate_avro::lists::{self, Entry};
+use quorate_avro::manifests::{self, DELETED, File};
+use quorate_guest::parts::{self, Reading};
+
+use super::RowChange;
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::metadata::properties::METADATA_PATH;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::short;
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
+use crate::iceberg::state::owners;
+
+/// The number of files of all tables in a request, of which each table leaves some to its metadata
+/// and to other checks.
+const FILES_MAX: usize = 202;
+const FILES_OF_OTHERS: usize = 2;
+/// The size of the manifests in a request, in bytes: as stored, and without compression.
+const BYTES_MAX: u64 = 64 << 20;
+const PLAIN_BYTES_MAX: u64 = 512 << 20;
+/// The number of entries in a list.
+const ENTRIES_MAX: usize = 200_000;
+/// The number of late files that are read again. Only the host limits the size of such a read.
+const LATE_MAX: usize = 2;
+
+pub struct Shelf<'a> {
+    scope: &'a Scope<'a>,
+    change: &'a RowChange<'a>,
+    /// The folders that the table has before the change.
+    owned: Vec<String>,
+    /// The room for further files.
+    count: usize,
+    bytes: u64,
+    budget: Budget,
+    /// By location, the normal form of each fetched file, or the reason why the file is not read.
+    fetched: BTreeMap<String, Result<String, &'static str>>,
+}
+
+/// Returns the name of a file. The folders may contain the values of partitions.
+pub fn file_name(location: &str) -> String {
+    short(location.rsplit('/').next().unwrap_or_default())
+}
+
+impl<'a> Shelf<'a> {
+    pub fn new(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
+        let mut owned = Vec::new();
+        if let Some(object) = change.object {
+            owned = owners::own_paths(scope.store, object.id, &change.warehouse.location);
+            owned.extend(object.left.iter().chain([&object.location]).cloned());
+        }
+        let count = (FILES_MAX / change.tables).saturating_sub(FILES_OF_OTHERS);
+        let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
+        let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
+        Self { scope, change, owned, count, bytes, budget, fetched }
+    }
+
+    /// Returns a location in normal form, if the file is the table's. A verdict must tell nothing
+    /// about another table, whose folder the new document may name.
+    fn own(&self, location: &str) -> Option<String> {
+        let RowChange { warehouse, new, .. } = self.change;
+        let url = folders::resolve(location).ok().filter(|url| is_in(url, &warehouse.location))?;
+        let named = [&new.location].into_iter().chain(new.properties.get(METADATA_PATH));
+        let named: Vec<_> = named.filter_map(|folder| folders::resolve(folder).ok()).collect();
+        let is_inside = named.iter().chain(&self.owned).any(|folder| is_in(&url, folder));
+        (is_inside && !self.scope.is_foreign(&url, &self.owned)).then_some(url)
+    }
+
+    fn admit(&mut self, location: &str, bytes: u64) -> Result<String, &'static str> {
+        if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
+            return Err("is beyond what one request reads. Commit fewer files or tables at once");
+        }
+        (self.count, self.bytes) = (self.count - 1, self.bytes - bytes);
+        self.own(location).ok_or("is not in a folder that the table has for itself")
+    }
+
+    fn made(&self, url: &str) -> Option<&'a Vec<u8>> {
+        self.change.lists.iter().find(|(at, _)| at == url).map(|(_, content)| content)
+    }
+
+    /// Stops until the host has read these files. Each comes with its size, if that is known.
+    pub fn fetch<'f>(
+        &mut self,
+        files: impl IntoIterator<Item = (&'f String, Option<i64>)>,
+    ) -> Result<(), Halt> {
+        for (location, bytes) in files {
+            if !self.fetched.contains_key(location) {
+                let admitted = self.admit(location, bytes.map_or(0, i64::unsigned_abs));
+                self.fetched.insert(location.clone(), admitted);
+            }
+        }
+        let Scope { store, documents, .. } = *self.scope;
+        let reads = |url: &str| documents.iter().filter(|one| one.location == url).count();
+        let ask = |urls: Vec<&String>, optional_bytes_max| {
+            if documents.len() + urls.len() > DOCUMENTS_MAX {
+                // Only merged appends have read so much. The first one is then evaluated alone.
+                let message = "The commit has too many manifests to be checked; split it";
+                return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
+            }
+            let how = Reading { is_held: true, optional_bytes_max };
+            urls.iter().for_each(|url| parts::read_as(store, url, how));
+            Err(Halt::Read(urls.into_iter().cloned().collect()))
+        };
+        let stored = self.fetched.values().flatten().filter(|url| self.made(url).is_none());
+        let (unread, mut absent): (Vec<_>, Vec<_>) = stored.partition(|url| reads(url) == 0);
+        if !unread.is_empty() {
+            return ask(unread, Some(FILE_BYTES_MAX));
+        }
+        // A slow store must not decide a verdict. A needed read tells whether the file is missing.
+        absent.retain(|url| parts::size(store, url).is_none());
+        if absent.is_empty() || absent.iter().any(|url| reads(url) > 1) {
+            return Ok(());
+        }
+        if documents.iter().any(|one| reads(&one.location) > 1) {
+            let message = format!(
+                "The rows cannot be checked now, because the store has not given {} in time. \
+                 Nothing was changed. Send the same request again",
+                absent[0]
+            );
+            return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
+        }
+        absent.truncate(LATE_MAX);
+        ask(absent, None)
+    }
+
+    /// Decodes a fetched file. The error is the reason for an unknown verdict.
+    fn decode<E>(
+        &mut self,
+        location: &str,
+        read: impl FnOnce(&[u8], &mut Budget) -> Result<(), E>,
+    ) -> Result<(), String> {
+        let (store, fail) =
+            (self.scope.store, |why: &str| format!("{} {why}", file_name(location)));
+        let url = self.fetched[location].as_ref().map_err(|why| fail(why))?;
+        let content = self.made(url).cloned().or_else(|| {
+            let bytes = parts::size(store, url).filter(|bytes| *bytes <= FILE_BYTES_MAX)?;
+            Some(parts::slice(store, url, 0..bytes))
+        });
+        let content = content.ok_or_else(|| fail("is missing or too large"))?;
+        read(&content, &mut self.budget).map_err(|_| fail("is damaged, encrypted or too large"))
+    }
+
+    /// Returns the manifests with live files in a fetched list.
+    pub fn list(&mut self, location: &str) -> Result<Vec<Entry>, String> {
+        let mut entries = Vec::new();
+        self.decode(location, |file, budget| {
+            lists::read(file, budget, |entry| {
+                if entry.files[..2] != [Some(0); 2] && entries.len() <= ENTRIES_MAX {
+                    entries.push(Entry { partitions: Default::default(), ..entry.clone() });
+                }
+                Ok(())
+            })
+        })?;
+        match entries.len() <= ENTRIES_MAX {
+            true => Ok(entries),
+            false => Err(format!("a snapshot has more than {ENTRIES_MAX} manifests")),
+        }
+    }
+
+    /// Visits the live files with rows in a fetched manifest, with the numbers that they inherit.
+    pub fn files(
+        &mut self,
+        manifest: &Entry,
+        columns: &BTreeSet<i64>,
+        mut visit: impl FnMut(File),
+    ) -> Result<(), String> {
+        self.decode(&manifest.path, |content, budget| {
+            manifests::read(content, budget, columns, |mut file| {
+                if file.status != Some(DELETED) && file.rows != Some(0) {
+                    file.snapshot = file.snapshot.or(manifest.snapshot);
+                    file.sequence = file.sequence.or(manifest.sequence);
+                    visit(file);
+                }
+            })
+        })
+    }
+}

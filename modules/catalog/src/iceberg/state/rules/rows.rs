@@ -1,0 +1,105 @@
+//! The rules about rows. `apply` reads no files, so these rules judge the [`Findings`] of the
+//! evaluation.
+
+use super::judge::plain;
+use super::{Check, FullCase, FullRule, OFF, Objection, Switches, Values, WARN};
+use crate::iceberg::format::metadata::properties::ROW_CONDITION;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::condition::parse;
+use crate::iceberg::format::rows::{Findings, Verdict};
+use crate::iceberg::state::model::Properties;
+
+/// New rows fulfil a condition.
+pub const ROWS: FullRule = FullRule {
+    values: Values::Many {
+        called: "a condition",
+        is_valid: |value| parse(value).is_ok(),
+        is_weaker: |new, old| {
+            let [new, old] = [new, old].map(|text| parse(text).unwrap_or_default());
+            old.iter().any(|term| !new.contains(term))
+        },
+    },
+    ..switch(ROW_CONDITION, "")
+};
+/// Required columns have no NULL.
+pub const NOT_NULL: FullRule = switch("rule.not-null", "on");
+/// Statistics must decide these two rules. Without a value, this rule warns.
+const UNKNOWN: FullRule = switch("rule.unknown-rows", "refuse");
+/// Bound rules get the statistics of new rows.
+pub const STATISTICS: FullRule = switch("rule.row-statistics", "on");
+pub const RULES: [FullRule; 4] = [ROWS, NOT_NULL, UNKNOWN, STATISTICS];
+
+/// Returns a rule without a check of its own: [`objections`] judges for all four.
+const fn switch(property: &'static str, on: &'static str) -> FullRule {
+    let (values, check) = (Values::One(on), Check::Full(|_, _| Ok(())));
+    FullRule { property, values, by_default: false, is_guard: false, check }
+}
+
+impl FullRule {
+    /// Returns the value without `warn:`, if the rule is on for a table with its `own` properties.
+    pub(crate) fn value_for<'v>(
+        &self,
+        switches: &'v Switches<'_>,
+        own: &'v Properties,
+    ) -> Option<&'v str> {
+        Some(self.setting(switches.value(own, self.property))?.value)
+    }
+}
+
+/// Returns the refusal of a value of [`ROWS`].
+pub fn invalid(why: &str) -> Refusal {
+    Refusal::new(Reason::Argument, format!("Invalid value for {ROW_CONDITION}: {why}"))
+}
+
+/// Fails with the place of the mistake if a property is a wrong condition.
+pub(super) fn check_syntax(name: &str, value: &str) -> Result<(), Refusal> {
+    if name != ROW_CONDITION || value == OFF {
+        return Ok(());
+    }
+    parse(value.strip_prefix("warn:").unwrap_or(value)).map(drop).map_err(|why| {
+        invalid(&format!("{why}. Use {OFF}, or a condition such as id IS NOT NULL AND total >= 0"))
+    })
+}
+
+/// Returns the objections to a change. `left` has the switches of a place that the table leaves.
+pub(super) fn objections(
+    case: &FullCase<'_>,
+    (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
+) -> Vec<Objection> {
+    let own = &case.ruling().definition.properties;
+    let found: Findings = case.summary.and_then(|summary| summary.carried()).unwrap_or_default();
+    let mut all = Vec::new();
+    for (rule, mut verdict, present) in
+        [(ROWS, found.rows, found.present_rows), (NOT_NULL, found.not_null, found.present_not_null)]
+    {
+        let mut object = |reason: &str, warns| {
+            let (rule, reason) = (rule.property.to_owned(), plain(reason));
+            all.push(Objection { rule, reason, warns, has_failed: false });
+        };
+        if let Verdict::Unknown(why) | Verdict::Broken(why) = present {
+            object(
+                &format!("the rule holds for new rows only. Among the present ones, {why}"),
+                true,
+            );
+        }
+        let value = switches.value(own, rule.property);
+        if let Some(left) = left.filter(|_| case.object.current.is_some())
+            && super::is_weaker(rule.property, left.value(own, rule.property), value)
+        {
+            verdict = Verdict::Unknown("the table comes from a place without this rule".to_owned());
+        }
+        let setting = || rule.setting(value);
+        let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property).or(Some(WARN)));
+        if let Verdict::Broken(why) = &verdict
+            && let Some(setting) = setting()
+        {
+            object(why, setting.warns);
+        } else if let Verdict::Unknown(why) = &verdict
+            && let Some((setting, unknown)) = setting().zip(unknown())
+        {
+            let reason = format!("the verdict is unknown ({}): {why}", UNKNOWN.property);
+            object(&reason, setting.warns || unknown.warns);
+        }
+    }
+    all
+}
