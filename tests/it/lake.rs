@@ -25,6 +25,7 @@ fn pyiceberg_and_duckdb_do_all_their_work_through_different_frontends_at_the_sam
             let python = &python;
             scope.spawn(move || run(python, &[module]));
         }
+        run(&python, &["row_checks.ByPyIceberg", "row_checks.ByDuckDb"]);
     });
     cluster.assert_agreement(0);
 }

@@ -111,6 +111,11 @@ fn merged_appends_are_there_once_although_answers_are_lost_and_requests_repeated
 }
 
 #[test]
+fn all_frontends_agree_on_expressions_and_checks_of_rows_although_the_store_fails() {
+    reach(Scenario::Checks);
+}
+
+#[test]
 fn leases_and_rules_hold_while_their_versions_change_beside_the_catalog() {
     reach(Scenario::Beside);
 }

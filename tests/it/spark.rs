@@ -20,7 +20,10 @@ pub fn python_with(part: &str, cluster: &Cluster) -> Python {
 fn spark_shares_tables_in_a_folder() {
     let (dir, cluster) = (crate::folder(), Cluster::start(3));
     lake::create(&cluster, dir.path());
-    run(&python_with("spark", &cluster), &["test_spark", "test_spark_moments", "test_spark_rules"]);
+    run(
+        &python_with("spark", &cluster),
+        &["test_spark", "test_spark_moments", "test_spark_rules", "row_checks.BySpark"],
+    );
     cluster.assert_agreement(0);
 }
 

@@ -36,7 +36,7 @@ fn three_engines_share_tables_in_a_folder() {
         &python,
         &["test_trino.Statements", "test_trino.Alterations", "test_trino_moments.Moments"],
     );
-    run(&python, &["test_trino_writers.Writers", "test_trino_rules"]);
+    run(&python, &["test_trino_writers.Writers", "test_trino_rules", "row_checks.ByTrino"]);
     cluster.assert_agreement(0);
 }
 

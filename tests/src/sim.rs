@@ -20,6 +20,7 @@ pub mod batch;
 mod beside;
 mod chain;
 mod changes;
+mod checks;
 mod cleaning;
 mod clients;
 mod confirmation;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::json::{object, word};
-use crate::{Field, PartitionField, Ref, SortField, Totals};
+use crate::{Field, NewRows, PartitionField, Ref, SortField, Totals};
 
 /// A change of one table or view. Each `omitted_` field counts items that did not fit; a rule that
 /// must see all of them can refuse if it is not 0.
@@ -50,6 +50,8 @@ pub struct Change {
     pub totals: Totals,
     /// True if the catalog has left out fields, partitioning, order, refs or keys of a summary.
     pub partial: bool,
+    /// The statistics of the rows that `main` gains, if `rule.row-statistics` is on.
+    pub new_rows: Option<NewRows>,
     pub(crate) refs: Option<Vec<Ref>>,
     lost_rows: Option<u64>,
 }
@@ -60,6 +62,7 @@ object!(Change {
     "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
     "removed-snapshots": removed_snapshots, "time": time, "changed": changed, "updates": updates,
     "totals": totals, "partial": partial, "refs": refs, "lost-rows": lost_rows,
+    "new-rows": new_rows,
 });
 
 /// The operation of a change.

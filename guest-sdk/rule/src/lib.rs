@@ -34,11 +34,13 @@ mod change;
 pub mod glue;
 mod json;
 mod refs;
+mod rows;
 mod settings;
 mod structure;
 
 pub use change::{Change, Column, Definition, Kind, Operation, Renamed, Snapshot};
 pub use refs::{Ref, RefAction, Size, Totals};
+pub use rows::{ColumnStatistics, NewRows};
 pub use settings::{SETTINGS_CALL, SETTINGS_TAG, Settings};
 pub use structure::{Field, PartitionField, SortField};
 

@@ -45,6 +45,8 @@ pub(super) struct Crowd {
     format: u64,
     /// True if the metadata files are so large that commits splice them.
     is_large: bool,
+    /// True if the rules of `checks.rs` judge the commits.
+    pub is_checked: bool,
 }
 
 /// The part that a client plays.
@@ -73,8 +75,9 @@ impl Crowd {
 impl Plan {
     /// Returns this plan with a crowd if its seed has one, and if it allows that.
     pub fn with_crowd(self, seed: u64, variant: Variant) -> Self {
+        let is_checked = variant.scenario == Some(Scenario::Checks);
         let is_wanted = match variant.scenario {
-            Some(scenario) => scenario == Scenario::Crowd,
+            Some(scenario) => scenario == Scenario::Crowd || is_checked,
             None => variant.mutate.is_none() && seed % CROWD_EVERY == 5,
         };
         if !is_wanted || !self.has_whole_catalog() {
@@ -83,7 +86,7 @@ impl Plan {
         // A separate generator, so that these draws do not change the rest of the plan.
         let own = Dice::new(seed.rotate_left(32));
         let (writers, format) = (own.within(&WRITERS), own.within(&(2..=3)));
-        let crowd = Crowd { writers, format, is_large: own.chance(400_000) };
+        let crowd = Crowd { writers, format, is_large: own.chance(400_000), is_checked };
         // Fewer other clients make up for the time that the crowd takes.
         Self { crowd: Some(crowd), writers: 1, clients: 2, ..self }
     }

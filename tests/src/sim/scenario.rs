@@ -38,6 +38,8 @@ pub enum Scenario {
     Maintenance,
     /// Seven followers become one, and each is killed as soon as its drop is answered.
     ScaleDown,
+    /// Checks of rows and expressions judge a crowd of writers.
+    Checks,
 }
 
 impl Scenario {
@@ -57,6 +59,7 @@ impl Scenario {
             }
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
+            Self::Checks => &super::checks::EVENTS,
             Self::Crowd => &super::crowd::EVENTS,
             Self::InitialMembers => &[
                 "initial members: foundings given up",
@@ -115,7 +118,9 @@ impl Scenario {
                 chaos_ms: 2 * plan.chaos_ms,
                 ..plan
             },
-            Self::HangingDisk | Self::Crowd | Self::Beside | Self::Maintenance => plan,
+            Self::HangingDisk | Self::Crowd | Self::Checks | Self::Beside | Self::Maintenance => {
+                plan
+            }
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::ScaleDown => Plan {

@@ -177,7 +177,10 @@ impl Writer {
         let data = format!("{folder}/data/{id}.parquet");
         let path = format!("{folder}/metadata/{id}-m.avro");
         let count = usize::try_from(rows).expect("the number is small");
-        let content = avro(MANIFEST_SCHEMA, &[long(ADDED), text(&data), long(count)].concat());
+        let content = match self.is_checked() {
+            true => super::checks::manifest(&data, id, rows),
+            false => avro(MANIFEST_SCHEMA, &[long(ADDED), text(&data), long(count)].concat()),
+        };
         let bytes = i64::try_from(content.len()).ok();
         self.put(&data, ROWS.to_vec());
         self.put(&path, content);

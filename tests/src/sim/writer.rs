@@ -163,6 +163,9 @@ impl Writer {
                 outcome
             }
         };
+        // The log must lack a commit that breaks a rule, whatever its writer was told.
+        let is_wrong = changes.iter().any(|change| self.breach(change).is_some());
+        let outcome = if is_wrong { Outcome::Refused } else { outcome };
         for snapshot in snapshots {
             self.history.lock().commits.push(Commit { snapshot, outcome });
             if outcome == Outcome::Refused {
@@ -218,6 +221,9 @@ impl Writer {
             // The answer does not matter: another writer may have created the warehouse.
             let _ = timeout(PATIENCE, create).await;
         }
+        if !self.set_checks().await {
+            return;
+        }
         self.change("POST", NAMESPACES, &json!({ "namespace": ["shop"] })).await;
         let column = json!({ "id": 1, "name": "id", "type": "long", "required": true });
         let schema = json!({ "type": "struct", "fields": [column] });
@@ -255,6 +261,10 @@ impl Writer {
                 Some((404 | 409, _)) => return Outcome::Refused,
                 // An earlier attempt may still pass, once the rule is gone.
                 Some((403, answer)) if self.is_refusal_of_rule(&answer) => return outcome,
+                Some((403, _)) if self.breach(body).is_some() => {
+                    self.breach(body).into_iter().for_each(|event| self.context.count(event));
+                    return outcome;
+                }
                 // This attempt has changed nothing, but an earlier one may still do so.
                 Some((503, _)) => {}
                 Some((500, answer)) if answer["error"]["type"] == "CommitStateUnknownException" => {

@@ -32,8 +32,8 @@ pub(crate) mod judge;
 mod naming;
 mod no_drop;
 mod required;
-pub(crate) mod structures;
 pub(crate) mod rows;
+pub(crate) mod structures;
 mod switches;
 
 pub use judge::{Judge, Objection};

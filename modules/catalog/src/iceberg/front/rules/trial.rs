@@ -322,6 +322,12 @@ impl<'a> Trial<'a> {
 
 /// Returns the built-in rule with this property.
 fn built_in(property: &str) -> Result<FullRule, Failure> {
+    if crate::iceberg::state::rules::rows::RULES.iter().any(|rule| rule.property == property) {
+        return Err(refusal::invalid(format!(
+            "CHECK COMMIT RULE reads no files, so it cannot try {property}. Set a check on a \
+             table, with warn: before the value. That statement warns of present rows"
+        )));
+    }
     FullRule::find(property).ok_or_else(|| {
         let known = crate::iceberg::state::rules::properties().collect::<Vec<_>>().join(", ");
         refusal::invalid(format!("Unknown commit rule '{property}'. Built in are {known}"))

@@ -19,8 +19,8 @@ use crate::iceberg::prepare::appends::Halt;
 
 /// The number of snapshots between two heads up to which one is known to descend from the other.
 const STEPS_MAX: usize = 10_000;
-/// The id of the column in which position deletes name their data file.
-const DELETED_PATH: i64 = 2_147_483_546;
+/// The id of the column in which position deletes name their data file, and DuckDB's id for that.
+const DELETED_PATH: [i64; 2] = [2_147_483_546, 2_147_483_646];
 
 /// The operations of some snapshots by id.
 type Steps = BTreeMap<i64, String>;
@@ -222,8 +222,8 @@ impl Excuses {
             *highest = sequence.unwrap_or(i64::MAX).max(*highest);
         };
         for manifest in &difference.deletes {
-            let read = shelf.files(manifest, &[DELETED_PATH].into(), |file| {
-                let only = match file.columns.get(&DELETED_PATH).map(|paths| &paths.bounds) {
+            let read = shelf.files(manifest, &DELETED_PATH.into(), |file| {
+                let only = match file.columns.values().next().map(|paths| &paths.bounds) {
                     Some([Some(first), Some(last)]) if first == last => str::from_utf8(first).ok(),
                     _ => None,
                 };

@@ -13,6 +13,7 @@ use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::iceberg::format::metadata::evidence::Evidence;
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::format::metadata::{Column, Extent, Summary};
+use crate::iceberg::format::rows::Findings;
 use crate::shared::calendar::timestamp_text;
 
 mod data;
@@ -100,6 +101,8 @@ pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize) -> I
     out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
     out.field("changed").strings(sides.changed());
     out.field("updates").strings(&evidence.updates);
+    let statistics = summary.carried().and_then(|found: Findings| found.statistics);
+    out.field("new-rows").raw(statistics.as_deref().unwrap_or("null"));
     out.field("partial").flag(lacks_members || evidence.summaries.len() < summary.added.len());
     out.close('}');
     further_bytes += out.len() - from;

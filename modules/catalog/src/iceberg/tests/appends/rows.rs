@@ -3,6 +3,7 @@
 use quorate_avro::manifests::{self, ADDED, EXISTING, File};
 
 use super::super::client::{REGISTER, renaming, to_schema, update};
+use super::super::rule_input::Seen;
 use super::*;
 
 mod history;
@@ -206,5 +207,25 @@ fn a_registered_table_is_checked_whole_and_tells_nothing_about_another_table() {
     {
         let body = json!({ "name": name, "metadata-location": document, "overwrite": true });
         assert_eq!(lake.verdict_at(REGISTER, &body), verdict);
+    }
+}
+
+#[test]
+fn a_rule_gets_the_statistics_that_all_new_files_state() {
+    let mut lake = Lake::new(2, false);
+    let seen = Seen::bind(&mut lake.client, "CATALOG lake");
+    lake.add(file(&[100], 0));
+    assert_eq!((seen.last().new_rows, lake.client.harness.trips().len()), (None, 2));
+    lake.rule("row-statistics", "on");
+    for (third, stated) in
+        [(file(&[9], 0), json!([3, -3, 9])), (without_statistics(), json!([null, null, null]))]
+    {
+        let draft = lake.draft(6);
+        let commit = lake.filled(&draft, &[file(&[], 2), file(&[-3, 4], 1), third]);
+        lake.verdict(&commit);
+        let rows = seen.last().new_rows.unwrap();
+        assert_eq!((rows.files, rows.records, rows.complete), (3, 6, true));
+        let (id, name) = (&rows.columns["id"], &rows.columns["name"]);
+        assert_eq!((json!([id.nulls, id.min, id.max]), &name.min), (stated, &Value::Null));
     }
 }

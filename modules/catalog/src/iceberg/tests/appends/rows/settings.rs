@@ -53,6 +53,8 @@ fn a_new_rule_of_a_table_warns_of_present_rows() {
     {
         assert_eq!(lake.client.harness.text(&alter(name, value)).unwrap().warnings.len(), count);
     }
+    // An empty list would say that no table breaks the rule.
+    assert!(lake.client.sql_refused("CHECK COMMIT RULE 'rule.rows'").contains("reads no files"));
 }
 
 #[test]
