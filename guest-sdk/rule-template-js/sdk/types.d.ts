@@ -31,7 +31,22 @@ export interface Change {
   rollback: boolean;
   "lost-rows": number;
   totals: { before: Size; after: Size };
+  "new-rows": NewRows | null;
   partial: boolean;
+}
+
+export interface NewRows {
+  files: number;
+  records: number;
+  complete: boolean;
+  columns: Record<string, ColumnStatistics>;
+}
+
+export interface ColumnStatistics {
+  nulls: number | null;
+  nans: number | null;
+  min: number | string | null;
+  max: number | string | null;
 }
 
 export interface Definition {

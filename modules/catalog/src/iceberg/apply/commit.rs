@@ -126,6 +126,7 @@ impl Change<'_> {
         let case = FullCase::of(self.store, operation, (warehouse, object), after);
         let case =
             FullCase { before: before.map(side), summary: Some(summary), is_replaced, ..case };
+        rules::rows::check_fresh(&case, &switches)?;
         self.hear(&case, (&switches, None))
     }
 

@@ -33,6 +33,8 @@ impl Verdict {
 /// The results of the checks of one change.
 #[derive(Debug, PartialEq, Eq, Default)]
 pub struct Findings {
+    /// The digest of the checks that the table has inherited in the evaluation, if any.
+    pub inherited: Option<u64>,
     /// The verdict of `rule.rows`.
     pub rows: Verdict,
     /// The verdict of `rule.not-null`.
@@ -43,7 +45,9 @@ pub struct Findings {
     /// The statistics for bound rules, as JSON.
     pub statistics: Option<String>,
 }
-versioned!(struct Findings { 1 = { rows, not_null, present_rows, present_not_null, statistics } });
+versioned!(struct Findings {
+    1 = { inherited, rows, not_null, present_rows, present_not_null, statistics },
+});
 
 impl Carried for Findings {
     const MARK: char = 'r';

@@ -17,7 +17,7 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys::{self, NAMESPACES};
 use crate::iceberg::state::model::{Object, Properties, Warehouse};
 use crate::iceberg::state::rules::Switches;
-use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, invalid};
+use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
 
 mod inspection;
 mod shelf;
@@ -88,7 +88,7 @@ impl Scope<'_> {
         });
         let [not_null, next_not_null] = sides.map(|it| NOT_NULL.value_for(&switches, it).is_some());
         let describes = STATISTICS.value_for(&switches, sides[0]).is_some();
-        let mut found = Findings::default();
+        let mut found = Findings { inherited: inherited(&switches), ..Findings::default() };
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
         }

@@ -2,7 +2,8 @@
 //! evaluation.
 
 use super::judge::plain;
-use super::{Check, FullCase, FullRule, OFF, Objection, Switches, Values, WARN};
+use super::{Check, FullCase, FullRule, OFF, Objection, Operation, Switches, Values, WARN};
+use crate::iceberg::format::appends::name_of;
 use crate::iceberg::format::metadata::properties::ROW_CONDITION;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::condition::parse;
@@ -43,6 +44,27 @@ impl FullRule {
         own: &'v Properties,
     ) -> Option<&'v str> {
         Some(self.setting(switches.value(own, self.property))?.value)
+    }
+}
+
+/// Returns a digest of the checks that tables inherit in a place, if any is on.
+pub fn inherited(switches: &Switches<'_>) -> Option<u64> {
+    let none = Properties::new();
+    let value = |rule: FullRule| switches.value(&none, rule.property).unwrap_or(OFF);
+    let values = [ROWS, NOT_NULL, STATISTICS].map(value);
+    (values != [OFF; 3]).then(|| name_of(&values.join("\n")))
+}
+
+/// Fails with a conflict if the findings stem from other checks, as on a frontend that lags. The
+/// host then evaluates the request again. The version of a table covers its own properties.
+pub fn check_fresh(case: &FullCase<'_>, switches: &Switches<'_>) -> Result<(), Refusal> {
+    let Some(summary) = case.summary.filter(|it| it.current.is_some()) else { return Ok(()) };
+    let is_checked = case.operation != Operation::Restore
+        && (summary.current != case.object.current || summary.columns.is_some());
+    let now = inherited(switches).filter(|_| is_checked);
+    match now.is_none() || now == summary.carried().and_then(|found: Findings| found.inherited) {
+        true => Ok(()),
+        false => Err(Refusal::new(Reason::Conflict, "the checks of rows have changed meanwhile")),
     }
 }
 

@@ -123,3 +123,24 @@ fn the_rows_of_a_table_that_moves_under_a_check_are_unknown() {
         |at: usize| lake.verdict_at("/v1/lake/tables/rename", &renaming(names[at], names[at + 1]));
     assert_eq!([0, 1, 2].map(rename), [HOLDS, HOLDS, UNKNOWN]);
 }
+
+#[test]
+fn a_commit_that_was_evaluated_before_its_database_got_a_check_is_evaluated_again() {
+    let mut lake = Lake::new(2, false);
+    let commit = lake.appending("main", file(&[-1], 0));
+    let writing = lake.client.evaluate(&request("POST", ORDERS, &commit, &[]));
+    lake.rule("rows", "id >= 0");
+    assert_eq!(lake.client.write(&writing).status, 409);
+    assert_eq!(lake.verdict(&commit), BROKEN);
+}
+
+#[test]
+fn a_restore_brings_back_rows_from_before_the_check() {
+    let mut lake = Lake::checked(false);
+    lake.add_unchecked(file(&[-1], 0));
+    let head = lake.metadata()["current-snapshot-id"].take();
+    lake.client.run_as_root(&["CREATE TAG t ON CATALOG lake"]);
+    lake.add(file(&[1], 0));
+    lake.client.run_as_root(&["RESTORE CATALOG lake TO 't'"]);
+    assert_eq!(lake.metadata()["current-snapshot-id"], head);
+}
