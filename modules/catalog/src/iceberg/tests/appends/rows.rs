@@ -229,3 +229,20 @@ fn a_rule_gets_the_statistics_that_all_new_files_state() {
         assert_eq!((json!([id.nulls, id.min, id.max]), &name.min), (stated, &Value::Null));
     }
 }
+
+#[test]
+fn expressions_judge_the_statistics_of_new_rows() {
+    let mut lake = Lake::new(2, false);
+    lake.client.run_as_root(&[
+        "ALTER CATALOG lake SET ('rule.rows' = 'id >= 0', 'rule.not-null' = 'warn', \
+         'rule.unknown-rows' = 'refuse', 'rule.row-statistics' = 'on')",
+        "CREATE COMMIT RULE IF NOT EXISTS low_ids ON CATALOG lake \
+         CHECK (new_rows == null || new_rows.files == 0 || new_rows.columns.id.max < 100)",
+        "CREATE COMMIT RULE few_nulls ON CATALOG lake \
+         CHECK (new_rows == null || new_rows.columns.id.nulls * 10 <= new_rows.records)",
+    ]);
+    let files = [file(&[99; 9], 1), file(&[99; 8], 1), file(&[100], 0), file(&[], 0)];
+    assert_eq!(files.map(|one| lake.add(one)), [HOLDS, BROKEN, BROKEN, HOLDS]);
+    assert_eq!(lake.warnings(), 1);
+    lake.client.check();
+}
