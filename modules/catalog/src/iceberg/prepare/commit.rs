@@ -6,7 +6,7 @@
 //! 2. `on_thin`, or else `on_whole`, reads the [`Source`] on which the further stages work.
 //! 3. `merge` may replace the commit by one that stands for several appends.
 //! 4. `change` checks the requirements and applies the updates.
-//! 5. `check` looks at the manifest lists of the new snapshots, and `check_rows` at their manifests.
+//! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
 //! 6. `keep` takes back what moments and backups need.
 //! 7. `write` makes the document and the command. Only a `write` that succeeds asks the host to
 //!    splice or delete a file, so the stages from 3 on can run again.
