@@ -15,7 +15,7 @@ const BY_EXPRESSION: &str = "checks: refused by an expression";
 pub(super) const EVENTS: [&str; 5] = [
     BY_ROWS,
     BY_EXPRESSION,
-    "appends: served by the commit of another one",
+    "appends: merged on format 2",
     "warehouse: calls refused",
     "fault: crash",
 ];

@@ -10,7 +10,7 @@ use self::shelf::Shelf;
 use super::appends::Halt;
 use super::{Place, Prepared, Scope};
 use crate::iceberg::format::metadata::{Schema, Summary, Table};
-use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::condition::{Term, Test, parse};
 use crate::iceberg::format::rows::{Findings, Leaf, Verdict, leaves};
 use crate::iceberg::state::given::given;
@@ -83,7 +83,8 @@ impl Scope<'_> {
         let replaced = replaced.map(|object| keys::definition(self.store, object).properties);
         let before = old.map(|old| &old.properties).or(replaced.as_ref());
         let sides = [before.unwrap_or(&new.properties), &new.properties];
-        let [terms, next_terms] = sides.map(|own| {
+        let none = Properties::new();
+        let [terms, next_terms, outer_terms] = [sides[0], sides[1], &none].map(|own| {
             ROWS.value_for(&switches, own).and_then(|text| parse(text).ok()).unwrap_or_default()
         });
         let [not_null, next_not_null] = sides.map(|it| NOT_NULL.value_for(&switches, it).is_some());
@@ -92,19 +93,27 @@ impl Scope<'_> {
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
         }
+        if describes && change.lists.len() > 1 {
+            // A sum would hide one writer's rows. The first append is now evaluated alone.
+            let message = "Rules get the statistics of each append alone";
+            return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
+        }
         let schema_of = |table: &Table<'_>| table.schema().map_err(|it| Halt::Refused(it.into()));
         let schema = schema_of(new)?;
         if states_condition(change, before) {
-            check_fit(&next_terms, &schema).map_err(|why| Halt::Refused(invalid(&why)))?;
+            let own = next_terms.iter().filter(|term| !outer_terms.contains(term));
+            check_fit(own, &schema).map_err(|why| Halt::Refused(invalid(&why)))?;
         }
         let all = leaves(&schema);
         let required = |is_wanted: &dyn Fn(&Leaf) -> bool| -> Vec<Test> {
             all.iter().filter(|it| it.is_required && is_wanted(it)).map(Test::not_null).collect()
         };
-        let mut tightened = Vec::new();
+        let (mut tightened, mut renamed) = (Vec::new(), Vec::new());
         if let Some(old) = old.filter(|old| old.current_schema_id != new.current_schema_id) {
             let earlier = schema_of(old)?;
             found.rows = keeps_columns((&terms, &earlier), (&next_terms, &schema));
+            renamed = tests_of(terms.iter().filter(|it| it.field(&earlier).is_none()), &schema).0;
+            renamed.retain(|test| test.leaf.id <= i64::from(old.last_column_id));
             let filled = filled_columns(&earlier, &schema);
             tightened = required(&|leaf| not_null && !filled.contains(&leaf.id));
         }
@@ -122,9 +131,11 @@ impl Scope<'_> {
             found.statistics = describes.then(|| statistics.json(bytes_max));
         }
         let further = tests_of(next_terms.iter().filter(|it| !terms.contains(it)), &schema).0;
-        let groups = [tightened, further, required(&|_| next_not_null && !not_null)];
+        let groups = [renamed, tightened, further, required(&|_| next_not_null && !not_null)];
         if let Some(whole) = Inspection::of_arrivals(None, new)? {
-            let ([nulls, present_rows, present_not_null], _) = whole.run(shelf, &groups, None)?;
+            let ([rows, nulls, present_rows, present_not_null], _) =
+                whole.run(shelf, &groups, None)?;
+            found.rows.add(rows);
             found.not_null.add(nulls);
             found = Findings { present_rows, present_not_null, ..found };
         }
@@ -140,8 +151,8 @@ fn states_condition(change: &RowChange<'_>, before: Option<&Properties>) -> bool
     stated.is_some() && before.is_none_or(is_other) && given(change.warehouse).iter().all(is_other)
 }
 
-fn check_fit(terms: &[Term], schema: &Schema) -> Result<(), String> {
-    terms.iter().try_for_each(|term| match term.field(schema) {
+fn check_fit<'t>(mut terms: impl Iterator<Item = &'t Term>, schema: &Schema) -> Result<(), String> {
+    terms.try_for_each(|term| match term.field(schema) {
         Some(field) => term.test(field).map(drop),
         None => Err(format!("the table has no column {}", term.column())),
     })

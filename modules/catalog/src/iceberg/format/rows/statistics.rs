@@ -75,6 +75,16 @@ impl<'a> Statistics<'a> {
         self.columns.iter_mut().for_each(|(leaf, spread)| spread.add(Spread::of(file, leaf)));
     }
 
+    /// Takes in the values of a file that may be older than some columns. Such a file has
+    /// no statistics for these columns, and only NULLs.
+    pub fn add_older(&mut self, file: &File) {
+        for (leaf, spread) in &mut self.columns {
+            let may_have_values = leaf.has_default || file.columns.contains_key(&leaf.id);
+            let nulls = Spread { nulls: None, ..Spread::EMPTY };
+            spread.add(if may_have_values { Spread::of(file, leaf) } else { nulls });
+        }
+    }
+
     /// Takes in files whose manifest cannot be read.
     pub fn add_unknown(&mut self) {
         self.is_complete = false;

@@ -116,7 +116,9 @@ impl Inspection {
         shelf.fetch(sized(data))?;
         self.read(shelf, data, &Excuses::default(), &mut report);
         let is_broken = report.verdicts.iter().any(|one| matches!(one, Verdict::Broken(_)));
-        if is_broken && !(deletes.is_empty() && gone.is_empty()) {
+        // Without the steps, only the old manifests tell which files in a folded one are old.
+        let is_folded = self.steps.is_none() && data.iter().any(|one| one.files[1] != Some(0));
+        if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
             shelf.fetch(sized(deletes).chain(sized(gone)))?;
             let excuses = Excuses::read(shelf, &difference, groups);
             report = Report::new(groups, described.unwrap_or_default());
@@ -209,7 +211,7 @@ impl Excuses {
             let read =
                 shelf.files(manifest, &columns, |file| match live.get(&name_of(&file.path)) {
                     Some(name) => _ = excuses.kept.insert(*name),
-                    None => removed.add(&file),
+                    None => removed.add_older(&file),
                 });
             if read.is_err() {
                 excuses.is_partial = true;

@@ -26,6 +26,9 @@ const FILES_OF_OTHERS: usize = 2;
 /// The size of the manifests in a request, in bytes: as stored, and without compression.
 const BYTES_MAX: u64 = 64 << 20;
 const PLAIN_BYTES_MAX: u64 = 512 << 20;
+/// The bytes by which a manifest may exceed its stated size. The host reads all files at once only
+/// if their limits together are low.
+const SLACK_BYTES: u64 = 256 << 10;
 /// The number of entries in a list.
 const ENTRIES_MAX: usize = 200_000;
 /// The number of late files that are read again. Only the host limits the size of such a read.
@@ -90,28 +93,35 @@ impl<'a> Shelf<'a> {
         &mut self,
         files: impl IntoIterator<Item = (&'f String, Option<i64>)>,
     ) -> Result<(), Halt> {
+        let mut limits = BTreeMap::new();
         for (location, bytes) in files {
             if !self.fetched.contains_key(location) {
                 let admitted = self.admit(location, bytes.map_or(0, i64::unsigned_abs));
+                if let (Ok(url), Some(bytes @ 1..)) = (&admitted, bytes) {
+                    limits.insert(url.clone(), bytes.unsigned_abs() + SLACK_BYTES);
+                }
                 self.fetched.insert(location.clone(), admitted);
             }
         }
         let Scope { store, documents, .. } = *self.scope;
         let reads = |url: &str| documents.iter().filter(|one| one.location == url).count();
-        let ask = |urls: Vec<&String>, optional_bytes_max| {
+        let ask = |urls: Vec<&String>, is_optional: bool| {
             if documents.len() + urls.len() > DOCUMENTS_MAX {
                 // Only merged appends have read so much. The first one is then evaluated alone.
                 let message = "The commit has too many manifests to be checked; split it";
                 return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
             }
-            let how = Reading { is_held: true, optional_bytes_max };
-            urls.iter().for_each(|url| parts::read_as(store, url, how));
+            for url in &urls {
+                let optional_bytes_max =
+                    is_optional.then(|| limits.get(*url).copied().unwrap_or(FILE_BYTES_MAX));
+                parts::read_as(store, url, Reading { is_held: true, optional_bytes_max });
+            }
             Err(Halt::Read(urls.into_iter().cloned().collect()))
         };
         let stored = self.fetched.values().flatten().filter(|url| self.made(url).is_none());
         let (unread, mut absent): (Vec<_>, Vec<_>) = stored.partition(|url| reads(url) == 0);
         if !unread.is_empty() {
-            return ask(unread, Some(FILE_BYTES_MAX));
+            return ask(unread, true);
         }
         // A slow store must not decide a verdict. A needed read tells whether the file is missing.
         absent.retain(|url| parts::size(store, url).is_none());
@@ -127,7 +137,7 @@ impl<'a> Shelf<'a> {
             return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
         }
         absent.truncate(LATE_MAX);
-        ask(absent, None)
+        ask(absent, false)
     }
 
     /// Decodes a fetched file. The error is the reason for an unknown verdict.

@@ -8,7 +8,7 @@ use crate::iceberg::format::metadata::properties::ROW_CONDITION;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::condition::parse;
 use crate::iceberg::format::rows::{Findings, Verdict};
-use crate::iceberg::state::model::Properties;
+use crate::iceberg::state::model::{Kind, Properties};
 
 /// New rows fulfil a condition.
 pub const ROWS: FullRule = FullRule {
@@ -59,7 +59,8 @@ pub fn inherited(switches: &Switches<'_>) -> Option<u64> {
 /// host then evaluates the request again. The version of a table covers its own properties.
 pub fn check_fresh(case: &FullCase<'_>, switches: &Switches<'_>) -> Result<(), Refusal> {
     let Some(summary) = case.summary.filter(|it| it.current.is_some()) else { return Ok(()) };
-    let is_checked = case.operation != Operation::Restore
+    let is_checked = case.object.kind == Kind::Table
+        && case.operation != Operation::Restore
         && (summary.current != case.object.current || summary.columns.is_some());
     let now = inherited(switches).filter(|_| is_checked);
     match now.is_none() || now == summary.carried().and_then(|found: Findings| found.inherited) {
@@ -105,7 +106,8 @@ pub(super) fn objections(
             );
         }
         let value = switches.value(own, rule.property);
-        if let Some(left) = left.filter(|_| case.object.current.is_some())
+        if let Some(left) =
+            left.filter(|_| case.object.kind == Kind::Table && case.object.current.is_some())
             && super::is_weaker(rule.property, left.value(own, rule.property), value)
         {
             verdict = Verdict::Unknown("the table comes from a place without this rule".to_owned());

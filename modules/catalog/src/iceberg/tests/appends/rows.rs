@@ -232,7 +232,7 @@ fn a_rule_gets_the_statistics_that_all_new_files_state() {
 
 #[test]
 fn expressions_judge_the_statistics_of_new_rows() {
-    let mut lake = Lake::new(2, false);
+    let mut lake = Lake::new(2, true);
     lake.client.run_as_root(&[
         "ALTER CATALOG lake SET ('rule.rows' = 'id >= 0', 'rule.not-null' = 'warn', \
          'rule.unknown-rows' = 'refuse', 'rule.row-statistics' = 'on')",
@@ -244,5 +244,8 @@ fn expressions_judge_the_statistics_of_new_rows() {
     let files = [file(&[99; 9], 1), file(&[99; 8], 1), file(&[100], 0), file(&[], 0)];
     assert_eq!(files.map(|one| lake.add(one)), [HOLDS, BROKEN, BROKEN, HOLDS]);
     assert_eq!(lake.warnings(), 1);
+    let commits = [file(&[1; 50], 0), file(&[], 1)].map(|one| lake.appending("main", one));
+    let requests = commits.map(|commit| request("POST", ORDERS, &commit, &[]));
+    assert_eq!(lake.together(&requests), [200, 403]);
     lake.client.check();
 }

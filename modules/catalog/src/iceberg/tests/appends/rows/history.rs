@@ -97,3 +97,10 @@ fn a_rewritten_file_is_wrong_only_if_it_is_worse_than_the_removed_ones() {
         assert_eq!(lake.rewrite("main", "overwrite", &files), verdict, "{files:?}");
     }
 }
+
+#[test]
+fn files_from_before_a_column_excuse_no_wrong_value() {
+    let mut lake = Lake::checked(false);
+    lake.add_unchecked(without_statistics());
+    assert_eq!(lake.rewrite("main", "overwrite", &[file(&[-1], 0)]), BROKEN);
+}

@@ -144,3 +144,24 @@ fn a_restore_brings_back_rows_from_before_the_check() {
     lake.client.run_as_root(&["RESTORE CATALOG lake TO 't'"]);
     assert_eq!(lake.metadata()["current-snapshot-id"], head);
 }
+
+#[test]
+fn checks_leave_views_alone() {
+    let mut view = new_table("v");
+    view["view-version"] = json!({
+        "version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {}, "default-namespace": [],
+        "representations": [{ "type": "sql", "sql": "SELECT 1, 'a'", "dialect": "spark" }],
+    });
+    assert_eq!(Lake::checked(false).verdict_at("/v1/lake/namespaces/shop/views", &view), HOLDS);
+}
+
+#[test]
+fn a_column_that_takes_a_checked_name_is_checked_whole() {
+    let mut lake = Lake::checked(false);
+    lake.rule("rows", "amount >= 0");
+    lake.add(file(&[-1], 0));
+    // The table repeats the term of its database, although the table lacks that column.
+    lake.client.run_as_root(&[&alter("rows", "amount >= 0 AND name IS NOT NULL")]);
+    let why = lake.client.sql_refused("ALTER TABLE lake.shop.orders RENAME COLUMN id TO amount");
+    assert!(why.contains("rows break amount >= 0"), "{why}");
+}
