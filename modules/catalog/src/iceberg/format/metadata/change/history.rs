@@ -23,6 +23,10 @@ impl<'a> Change<'a> {
         let facts = &new.facts;
         let SnapshotFacts { id, sequence_number, .. } = *facts;
         ensure(!self.has_snapshot(id), || format!("Snapshot already exists for id: {id}"))?;
+        // Rules and the history compare ids, so both would miss the exchange.
+        ensure(!self.removed.contains(&id), || {
+            format!("Cannot replace snapshot {id}: give the new snapshot another id")
+        })?;
         ensure(version > 1 || sequence_number == 0, || {
             format!("Sequence number must be 0 in v1: {sequence_number}")
         })?;

@@ -113,6 +113,15 @@ fn wrong_clocks_of_clients_do_not_make_a_table_unreadable() {
 }
 
 #[test]
+fn a_commit_cannot_exchange_a_snapshot_under_its_id() {
+    let exchange = format!("{}, {}", remove("5"), snapshot(5, None, 9, 0));
+    assert_eq!(
+        refusal(&append(&orders(), 5), &exchange),
+        "Cannot replace snapshot 5: give the new snapshot another id"
+    );
+}
+
+#[test]
 fn removed_snapshots_take_statistics_and_log_with_them() {
     let mut document = orders();
     for id in 5..9 {
