@@ -71,6 +71,10 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
+                // A restore then goes on in smaller commands.
+                if hearing.is_restore && objection.has_failed && hearing.judge.is_exhausted() {
+                    return Err(Refusal::new(Reason::TooLarge, message));
+                }
                 let (rule, has_failed) = (objection.rule, objection.has_failed);
                 hearing.refused = Some(Refused { rule, has_failed });
                 return Err(Refusal::new(Reason::Forbidden, message));

@@ -86,10 +86,14 @@ pub fn evaluate(
             "Only {read} of {all} metadata files were read. Privileges and rules were not checked"
         ));
     } else if refusal.is_none() {
+        let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
         refusal = scope.log(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
         Refused::withdraw(scope.store);
+        if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
+            warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
+        }
     }
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
     Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))

@@ -172,6 +172,11 @@ impl Judge {
         rules::judge(case.store, rule, change, &settings)
     }
 
+    /// Returns whether the command has exceeded a limit that all its changes share.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        !self.has_room() || self.structure_bytes >= STRUCTURES_BYTES_MAX
+    }
+
     fn has_room(&self) -> bool {
         self.bytes <= JSON_BYTES_MAX + self.further_bytes
     }

@@ -392,3 +392,20 @@ fn a_restore_does_not_go_on_with_a_role_that_its_user_has_lost() {
     client.run_as_root(&[]);
     assert!(client.sql_refused(&resume).starts_with("You have no restore"));
 }
+
+#[test]
+fn a_restore_that_is_too_much_for_its_rules_takes_smaller_steps() {
+    let mut client = many(8);
+    // The rule takes half a million steps for each table.
+    let costly = format!("size(['a']{}) == 1", ".map(x, x + x)".repeat(20));
+    let check = |rest: &str| format!("CHECK (operation != 'restore' || {costly} && {rest})");
+    client.sql(&format!("CREATE COMMIT RULE r ON CATALOG lake {}", check("name != 't7'")));
+    let refusal = client.harness.text_to_end(DATABASE).unwrap_err().to_string();
+    assert!(refusal.contains("forbids this change of shop.t7"), "{refusal}");
+    client.sql(&format!("ALTER COMMIT RULE r {}", check("true")));
+    let plan = format!("{:?}", client.sql(&format!("EXPLAIN {DATABASE}")));
+    assert!(plan.contains("is large") && !plan.contains("would fail"), "{plan}");
+    assert_eq!(texts(&client.sql(DATABASE))[0][0], "8");
+    assert!(client.progress().starts_with("DONE"), "{}", client.progress());
+    client.assert_nothing_is_left();
+}
