@@ -20,8 +20,6 @@ use crate::lake::addresses;
 use crate::lake::appender::create_namespace;
 use crate::lake::http::Client;
 
-/// The catalog with the feature whose price is measured.
-const FEATURED: &str = "featured";
 /// Expressions that the commits fulfil. Together they read each large part of a change.
 const EXPRESSIONS: [&str; 5] = [
     "size(dropped_columns) == 0 && size(renamed_columns) == 0",
@@ -87,36 +85,42 @@ pub async fn run(site: &Site, options: &Options) -> Result<()> {
 /// These commits remove no snapshot. History would keep it, and the metadata files of the two
 /// catalogs would no longer have the same size.
 pub async fn history(site: &Site, options: &Options) -> Result<()> {
-    let switch = format!("ALTER CATALOG {FEATURED} SET ('history.retention' = '7d')");
-    price(site, options, ["history", "no history"], &switch, usize::MAX).await
+    let switch = "ALTER CATALOG history SET ('history.retention' = '7d')";
+    price(site, options, ["history", "no history"], switch, usize::MAX).await
 }
 
 /// Measures commits to two catalogs of one cluster, of which one has five expressions as rules, and
-/// prints the results.
+/// prints the results. The `guarded` rules read the fields only if the schema changes.
 pub async fn rules(site: &Site, options: &Options) -> Result<()> {
-    let bind =
-        |(at, text)| format!("CREATE COMMIT RULE r{at} ON CATALOG {FEATURED} CHECK ({text})");
-    let switch = EXPRESSIONS.iter().enumerate().map(bind).collect::<Vec<_>>().join("; ");
-    price(site, options, ["five rules", "no rules"], &switch, FIRST_SNAPSHOTS).await
+    let guarded = (["guarded", "plain"], "!('schema' in changed)");
+    for (names @ [name, _], guard) in [(["rules", "no rules"], "after == null"), guarded] {
+        let bind = |(at, text): (usize, &&str)| {
+            let text = text.replace("after == null", guard);
+            format!("CREATE COMMIT RULE {name}{at} ON CATALOG {name} CHECK ({text})")
+        };
+        let switch = EXPRESSIONS.iter().enumerate().map(bind).collect::<Vec<_>>().join("; ");
+        price(site, options, names, &switch, FIRST_SNAPSHOTS).await?;
+    }
+    Ok(())
 }
 
-/// Compares a catalog after the statements `switch` with a plain one. Each table keeps at most
+/// Compares the catalog `featured` after the statements `switch` with a plain one. Tables keep
 /// `kept` snapshots.
 async fn price(
     site: &Site,
     options: &Options,
-    names: [&'static str; 2],
+    names @ [featured, _]: [&'static str; 2],
     switch: &str,
     kept: usize,
 ) -> Result<()> {
-    let warehouse = site.dir.join(FEATURED);
+    let warehouse = site.dir.join(featured);
     std::fs::create_dir_all(&warehouse)?;
     site.cluster.frontends[0].mariadb().ok(&format!(
-        "CREATE EXTERNAL CATALOG {FEATURED} PROPERTIES ('type' = 'iceberg', \
+        "CREATE EXTERNAL CATALOG {featured} PROPERTIES ('type' = 'iceberg', \
          'iceberg.catalog.warehouse' = 'file://{}'); {switch}",
         warehouse.display()
     ));
-    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{FEATURED}"));
+    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{featured}"));
     let client = |number| Client::with_prefix(&prefix, addresses.clone(), number);
     create_namespace(&mut client(0), NAMESPACE).await?;
     let [mut with, mut without] =

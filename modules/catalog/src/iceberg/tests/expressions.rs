@@ -52,6 +52,21 @@ fn the_rules_of_the_manual_refuse_a_statement_and_pass_the_nearest_one() {
 }
 
 #[test]
+fn an_expression_gets_the_sides_that_it_reads_after_one_that_reads_none() {
+    for check in [
+        "after == null || !has(after.properties.x)",
+        "!after.?properties.?x.hasValue()",
+        "before == null || after == null || before == after",
+        "partial || !('properties' in changed)",
+    ] {
+        let mut client = under("few_deletes");
+        client.run_as_root(&[&format!("CREATE COMMIT RULE later ON CATALOG lake CHECK ({check})")]);
+        assert_has(&client.sql_refused(&format!("{ALTER} SET ('x' = '1')")), "later forbids");
+        client.done("POST", ORDERS, &append(Some(1), 2));
+    }
+}
+
+#[test]
 fn the_rules_of_the_manual_refuse_a_commit_and_pass_the_nearest_one() {
     let nested = |doc: &str| {
         let phone =

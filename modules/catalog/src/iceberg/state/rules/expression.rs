@@ -60,6 +60,13 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns the sides of a change that the expressions in some settings may read.
+pub(super) fn sides<'a>(all: impl Iterator<Item = &'a Properties> + Clone) -> super::json::Shown {
+    let texts = all.filter_map(|settings| settings.get(RuleUse::CHECK));
+    let is_named = |variable| texts.clone().any(|text| text.contains(variable));
+    if is_named("partial") { super::json::BOTH } else { ["before", "after"].map(is_named) }
+}
+
 /// The expressions that one command has read, by their texts.
 #[derive(Default)]
 pub(super) struct Expressions(BTreeMap<String, Result<Condition, String>>);

@@ -28,6 +28,11 @@ const COLUMN_BYTES: usize = 48;
 /// The size of a property besides its texts, in bytes.
 const PROPERTY_BYTES: usize = 6;
 
+/// Tells whether an input has the members `before` and `after`, which take most of the work.
+pub(crate) type Shown = [bool; 2];
+pub(crate) const BOTH: Shown = [true; 2];
+pub(crate) const NEITHER: Shown = [false; 2];
+
 /// The user who makes a change, and the time of its log entry.
 pub(crate) struct Author<'a> {
     pub user: &'a str,
@@ -55,16 +60,17 @@ pub(crate) fn roles(context: &Context) -> Vec<String> {
 
 /// Returns the input for a change.
 pub(crate) fn change(case: &FullCase<'_>, author: &Author<'_>) -> Input {
-    within(case, author, usize::MAX)
+    within(case, author, usize::MAX, BOTH)
 }
 
-/// Works as [`change`], but leaves out the structures if they have more than `room` bytes.
-pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize) -> Input {
+/// Works as [`change`], but leaves out the structures if they have more than `room` bytes. An
+/// input without [`BOTH`] sides lacks `partial`, too.
+pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize, shown: Shown) -> Input {
     let unchanged = Summary::default();
     let summary = case.summary.unwrap_or(&unchanged);
     let mut evidence: Evidence = summary.carried().unwrap_or_default();
     let sides = Sides::of(case, evidence.before.take());
-    let members = if room > 0 { sides.members() } else { [None, None] };
+    let members = sides.members(if room > 0 { shown } else { NEITHER });
     let structure_bytes = members.iter().flatten().map(Members::bytes).sum();
     let members = members.map(|one| one.filter(|_| structure_bytes <= room).unwrap_or_default());
     let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
@@ -74,7 +80,8 @@ pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize) -> I
     out.open('{');
     heading(&mut out, case, author);
     let named = [("before", case.before), ("after", case.after)];
-    for ((field, side), members) in named.into_iter().zip(members) {
+    for (((field, side), members), _) in named.into_iter().zip(members).zip(shown).filter(|it| it.1)
+    {
         let Some(side) = side else {
             out.field(field).raw("null");
             continue;
@@ -103,7 +110,9 @@ pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize) -> I
     out.field("updates").strings(&evidence.updates);
     let statistics = summary.carried().and_then(|found: Findings| found.statistics);
     out.field("new-rows").raw(statistics.as_deref().unwrap_or("null"));
-    out.field("partial").flag(lacks_members || evidence.summaries.len() < summary.added.len());
+    if shown == BOTH {
+        out.field("partial").flag(lacks_members || evidence.summaries.len() < summary.added.len());
+    }
     out.close('}');
     further_bytes += out.len() - from;
     Input { text: out.finish(), lacks_members, further_bytes, structure_bytes }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use quorate_guest::Context;
 use quorate_guest::rules::{self, Verdict};
 
+use super::bindings::Binding;
 use super::expression::{self, Expressions};
 use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
 use crate::iceberg::format::cel::Document;
@@ -100,9 +101,21 @@ impl Judge {
             }
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
-        let mut change = None;
-        self.document = None;
         let bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
+        self.ask_all(context, case, bound, found)
+    }
+
+    /// Adds the objections of bindings to those that were `found`.
+    ///
+    /// Expressions first get the change without its two sides. An absent variable is an error, and
+    /// CEL ignores only errors that cannot matter. So a verdict holds for the whole change, too.
+    fn ask_all(
+        &mut self,
+        context: &Context,
+        case: &FullCase<'_>,
+        bound: Vec<(String, Binding)>,
+        mut found: Vec<Objection>,
+    ) -> Vec<Objection> {
         // All expressions share one input.
         let installed = bound.iter().filter(|(_, it)| it.rule != expression::RULE).count();
         let count = bound.len().min(installed + 1);
@@ -111,17 +124,28 @@ impl Judge {
             let (rule, reason) = (bound[0].0.clone(), "it was bound meanwhile".to_owned());
             return vec![Objection { rule, reason, warns: false, has_failed: true }];
         }
+        let (mut shown, needed) = match installed {
+            0 => (json::NEITHER, expression::sides(bound.iter().map(|(_, it)| &it.settings))),
+            _ => (json::BOTH, json::BOTH),
+        };
+        let mut change = None;
         for (name, binding) in bound {
             if found.iter().any(|objection| !objection.warns) {
                 break;
             }
-            let change = change.get_or_insert_with(|| self.input(context, case, count));
-            let is_read = binding.rule == expression::RULE && self.document.is_some();
-            self.further_bytes += if is_read { 0 } else { change.further_bytes };
-            let verdict = match self.failed.get(&name) {
-                Some(why) => Verdict::Failed(why.clone()),
-                None if is_read => self.evaluate(&binding.settings),
-                None => self.ask(case, &change.text, &binding.rule, &binding.settings),
+            let (verdict, lacks_members) = loop {
+                let input = change.get_or_insert_with(|| self.input(context, case, count, shown));
+                let is_read = binding.rule == expression::RULE && self.document.is_some();
+                self.further_bytes += if is_read { 0 } else { input.further_bytes };
+                let verdict = match self.failed.get(&name) {
+                    Some(why) => Verdict::Failed(why.clone()),
+                    None if is_read => self.evaluate(&binding.settings),
+                    None => self.ask(case, &input.text, &binding.rule, &binding.settings),
+                };
+                if shown == needed || !matches!(verdict, Verdict::Failed(_)) {
+                    break (verdict, input.lacks_members);
+                }
+                (shown, change) = (needed, None);
             };
             let (reason, has_failed) = match verdict {
                 Verdict::Accepted => continue,
@@ -131,7 +155,7 @@ impl Judge {
                         "{} failed: {}{}. ALTER or DROP COMMIT RULE {name} ends this",
                         binding.rule,
                         plain(&why),
-                        if change.lacks_members { LACKING } else { "" }
+                        if lacks_members { LACKING } else { "" }
                     );
                     self.failed.insert(name.clone(), why);
                     (reason, true)
@@ -142,12 +166,19 @@ impl Judge {
         found
     }
 
-    /// Returns the input for a number of bindings.
-    fn input(&mut self, context: &Context, case: &FullCase<'_>, count: usize) -> json::Input {
+    /// Returns a new input for a number of bindings.
+    fn input(
+        &mut self,
+        context: &Context,
+        case: &FullCase<'_>,
+        count: usize,
+        shown: json::Shown,
+    ) -> json::Input {
+        self.document = None;
         let (user, roles) = (&context.caller.name, &json::roles(context));
         let room = STRUCTURES_BYTES_MAX.saturating_sub(self.structure_bytes) / count;
         let author = json::Author { user, roles, time_us: context.time_us };
-        let input = json::within(case, &author, room);
+        let input = json::within(case, &author, room, shown);
         self.structure_bytes += input.structure_bytes * count;
         input
     }

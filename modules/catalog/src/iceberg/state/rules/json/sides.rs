@@ -31,10 +31,10 @@ impl<'a> Sides<'a> {
         Self { case, old, new: case.summary.and_then(structures::after) }
     }
 
-    /// Returns the members of the sides that exist.
-    pub fn members(&self) -> [Option<Members>; 2] {
-        let before = self.case.before.map(|_| Members::of(&self.old));
-        let after = self.case.after.map(|_| match (&self.new, &before) {
+    /// Returns the members of the sides that exist and are shown.
+    pub fn members(&self, shown: super::Shown) -> [Option<Members>; 2] {
+        let before = self.case.before.filter(|_| shown[0]).map(|_| Members::of(&self.old));
+        let after = self.case.after.filter(|_| shown[1]).map(|_| match (&self.new, &before) {
             (None, Some(same)) => same.clone(),
             (new, _) => Members::of(new.as_ref().unwrap_or(&self.old)),
         });
