@@ -27,6 +27,7 @@ GUIDES = [
     "use/commit-rules",
     "use/concurrent-writes",
     "use/events",
+    "use/compaction",
     "use/maintenance",
     "use/rule-expressions",
     "use/testing",
