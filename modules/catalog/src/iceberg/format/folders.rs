@@ -47,9 +47,7 @@ fn rebuilt(url: &str) -> Result<String, Refusal> {
     if url.len() > URL_BYTES_MAX {
         return Err(refused(&format!("it has more than {URL_BYTES_MAX} bytes")));
     }
-    let colon = url.find(":/").ok_or_else(|| {
-        refused("it is no URL. Write file:///folder for /folder, or s3://bucket/folder")
-    })?;
+    let colon = url.find(":/").ok_or_else(|| refused("it is no URL"))?;
     let split = StoreUrl::with_scheme(&url[..colon], &url[colon + 1..]);
     match (split.is_on_disk(), split.authority) {
         (true, _) if split.bucket().is_some() || split.path.is_empty() => {

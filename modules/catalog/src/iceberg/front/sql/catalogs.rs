@@ -72,7 +72,13 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         let example = "'s3://bucket/folder' or 'file:///folder'";
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
     })?;
-    let (spelling, location) = (folders::Spelling::of(&location), folders::normal(&location)?);
+    let normal = folders::normal(&location).map_err(|mut why| {
+        if !location.contains(":/") {
+            why.message += ". Write file:///folder for /folder, or s3://bucket/folder";
+        }
+        why
+    })?;
+    let (spelling, location) = (folders::Spelling::of(&location), normal);
     let spelled = Some(spelling.write(&location)).filter(|spelled| *spelled != location);
     properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
     check_given(&location, &properties)?;
