@@ -73,6 +73,7 @@ impl<'a> Scope<'a> {
         let then = table_at(past, then, old.clone())?;
         old.restored(&then, &now.metadata.location, now_ms)?.try_map(|mut new, needs: &[Need]| {
             new.keep_documents(&old, || pinned(self.store, warehouse, now));
+            new.revive_heads();
             // The document loses nothing, so no later tag can make it wrong.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;

@@ -6,7 +6,7 @@
 //! such as 1.4 take that way whenever the table has only one branch or tag. Hence two tags:
 //!
 //! - A *hold* refers to each kept snapshot outside of that ancestry. Both go in the same commit,
-//!   unless the snapshot was only rolled back.
+//!   unless the snapshot was only rolled back, or has been a head again.
 //! - After that, a *guard* follows `main` for a day, for an expiry that has seen the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ use super::table::{Numbered, Table};
 const RESERVED: &str = "quorate-moment-";
 /// The beginning of the name of a guard. The time of its end follows, in milliseconds since 1970.
 const GUARD: &str = "quorate-moment-guard-";
-/// The end of the name of a hold whose snapshot is no ancestor of `main`, and has not expired.
+/// The end of the name of a hold whose snapshot has not expired, or has been a head since.
 const ASIDE: &str = "-aside";
 /// The time for which a guard stays, in milliseconds.
 const GUARD_MS: i64 = 86_400_000;
@@ -220,6 +220,19 @@ impl<'a> Table<'a> {
         if let Some(current) = self.current_snapshot_id {
             let end_ms = self.last_updated_ms.saturating_add(GUARD_MS);
             self.refs.insert(format!("{GUARD}{end_ms}"), tag(current));
+        }
+    }
+
+    /// Cancels the expiry of held snapshots that are heads again, so that their age begins anew.
+    pub(crate) fn revive_heads(&mut self) {
+        if self.holds().next().is_none() {
+            return;
+        }
+        let own = self.refs.iter().filter(|(name, _)| !is_reserved(name));
+        for id in own.map(|(_, one)| one.snapshot_id).collect::<Vec<_>>() {
+            if let Some(hold) = self.refs.remove(&format!("{RESERVED}{id}")) {
+                self.refs.insert(format!("{RESERVED}{id}{ASIDE}"), hold);
+            }
         }
     }
 

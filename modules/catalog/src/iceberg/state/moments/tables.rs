@@ -98,6 +98,7 @@ pub fn keep<'a>(
     if removes {
         new.keep(old, &needed(store, (warehouse, object), old, 0))?;
     }
+    new.revive_heads();
     new.move_guard();
     let Some(journal) = journal else { return Ok(left_refs(old, new)) };
     let allowed_by = removes.then_some(journal.version);

@@ -78,6 +78,30 @@ fn a_needed_snapshot_gets_a_tag_also_if_the_expiry_spares_it() {
 }
 
 #[test]
+fn an_expired_snapshot_that_was_a_head_again_does_not_go_with_its_tag() {
+    let ways: [&[&str]; 2] = [
+        &["RESTORE CATALOG lake TO 't'", "RESTORE CATALOG lake TO 'u'"],
+        &[
+            "ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot(2)",
+            "ALTER TABLE lake.shop.orders EXECUTE rollback_to_snapshot(4)",
+        ],
+    ];
+    for back_and_forth in ways {
+        let mut client = with_snapshots(2);
+        client.run_as_root(&[TAG]);
+        grow(&mut client, 3..=4);
+        expire(&mut client, &[1, 2, 3]);
+        client.run_as_root(&["CREATE TAG u ON CATALOG lake", RETAIN]);
+        client.run_as_root(back_and_forth);
+        client.run_as_root(&[UNTAG, "ALTER CATALOG lake SET ('history.retention' = 'off')"]);
+        client.done("POST", ORDERS, &set(json!({ "a": "b" })));
+        assert_eq!(snapshots(&metadata(&mut client, ORDERS)), [2, 4]);
+        assert_eq!(snapshots(&expire(&mut client, &[2])), [4]);
+        client.check();
+    }
+}
+
+#[test]
 fn a_schema_stays_while_a_moment_has_it() {
     let mut client = Client::with_table();
     client.run_as_root(&[TAG, "ALTER TABLE lake.shop.orders DROP COLUMN name"]);
