@@ -6,9 +6,10 @@ import time
 from engines import DuckDb, PyIceberg
 from files import Unreadable
 from history import STEP_SECONDS_MAX
-from model import Finding
+from model import Finding, without
 from rest import remove_ref
 from servers import ATTEMPTS, PATIENCE_SECONDS, insist, persist
+from steps.cluster import named_versions
 from stores import below, local
 from tools import applied_lsn
 
@@ -45,10 +46,21 @@ def commit_once_more(history, uuid):
     return history.write(commit, table, table.rows | rows)
 
 
+def unprovable(history):
+    """Returns the erased tables whose remains `lake check` names as an unknown table.
+
+    If the last metadata file of a table is gone, no UUID proves that other versions in its folder
+    are that table's. A clean must keep those versions.
+    """
+    damaged = history.model.damaged
+    return damaged and damaged & {version.uuid for version in named_versions(history)[1]}
+
+
 def garbage(history):
     """Returns the snapshots other than the heads, or else the files that no table needs."""
     model = history.model
-    files = set().union(*map(below, model.own_folders.values()))
+    folders = without(model.own_folders, *unprovable(history))
+    files = set().union(*map(below, folders.values()))
     for table in model.tables.values():
         version = history.db.load(table.name)
         if old := version.snapshots.keys() - {version.head}:

@@ -95,6 +95,8 @@ class Model:
         self.aliases = []
         # The tables that have no promise any more, with the exception; None after ERASE.
         self.ruined = {}
+        # The tables that had lost files before their ERASE, by an engine or by an earlier cluster.
+        self.damaged = set()
         self.excepted = Counter()
 
     def having(self, table):
@@ -121,6 +123,7 @@ class Model:
     def erase(self, name):
         """Returns the names under which the catalog has the erased tables."""
         gone = [table.uuid for table in self.dropped.values() if table.name == name]
+        self.damaged |= self.ruined.keys() & gone
         self.ruined = dict.fromkeys(gone) | self.ruined
         self.dropped = without(self.dropped, *gone)
         self.moments = [one._replace(tables=without(one.tables, *gone)) for one in self.moments]

@@ -10,7 +10,7 @@ import checks
 from engines import PyIceberg
 from files import Unreadable
 from history import Skip
-from model import Backup, Finding, without
+from model import Backup, Finding
 from ports import COPY, MEMBERS, address
 from rest import Version
 from servers import ATTEMPTS, PATIENCE_SECONDS, Stuck, insist, persist
@@ -215,15 +215,6 @@ def append_too_early(history, tables):
             history.succeeds(lambda name=saved.name: PyIceberg(0).append(name, {(0, 0)}))
 
 
-def unprovable(history):
-    """Returns the tables that were erased or purged after the backup, and have left later commits.
-
-    If the metadata file in the backup is gone, no UUID proves whose commits these are. A clean must
-    then keep their files, and `lake check` must name them.
-    """
-    return {version.uuid for version in named_versions(history)[1]} & history.model.ruined.keys()
-
-
 @step(1)
 def lose_cluster(history):
     """Restores a backup in the place of the cluster, by the steps of the manual."""
@@ -269,7 +260,7 @@ def lose_cluster(history):
         insist("PAUSE MAINTENANCE")
     bring_back(history, backup, latest)
     model.adopt(model.tables)
-    known = without(model.tables | model.dropped, *unprovable(history))
+    known = model.tables | model.dropped
     model.own_folders = {uuid: path for uuid, path in model.own_folders.items() if uuid in known}
     cluster.once(f"RELEASE WAREHOUSE '{url_of(history.warehouse)}'")
     insist("RESUME MAINTENANCE")
