@@ -134,7 +134,8 @@ pub async fn check(
         let numbers = stray.documents.iter().map(|(_, version)| version.number);
         let (latest, highest) = (numbers.clone().next_back(), numbers.max());
         // Without the document of a table, only their numbers tell of the others in its folder.
-        let broken = unread.get(stray.folder).copied();
+        // A clean keeps the others of a purged table as an unknown table, so they are listed.
+        let broken = unread.get(stray.folder).copied().filter(|it| it.state != State::Purged);
         let is_behind = |table: &&Table| Some(document_number(table.document.as_str())) < highest;
         let (kind, table) = match stray.table.or(broken.filter(is_behind)) {
             Some(table) if table.state == State::Live => (Kind::Newer, &*table.name),

@@ -121,3 +121,13 @@ fn a_table_whose_document_is_gone_is_told_the_newer_one() {
         [wanted(Kind::Missing, "t", gone), wanted(Kind::Newer, "t", newer.as_str())]
     );
 }
+
+#[test]
+fn the_remains_of_a_purged_table_without_its_document_are_an_unknown_table() {
+    let mut lake = Lake::new();
+    lake.add("t", State::Purged, &[]);
+    let other = lake.write(("t", "t"), 2, &[("t/data/2", 1)]);
+    assert_eq!(found(&lake), []);
+    lake.delete("t/metadata/00003-t.metadata.json");
+    assert_eq!(found(&lake), [wanted(Kind::Unknown, at("t").as_str(), other.as_str())]);
+}
