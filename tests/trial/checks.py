@@ -53,7 +53,8 @@ def read_head(history, name):
     for left in reversed(range(RELOADS)):
         asked, version = time.time(), history.db.load(name)
         try:
-            history.files.require(version.location)
+            if version.head or not history.branch:
+                history.files.require(version.location)
             rows = history.files.rows(version)
         except Unreadable:
             if left and history.db.load(name).location != version.location:
@@ -106,6 +107,12 @@ def moments(history):
         state(history, name, history.frontend, name, tables, lambda end=until: time.time() < end)
 
 
+def branches(history) -> None:
+    for name, branch in history.model.branches.items():
+        warehouse = f"lake@{name}"
+        state(history, warehouse, history.frontend, warehouse, branch.tables, lambda: True)
+
+
 def backups(history):
     def read(rows, version, *others):
         try:
@@ -149,5 +156,5 @@ def foreign_files(history):
 
 def everything(history):
     history.cluster.check_alive()
-    for check in (present, replaced, moments, backups, paused_writers, foreign_files):
+    for check in (present, replaced, moments, branches, backups, paused_writers, foreign_files):
         check(history)

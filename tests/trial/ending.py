@@ -23,6 +23,8 @@ def release(history):
         "ADMIN SET FRONTEND CONFIG ('backup_interval_seconds' = '0')",
         "ALTER CATALOG lake SET ('history.retention' = 'off', 'maintenance.longest-pause' = '1s')",
     )
+    for name in list(model.branches):
+        history.drop_branch(name)
     for row in insist("SHOW TAGS FROM lake"):
         history.drop_tag(row["Tag"])
     cluster.once(f"RELEASE BACKUPS BEFORE {persist(applied_lsn) + 1}")
@@ -61,6 +63,9 @@ def garbage(history):
     model = history.model
     folders = without(model.own_folders, *unprovable(history))
     files = set().union(*map(below, folders.values()))
+    # A table that the catalog does not know may name merged files.
+    if history.cluster.generation == 1 and folders == model.own_folders:
+        files |= below(history.warehouse / "quorate.branches")
     for table in model.tables.values():
         version = history.db.load(table.name)
         if old := version.snapshots.keys() - {version.head}:

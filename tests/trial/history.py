@@ -50,6 +50,8 @@ class History:
         self.versions = {}
         # These belong to the running step.
         self.frontend, self.db, self.by, self.words, self.errors = 0, None, None, [], []
+        # The warehouse of the branch on which the running step works.
+        self.branch = None
 
     @contextmanager
     def running(self):
@@ -159,7 +161,7 @@ class History:
         able = [name for name in self.options.engines if hasattr(ENGINES[name], ability)]
         self.by = self.choose(name for name in able if format in ENGINES[name].formats)
         if warehouse is None:
-            warehouse = self.choose(["lake"] * 6 + [url_of(self.warehouse), ""])
+            warehouse = self.branch or self.choose(["lake"] * 6 + [url_of(self.warehouse), ""])
         self.say("by", self.by, "on", repr(warehouse))
         if balanced := self.chance(0.5):
             self.say("(balanced)")
@@ -209,6 +211,10 @@ class History:
         self.model.moments = [moment for moment in self.model.moments if moment.tag != tag]
         insist(f"DROP TAG IF EXISTS {tag} ON CATALOG lake")
 
+    def drop_branch(self, name: str) -> None:
+        self.model.branches.pop(name, None)
+        insist(f"DROP BRANCH IF EXISTS {name} ON CATALOG lake")
+
     def forget_other_histories(self, uuid):
         """An engine knows only the present history of a table that was registered."""
         model = self.model
@@ -218,6 +224,8 @@ class History:
         for moment in model.moments:
             if moment.tag and moment.names in others:
                 self.drop_tag(moment.tag)
+        for name in [name for name, branch in model.branches.items() if branch.life in others]:
+            self.drop_branch(name)
         model.moments = [moment for moment in model.moments if moment.names not in others]
         model.backups = [backup for backup in model.backups if backup.file not in others]
         gone = [key for key, one in model.replaced.items() if key[0] == uuid and one.displaced]

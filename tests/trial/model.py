@@ -44,6 +44,13 @@ class Moment(NamedTuple):
     until: float = math.inf
 
 
+class Branch(NamedTuple):
+    # A merge begins another life under the same name.
+    life: str
+    base: dict
+    tables: dict
+
+
 class Replaced(NamedTuple):
     """A snapshot that was the head, and stays at least until this time."""
 
@@ -63,6 +70,7 @@ class Backup:
     # For each table, the version that the backup names. If maintenance committed while the backup
     # was taken, it is one of two.
     versions: dict
+    branches: dict
 
 
 @dataclass
@@ -83,6 +91,8 @@ class Model:
     def __init__(self):
         self.tables, self.dropped = {}, {}
         self.moments, self.backups, self.writers = [], [], []
+        # By name.
+        self.branches = {}
         # By table and snapshot id.
         self.replaced = {}
         # The files of another program, and the folders in which it writes.
@@ -115,6 +125,7 @@ class Model:
         self.registered[uuid] = [one.names for one in self.moments] + [
             one.file for one in self.backups
         ]
+        self.registered[uuid] += [one.life for one in self.branches.values()]
 
     def ruin(self, uuid, exception):
         self.ruined[uuid] = exception
@@ -127,6 +138,8 @@ class Model:
         self.ruined = dict.fromkeys(gone) | self.ruined
         self.dropped = without(self.dropped, *gone)
         self.moments = [one._replace(tables=without(one.tables, *gone)) for one in self.moments]
+        for key, (life, base, tables) in self.branches.items():
+            self.branches[key] = Branch(life, without(base, *gone), without(tables, *gone))
         return [name, *(alias for uuid, alias in self.aliases if uuid in gone)]
 
 

@@ -91,7 +91,8 @@ def backup(history):
     if any(old.location not in [new.location, *new.log[-1:]] for old, new in versions.values()):
         history.errors.append(LookupError("maintenance has committed twice during the backup"))
         return
-    model.backups.append(Backup(file, model.tables, model.dropped, list(model.moments), versions))
+    moments, branches = list(model.moments), dict(model.branches)
+    model.backups.append(Backup(file, model.tables, model.dropped, moments, versions, branches))
 
 
 def fetch_backup(history):
@@ -246,6 +247,11 @@ def lose_cluster(history):
     for moment in backup.moments:
         if moment.tag and moment.tag not in tags:
             history.drop_tag(moment.tag)
+    lives = {branch.life for branch in model.branches.values()}
+    model.branches = dict(backup.branches)
+    for name, branch in backup.branches.items():
+        if branch.life not in lives:
+            history.drop_branch(name)
     if history.chance(0.3):
         bring_back(history, backup, [table for table in latest if table.uuid in backup.tables])
         latest = [table for table in latest if table.uuid not in backup.tables]

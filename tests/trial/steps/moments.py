@@ -2,7 +2,7 @@
 
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 import checks
 from engines import ago
@@ -90,7 +90,15 @@ def restore_narrow(history):
 @step(3)
 def restore_in_steps(history):
     """The restore takes the way of a large one, and may lose the leader meanwhile."""
-    moment, leader = history.choose(history.model.moments), history.cluster.leader()
+    moment = history.choose(history.model.moments)
+    with in_steps(history) as run:
+        restore_to(history, moment, None, run)
+
+
+@contextmanager
+def in_steps(history):
+    """Yields a function that runs a restore or a merge to its end, one object at a time."""
+    leader = history.cluster.leader()
     kills, seconds = history.chance(0.3), history.random.expovariate(10)
     known = {row["Restore"] for row in insist("SELECT * FROM quorate.restores")}
 
@@ -114,7 +122,7 @@ def restore_in_steps(history):
         return persist(end) or first.result()
 
     insist("ALTER CATALOG lake SET ('restore.step-size' = '1')")
-    restore_to(history, moment, None, run)
+    yield run
     insist("ALTER CATALOG lake SET ('restore.step-size' = '0')")
 
 
