@@ -7,7 +7,7 @@
 //! document.
 //!
 //! A layer imports only those below it. A feature has the same name in each layer that it needs:
-//! `appends`, `holds`, `maintenance`, `moments`, `publication`, `restore`, `rules`.
+//! `appends`, `branches`, `holds`, `maintenance`, `moments`, `publication`, `restore`, `rules`.
 //!
 //! | layer | work |
 //! |---|---|
@@ -29,6 +29,7 @@ mod tests;
 pub(crate) use self::apply::logged as apply;
 pub(crate) use self::front::check::Check;
 pub(crate) use self::front::sql::Lake;
+pub(crate) use self::front::sql::branches::LakeOn;
 pub(crate) use self::front::sql::moments::LakeAt;
 pub(crate) use self::front::sql::select::{relation, scan};
 pub use self::released::*;

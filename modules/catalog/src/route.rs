@@ -75,8 +75,8 @@ pub fn apply(
     }
 }
 
-/// Runs a job. Those of grants, the recycle bin and publications have keys of their own. Of the
-/// others, only those of the Iceberg catalog have a payload.
+/// Runs a job. Those of grants, the recycle bin, branches and publications have keys of their own.
+/// Of the others, only those of the Iceberg catalog have a payload.
 ///
 /// # Errors
 /// Fails if the job is not one of this module.
@@ -87,6 +87,9 @@ pub fn run_job(
     payload: &[u8],
 ) -> Result<(), Failure> {
     if starrocks::empty_bin(store, context.time_us, key) {
+        return Ok(());
+    }
+    if iceberg::apply::branches::run_job(context, store, key) {
         return Ok(());
     }
     if let Some(result) = iceberg::apply::publication::run_job(context, store, key, payload) {

@@ -28,6 +28,7 @@ use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 
+pub(crate) mod branches;
 mod commit;
 mod creators;
 mod folders;

@@ -1,6 +1,7 @@
 //! Iceberg's documents, names and URLs, as functions without a store or a clock.
 
 pub mod appends;
+pub(crate) mod branches;
 pub(crate) mod cel;
 pub mod folders;
 pub mod maintenance;

@@ -1,5 +1,6 @@
 //! The requests that the catalog answers: HTTP, statements, relations and the check of its rows.
 
+pub(crate) mod branches;
 pub mod check;
 pub mod holds;
 pub mod http;

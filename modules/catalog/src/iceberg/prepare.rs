@@ -23,6 +23,7 @@ use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::sql;
 
 pub(crate) mod appends;
+mod branches;
 mod commit;
 mod create;
 mod documents;
@@ -178,7 +179,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Checks that the caller may load a table or view.
-    fn check_load(&self, object: &Object) -> Result<(), Refusal> {
+    pub(super) fn check_load(&self, object: &Object) -> Result<(), Refusal> {
         let warehouse =
             NAMESPACES.get(self.store, &object.namespace).map_or(ALL, |one| one.warehouse);
         let on = object.securable(warehouse);

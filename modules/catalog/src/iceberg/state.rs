@@ -5,6 +5,7 @@ use crate::iceberg::format::names::dotted;
 
 pub mod answer;
 pub mod appends;
+pub(crate) mod branches;
 pub mod changes;
 pub mod command;
 pub(crate) mod creators;
@@ -18,6 +19,7 @@ pub mod maintenance;
 pub mod model;
 pub mod moments;
 pub mod outcome;
+mod overlay;
 pub mod owners;
 pub mod publication;
 pub(crate) mod readable;

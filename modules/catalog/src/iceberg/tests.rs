@@ -1,6 +1,7 @@
 //! Tests of the catalog over HTTP, as clients use it.
 
 mod appends;
+mod branches;
 mod client;
 mod commits;
 mod config;

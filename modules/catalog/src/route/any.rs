@@ -15,7 +15,9 @@ use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::restore::large::{self, Way};
 use crate::iceberg::front::rules::admission;
 use crate::iceberg::front::sql::rollback;
+use crate::iceberg::front::{branches, http, sql};
 use crate::iceberg::prepare::holds::observe;
+use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::holds::{Care, Observed};
 use crate::iceberg::state::restore::large::LargeStep;
 use crate::iceberg::state::rules::counts::Refused;
@@ -25,6 +27,8 @@ use crate::shared::sql::Scope;
 const CARE: u8 = 128;
 /// The tag before a command of a large restore.
 const RESTORE: u8 = 140;
+/// The tag before a command for a branch.
+const BRANCH: u8 = 150;
 /// The tag before a batch.
 const BATCH: u8 = 170;
 /// The tag before the count of a refusal by a commit rule.
@@ -39,6 +43,7 @@ enum Family {
     Plain(Command),
     Care(Box<Care>),
     Restore(Box<LargeStep>),
+    Branch(BranchCommand),
     Batch(Batch),
     Refused(Refused),
 }
@@ -48,7 +53,7 @@ impl AnyCommand {
     pub fn into_plain(self) -> Option<Command> {
         match self.0 {
             Family::Plain(command) => Some(command),
-            Family::Restore(_) | Family::Refused(_) => None,
+            Family::Restore(_) | Family::Branch(_) | Family::Refused(_) => None,
             Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
@@ -72,6 +77,10 @@ impl Codec for AnyCommand {
                 out.byte(CARE);
                 care.encode(out);
             }
+            Family::Branch(command) => {
+                out.byte(BRANCH);
+                command.encode(out);
+            }
             Family::Batch(batch) => {
                 out.byte(BATCH);
                 batch.encode(out);
@@ -91,6 +100,7 @@ impl Codec for AnyCommand {
         match input.rest().first() {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
             Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
+            Some(&BRANCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_branch),
             Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
             Some(&REFUSED) => input.byte().and_then(|_| Codec::decode(input)).map(of_refused),
             _ => Command::decode(input).map(Self::from),
@@ -100,6 +110,10 @@ impl Codec for AnyCommand {
 
 fn of_care(care: Care) -> AnyCommand {
     AnyCommand(Family::Care(Box::new(care)))
+}
+
+fn of_branch(command: BranchCommand) -> AnyCommand {
+    AnyCommand(Family::Branch(command))
 }
 
 fn of_batch(batch: Batch) -> AnyCommand {
@@ -124,6 +138,7 @@ pub fn statements() -> Vec<StatementKind> {
         .into_iter()
         .chain(of_rules)
         .chain(of_holds)
+        .chain(branches::statements::FORMS.map(StatementKind::writes))
         .chain(of_workers)
         .chain(cancel)
         .collect()
@@ -137,6 +152,9 @@ pub fn evaluate(
     scope: &Scope<'_>,
     request: Request<'_>,
 ) -> Result<Evaluation<AnyCommand>, Failure> {
+    if let Some(evaluation) = for_branch(scope, request)? {
+        return Ok(converted(evaluation, of_branch));
+    }
     if let Request::Text(text) = request {
         for family in [holds::statements::evaluate, parts::evaluate, engines::offer] {
             if let Some(evaluation) = family(scope, text)? {
@@ -193,6 +211,23 @@ pub fn evaluate(
     }))
 }
 
+/// Evaluates a statement about branches, or a request on a branch that may change the branch.
+fn for_branch(
+    scope: &Scope<'_>,
+    request: Request<'_>,
+) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
+    match request {
+        Request::Text(text) => match branches::statements::evaluate(scope, text) {
+            Some(evaluated) => evaluated.map(Some),
+            None => sql::branches::evaluate(scope, text),
+        },
+        Request::Http(request) => {
+            Ok(http::branches::evaluate(&iceberg::prepare::Scope::of(scope), request))
+        }
+        Request::Bytes(_) => Ok(None),
+    }
+}
+
 /// Answers with the trial of a statement that creates or changes the binding of a commit rule.
 fn dry_run(scope: &Scope<'_>, statement: &str) -> Result<Reply, Failure> {
     match super::evaluate(scope, Request::Text(statement))? {
@@ -215,6 +250,8 @@ pub fn apply(
     match command.0 {
         Family::Plain(command) => super::apply(context, store, command),
         Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
+        Family::Branch(command) => iceberg::apply::branches::apply(context, store, command)
+            .map_err(iceberg::apply::conflict),
         Family::Batch(batch) => batch::apply(context, store, batch),
         Family::Refused(refused) => {
             refused.apply(context, store);

@@ -4,7 +4,7 @@ use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::{Command, wrap};
-use crate::iceberg::{Lake, LakeAt};
+use crate::iceberg::{Lake, LakeAt, LakeOn};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::columns::Described;
@@ -20,6 +20,9 @@ pub type Chosen<'a> = Box<dyn Catalog<Command = Command> + 'a>;
 /// Fails if there is no such catalog.
 pub fn choose<'a>(scope: &'a Scope<'a>, name: Option<&str>) -> Result<Chosen<'a>, Failure> {
     let name = name.unwrap_or_else(|| scope.current().catalog_name());
+    if let Some(branch) = LakeOn::open(scope, name)? {
+        return Ok(Box::new(Wrapping(branch)));
+    }
     if let Some(moment) = LakeAt::open(scope, name)? {
         return Ok(Box::new(Wrapping(moment)));
     }

@@ -9,6 +9,7 @@ use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, Sy
 use super::batch::Batch;
 use super::{Command, views};
 use crate::iceberg::apply::publication::gate;
+use crate::iceberg::state::branches;
 use crate::shared::grants::{
     ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,
 };
@@ -109,6 +110,14 @@ fn evaluate_in(
         && (privileges.contains(materialized) || on.object_type == ObjectType::Materialized)
     {
         return Err(views::not_external());
+    }
+    let is_branch = |(_, name): &(Securable, String)| branches::named(scope.store, name).is_some();
+    if !revoke
+        && on.object_type == ObjectType::Catalog
+        && privileges != ObjectPrivilege::Usage.into()
+        && objects.iter().any(is_branch)
+    {
+        return Err(refusal::invalid("A branch has only the privilege USAGE. Grant that one"));
     }
     // Only those who may grant learn which users and roles exist.
     may_grant(privileges)?;

@@ -9,6 +9,7 @@ use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
 use super::{grants, hints, recycled};
 use crate::iceberg;
+use crate::iceberg::front::branches::relation as branches;
 use crate::iceberg::front::holds::relations as holds;
 use crate::iceberg::front::inventory;
 use crate::iceberg::front::moments as history;
@@ -31,6 +32,7 @@ pub fn fixed() -> Vec<Relation> {
     let lake =
         lake.chain([rules::relation::describe(), restores::describe()]).chain(holds::describe());
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
+    all.push(branches::describe());
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
 }
@@ -81,6 +83,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),
+        (DATABASE, branches::NAME) => Ok(branches::scan(access, cursor)),
         (DATABASE, restores::NAME) => Ok(restores::scan(access, cursor)),
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
         (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),

@@ -101,6 +101,12 @@ pub mod tag {
     pub const BATCHES: u8 = 142;
     pub const LAYERS: u8 = 143;
 
+    // The tables of `iceberg/state/branches.rs`.
+    pub const LAKE_BRANCHES: u8 = 150;
+    pub const BRANCH_IDS: u8 = 151;
+    pub const BRANCH_LAYERS: u8 = 152;
+    pub const CURRENT_BRANCH: u8 = 153;
+
     // The table in `iceberg/state/restore/ending.rs`.
     pub const RESTORE_TAGS: u8 = 44;
 

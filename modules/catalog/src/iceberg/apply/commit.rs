@@ -115,6 +115,10 @@ impl Change<'_> {
         }
         settings::check_commit(&self.access(), warehouse, object, summary)?;
         switches.check_object(&self.access(), old, &after.properties)?;
+        // The rules judge the merge of a branch.
+        if self.is_on_branch(warehouse) {
+            return super::branches::run::check_properties(object.kind, &after.properties);
+        }
         let operation = match before {
             _ if self.hearing.borrow().is_restore => Operation::Restore,
             _ if settings::is_registered(summary) => Operation::Register,

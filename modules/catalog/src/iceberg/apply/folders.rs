@@ -8,6 +8,7 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Place, tenure};
+use crate::iceberg::format::branches::check_outside;
 use crate::iceberg::format::folders::{self, is_in};
 use crate::iceberg::format::metadata::properties::PATHS;
 use crate::iceberg::format::metadata::{Effects, Origin, Path};
@@ -50,6 +51,14 @@ impl Change<'_> {
         holder: Holder,
         location: &str,
     ) -> Result<Vec<String>, Refusal> {
+        // On a branch, a table keeps the folders with which the table began.
+        if self.is_on_branch(&who.place.warehouse)
+            && let Some(object) = OBJECTS.get(self.store, &who.id)
+        {
+            assert_eq!(object.location, location, "no commit on a branch moves a table");
+            return Ok(object.left);
+        }
+        self.inherit_database(&who.place.warehouse, who.place.namespace.id);
         let old = OWNERS.get(self.store, &who.id);
         let new = Owner { warehouse: who.place.warehouse.id, holder, folders: Vec::new() };
         let mut owner = old.clone().unwrap_or(new);
@@ -379,6 +388,7 @@ impl Change<'_> {
             return Err(folders::outside(&url, &warehouse.location));
         }
         check_characters(warehouse, &url)?;
+        check_outside(&warehouse.location, &url)?;
         if let Some(other) = databases::obstacle(self.store, warehouse, namespace, &url) {
             return Err(self.taken(&url, other));
         }

@@ -6,6 +6,7 @@ use quorate_guest::store::prefix_end;
 use super::{Change, Event};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES};
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use crate::iceberg::state::maintenance::due;
@@ -112,6 +113,7 @@ impl Change<'_> {
         warehouse: &Warehouse,
         force: bool,
     ) -> Result<(), Refusal> {
+        self.end_branches(warehouse, force)?;
         ESTATES.delete(self.store, &warehouse.id);
         let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
         if journal.tags > 0 && !force {
@@ -161,12 +163,9 @@ impl Change<'_> {
         name: String,
         at: Stamp,
     ) -> Result<(), Refusal> {
-        check_tag(&name)?;
+        check_name("tag", &name)?;
         let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
-        if TAGS.contains(self.store, &key) {
-            let message = format!("Tag '{name}' already exists");
-            return Err(Refusal::new(Reason::NamespaceExists, message));
-        }
+        self.check_untagged(warehouse.id, &name)?;
         let user = self.context.caller.name.clone();
         TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
         self.keep_moment(warehouse.id, &name, at);
@@ -174,8 +173,21 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Fails if a tag or a branch has this name.
+    pub(super) fn check_untagged(&self, warehouse: u64, name: &str) -> Result<(), Refusal> {
+        if !TAGS.contains(self.store, &(warehouse, name.to_owned())) {
+            return Ok(());
+        }
+        let kind = branches::find(self.store, warehouse, name).map_or("Tag", |_| "Branch");
+        Err(Refusal::new(Reason::NamespaceExists, format!("{kind} '{name}' already exists")))
+    }
+
     pub(super) fn drop_tag(&mut self, warehouse: u64, name: String) -> Result<(), Refusal> {
-        check_tag(&name)?;
+        check_name("tag", &name)?;
+        if branches::find(self.store, warehouse, &name).is_some() {
+            let message = format!("'{name}' is a branch. Use DROP BRANCH");
+            return Err(Refusal::new(Reason::Invalid, message));
+        }
         let (warehouse, key) = (self.warehouse(warehouse)?, (warehouse, name.clone()));
         let Some(Tag { at, user, .. }) = TAGS.get(self.store, &key) else {
             let message = format!("Unknown tag '{name}'. See SHOW TAGS FROM {}", warehouse.name);
@@ -216,7 +228,7 @@ impl Change<'_> {
         }
     }
 
-    fn tell_of_tag(&mut self, mut warehouse: Warehouse, tag: &str, action: &str) {
+    pub(super) fn tell_of_tag(&mut self, mut warehouse: Warehouse, tag: &str, action: &str) {
         warehouse.name = format!("{}@{tag}", warehouse.name);
         self.tell_of_catalog(&warehouse, action);
     }
@@ -268,16 +280,16 @@ impl Change<'_> {
     }
 }
 
-/// Checks the name of a tag. It is a part of URLs, and must differ from times and positions.
-fn check_tag(name: &str) -> Result<(), Refusal> {
+/// Checks the name of a tag or branch: a part of URLs that must differ from times and positions.
+pub(super) fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
     if begins && name.len() <= TAG_BYTES_MAX && name.chars().all(is_plain) {
         return Ok(());
     }
     let message = format!(
-        "Incorrect tag name '{name}': it has up to {TAG_BYTES_MAX} letters, digits, _ and -, and \
-         begins with a letter"
+        "Incorrect {kind} name '{name}': it has up to {TAG_BYTES_MAX} letters, digits, _ and -, \
+         and begins with a letter"
     );
     Err(Refusal::new(Reason::Invalid, message))
 }

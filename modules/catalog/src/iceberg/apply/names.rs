@@ -120,6 +120,7 @@ impl Change<'_> {
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
         self.check_exceptions(&warehouse, &namespace, None)?;
         settings::check_database(&self.access(), &warehouse, &namespace.properties)?;
+        self.inherit_database(&warehouse, parent);
         self.place_database(&warehouse, &namespace)?;
         NAMESPACES.put(self.store, &id, &namespace);
         self.note_guards(&namespace);
@@ -212,10 +213,11 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::NotEmpty, message));
             }
         }
+        let is_on_branch = self.is_on_branch(&warehouse);
         let dropped = self.dropped(warehouse, levels);
         content::detach(self.store, self.stamp, id, &dropped);
         content::remove(self.store, self.stamp, Some(id));
-        Ok(())
+        if is_on_branch { self.drop_content() } else { Ok(()) }
     }
 }
 

@@ -60,7 +60,9 @@ impl Change<'_> {
         let side = Side::of(&namespace.levels, &object, &definition);
         let case = FullCase::of(self.store, Operation::Drop, (&warehouse, &object), side);
         self.hear(&case, (&switches, None))?;
-        let purge = purge && may_delete_files(&definition.properties);
+        // A branch only notes the wish, for its merge.
+        let purge =
+            purge && (may_delete_files(&definition.properties) || self.is_on_branch(&warehouse));
         OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
         let dropped = self.dropped(warehouse, namespace.levels);
         lifecycle::dropped(self.store, self.stamp, &dropped, object, purge);

@@ -62,7 +62,7 @@ impl Change<'_> {
         switches: (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Result<(), Refusal> {
         let hearing = &mut *self.hearing.borrow_mut();
-        if hearing.is_exempt {
+        if hearing.is_exempt || self.is_on_branch(case.warehouse) {
             return Ok(());
         }
         for objection in hearing.judge.objections(self.context, case, switches) {

@@ -134,6 +134,15 @@ pub fn of_namespace(warehouse: &str, levels: &[String]) -> String {
     folder
 }
 
+/// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not
+/// create them. Object stores have no folders.
+pub(crate) fn empty_folders(location: &str) -> Vec<(String, Vec<u8>)> {
+    let location = resolve(location).ok().filter(|url| url.starts_with("file:"));
+    let inner =
+        |url: String| ["data", "metadata"].map(|name| (format!("{url}/{name}/"), Vec::new()));
+    location.into_iter().flat_map(inner).collect()
+}
+
 /// Returns the folder around a URL in normal form.
 pub fn parent(url: &str) -> &str {
     url.rsplit_once('/').map_or("", |(parent, _)| parent)

@@ -19,6 +19,7 @@
 mod additions;
 pub(crate) mod annex;
 mod append;
+mod branches;
 pub(crate) mod carrier;
 mod change;
 pub(in crate::iceberg) mod columns;

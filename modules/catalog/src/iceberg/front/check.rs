@@ -19,6 +19,7 @@ use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
 
+mod branches;
 mod holds;
 mod maintenance;
 mod moments;
@@ -82,6 +83,7 @@ impl<'a> Check<'a> {
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
+            tag::LAKE_BRANCHES..=tag::BRANCH_LAYERS => self.row_of_branches(tag, stored, value),
             tag::LOCKS..=tag::LAYERS => self.row_of_publications(tag, key, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {

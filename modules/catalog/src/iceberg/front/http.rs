@@ -15,15 +15,17 @@ use quorate_sql::ObjectPrivilege;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::state::answer;
+use crate::iceberg::state::branches::Branched;
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::delegation::{self, Keys};
-use crate::iceberg::state::keys::{OBJECTS, live_namespace};
+use crate::iceberg::state::keys::{self, OBJECTS, live_namespace};
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::shown::Shown;
 use crate::iceberg::state::outcome::Outcome;
-use crate::shared::grants::{Access, Securable};
+use crate::shared::grants::Securable;
 
 mod batch;
+pub(crate) mod branches;
 mod config;
 mod files;
 mod moments;
@@ -49,6 +51,8 @@ struct Call<'a> {
     client: Client,
     /// The moment that the prefix names. The store of the scope is then this one.
     moment: Option<&'a Shown<'a>>,
+    /// The same for a branch.
+    branch: Option<&'a Branched<'a>>,
 }
 
 /// Answers a request or turns it into a command.
@@ -59,29 +63,33 @@ pub fn evaluate(
     documents: &[Document],
 ) -> Evaluation<Command> {
     let scope = Scope { context, store, documents };
-    answered(scope, request).unwrap_or_else(|refusal| reply(answer::refused(&refusal)))
+    answered(scope, request, None).unwrap_or_else(|refusal| reply(answer::refused(&refusal)))
 }
 
-fn answered(scope: Scope<'_>, request: &HttpRequest) -> Evaluated {
+fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_>>) -> Evaluated {
     let operation = routes::find(request)?;
     let key = Key::of(&scope, request)?;
-    if let Some(key) = key
-        && let Some(outcome) = key.outcome(&scope)?
-    {
-        return Ok(reply(recorded(scope.context, scope.store, request, outcome)));
-    }
+    let outcome = key.map(|key| key.outcome(&scope)).transpose()?.flatten();
     let key = key.map(|key| key.stored);
     let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
     let client = match creates && delegation::is_wanted(request) {
         true => Client::Engine { key },
         false => Client::Http { key },
     };
-    let mut call = Call { scope, request, variables: Vec::new(), client, moment: None };
-    call.variables = call.names(operation)?;
+    let mut call = Call { scope, request, variables: Vec::new(), client, moment: None, branch };
+    let names = call.names(operation);
+    if let Some(outcome) = outcome {
+        call.variables = names.unwrap_or_default();
+        return call.recorded(outcome);
+    }
+    call.variables = names?;
     if operation != Operation::Config
         && let Some(evaluated) = call.at_moment(operation)?
     {
         return evaluated;
+    }
+    if let Some(refusal) = call.lost_branch().filter(|_| operation != Operation::Config) {
+        return Err(refusal);
     }
     let refusal = match call.run(operation) {
         Ok(evaluation) => return Ok(evaluation),
@@ -100,28 +108,26 @@ fn reply(answer: HttpAnswer) -> Evaluation<Command> {
     Evaluation::Reply(Reply::http(answer))
 }
 
-/// Returns the answer to an earlier request with the same key. A table or view in it is shown as it
-/// is now, if the caller may load it.
-fn recorded(
-    context: &Context,
-    store: &dyn ReadStore,
-    request: &HttpRequest,
-    outcome: Outcome,
-) -> HttpAnswer {
-    let access = Access::new(context, store);
-    let may_load = |object: &Object| {
-        let namespace = live_namespace(store, object.namespace);
-        let on = namespace.map(|namespace| object.securable(namespace.warehouse));
-        on.is_some_and(|on| access.may(ObjectPrivilege::Select, on))
-    };
-    let object = outcome.object.and_then(|id| OBJECTS.get(store, &id)).filter(may_load);
-    match object {
-        Some(object) => answer::loaded(&object, Keys::wanted(request, &access, &object).as_ref()),
-        None => outcome.answer,
-    }
-}
-
 impl Call<'_> {
+    /// Returns the answer to an earlier request with the same key. A table or view in it is shown
+    /// as it is now, if the caller may load it.
+    fn recorded(&self, outcome: Outcome) -> Evaluated {
+        let (store, access) = (self.scope.store, self.scope.access());
+        let may_load = |object: &Object| {
+            let namespace = live_namespace(store, object.namespace);
+            let on = namespace.map(|namespace| object.securable(namespace.warehouse));
+            on.is_some_and(|on| access.may(ObjectPrivilege::Select, on))
+        };
+        let object = outcome.object.and_then(|id| OBJECTS.get(store, &id)).filter(may_load);
+        // The writer of a dropped branch must not get the table of the lake.
+        let object = object.filter(|_| keys::warehouse_id(store, self.warehouse()).is_some());
+        let Some(object) = object else { return Ok(reply(outcome.answer)) };
+        self.inherited(&object).unwrap_or_else(|| {
+            let keys = Keys::wanted(self.request, &access, &object);
+            Ok(reply(answer::loaded(&object, keys.as_ref())))
+        })
+    }
+
     fn run(&self, operation: Operation) -> Evaluated {
         use crate::iceberg::state::model::Kind::{Table, View};
         match operation {

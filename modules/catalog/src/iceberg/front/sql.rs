@@ -12,7 +12,7 @@
 //!   [`alter`] make their requests, and `definition` makes a statement from a document
 //! - `types`, `defaults`, `layout` and `properties`: the parts of a table
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
-//! - [`moments`]: tags, erasure, and the catalog at a moment
+//! - [`moments`]: tags, erasure, and the catalog at a moment. `branches`: the catalog on a branch
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 
 use std::borrow::Cow;
@@ -23,6 +23,7 @@ use quorate_sql::{CatalogStatement, ObjectName, Show};
 use crate::iceberg::format::metadata;
 use crate::iceberg::format::metadata::outline::has_digest;
 use crate::iceberg::prepare::DOCUMENT_BYTES_MAX;
+use crate::iceberg::state::branches::shown;
 use crate::iceberg::state::command::Command;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Definition, Kind, Namespace, Object, Pointer, Warehouse};
@@ -36,6 +37,7 @@ use crate::shared::sql::relations::{self, Relation};
 use crate::shared::sql::{Catalog, Scope};
 
 pub mod alter;
+pub(crate) mod branches;
 pub mod catalogs;
 mod column_search;
 mod columns;
@@ -172,7 +174,7 @@ impl<'a> Lake<'a> {
                 let json = shown.table(object, &content).and_then(|table| Ok(table.to_json()?));
                 json.map(Cow::Owned).map_err(|why| why.message)
             }
-            _ => Ok(content),
+            _ => shown(self.store(), (&self.warehouse, object), content).map_err(|why| why.message),
         }))
     }
 

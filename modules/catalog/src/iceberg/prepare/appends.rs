@@ -14,6 +14,7 @@ use quorate_guest::turns;
 
 use self::files::Files;
 use super::Scope;
+use crate::iceberg::format::branches::is_within;
 use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS};
 use crate::iceberg::format::metadata::{Cold, Commit};
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -21,6 +22,7 @@ use crate::iceberg::state::appends::{COUNTS, Counts};
 use crate::iceberg::state::keys::{NAMESPACES, SNAPSHOTS};
 use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::{Object, Warehouse};
+use crate::shared::digest::digest;
 
 mod check;
 mod files;
@@ -82,7 +84,11 @@ pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
 }
 
 fn gets_turn(scope: &Scope<'_>, object: &Object) -> bool {
-    turns::take(scope.store, &object.id.to_be_bytes())
+    // A table has the same id on a branch, whose writers must not delay those of the lake.
+    match is_within(&object.location) {
+        true => turns::take(scope.store, &digest(object.location.as_bytes())),
+        false => turns::take(scope.store, &object.id.to_be_bytes()),
+    }
 }
 
 /// Returns the result of an evaluation that waits for its turn. The host drops it.

@@ -17,6 +17,7 @@ use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
+use super::branches::fence;
 use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::rows::RowChange;
@@ -31,6 +32,7 @@ use crate::iceberg::format::metadata::{
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::Findings;
+use crate::iceberg::state::branches::{self, Branch};
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::holds::list::Hold;
@@ -86,6 +88,7 @@ pub(super) type Passed<T> = Result<T, CommitStop>;
 struct Committing<'r> {
     scope: &'r Scope<'r>,
     warehouse: &'r Warehouse,
+    branch: Option<&'r Branch>,
     object: &'r Object,
     /// The commit of the client, or the one that a merge has made.
     commit: &'r Commit<'r>,
@@ -126,11 +129,16 @@ impl Scope<'_> {
             return self.end_staging(&place, name, commit, random, company);
         }
         let object = &self.object(kind, warehouse, levels, name)?;
-        let warehouse = &self.warehouse(warehouse)?;
+        let mut warehouse = self.warehouse(warehouse)?;
+        let branch = branches::of(self.store, &warehouse);
+        // A fork lies outside of the folder that a branch shows as its warehouse.
+        branch.iter().for_each(|branch| warehouse.location.clone_from(&branch.home));
+        let (warehouse, branch) = (&warehouse, branch.as_ref());
         let table = (kind == Kind::Table).then(|| Appends::of(self, (warehouse, object), company));
         let appends = table.as_ref();
         let (scope, request) = (self, commit.fingerprint(self.context.caller.id));
-        let one = Committing { scope, warehouse, object, commit, request, company, appends };
+        let one =
+            Committing { scope, warehouse, branch, object, commit, request, company, appends };
         one.run(random).or_else(|stop| match stop {
             CommitStop::Read(locations) => Ok(Prepared::Read(locations)),
             CommitStop::Cold => unreachable!("whole metadata decides each commit"),
@@ -209,7 +217,8 @@ impl<'r> Committing<'r> {
         }
         // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
         let is_recent = self.is_recent();
-        if commit.adds_snapshots() && is_recent {
+        let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
+        if commit.adds_snapshots() && is_recent || was_merged {
             return Err(CommitStop::Repeated);
         }
         let Some(appends) = self.appends else { return Ok(()) };
@@ -247,7 +256,7 @@ impl<'r> Committing<'r> {
 
     fn on_whole(self, random: &mut Random) -> Passed<Prepared> {
         let Self { scope, object, commit, appends, .. } = self;
-        let Some(json) = scope.metadata(&object.metadata)? else {
+        let Some(json) = scope.shown_metadata(self.warehouse, object)? else {
             let mut wanted = vec![scope.to_read(object)];
             wanted.extend(appends.into_iter().flat_map(|appends| appends.first_reads(commit)));
             return Err(CommitStop::Read(wanted));
@@ -288,6 +297,9 @@ impl<'r> Committing<'r> {
         let (mut new, needs) = self.change(source.metadata).map_err(|stop| {
             if self.is_repetition(source.metadata, &stop) { CommitStop::Repeated } else { stop }
         })?;
+        if let Some(branch) = self.branch {
+            fence((branch, self.object), source.metadata, &mut new)?;
+        }
         let (needs, request) = (needs.into_iter().collect(), Some(self.request));
         let common = Effects { needs, request, ..Effects::default() };
         let (Metadata::Table(old), Metadata::Table(table)) = (source.metadata, &mut new) else {

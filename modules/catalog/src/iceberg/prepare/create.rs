@@ -90,7 +90,7 @@ impl Scope<'_> {
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
         request.properties = with_given(given(&place.warehouse), request.properties);
         let table = request.build(&location, &random.uuid(), self.now_ms())?;
-        let folders = empty_folders(&table);
+        let folders = folders::empty_folders(&table.location);
         Ok((table, folders))
     }
 
@@ -139,13 +139,4 @@ pub(super) fn created(
     let mut next = metadata.swap(&place.warehouse, target, 0, Before::Nothing, random)?;
     scope.testify(&place.warehouse, (None, metadata), cause, &mut next.swap);
     Ok(next)
-}
-
-/// Returns the documents that stand for the empty folders of a table on a disk. DuckDB does not
-/// create them. Object stores have no folders.
-fn empty_folders(table: &Table<'_>) -> Documents {
-    let location = folders::resolve(&table.location).ok().filter(|url| url.starts_with("file:"));
-    let inner =
-        |url: String| ["data", "metadata"].map(|name| (format!("{url}/{name}/"), Vec::new()));
-    location.into_iter().flat_map(inner).collect()
 }

@@ -13,6 +13,7 @@ use crate::iceberg::format::metadata::{Schema, Summary, Table};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::condition::{Term, Test, parse};
 use crate::iceberg::format::rows::{Findings, Leaf, Verdict, leaves};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys::{self, NAMESPACES};
 use crate::iceberg::state::model::{Object, Properties, Warehouse};
@@ -77,6 +78,9 @@ impl Scope<'_> {
     /// Refuses a new condition that does not fit the table, and with status 503 for a slow store.
     pub(super) fn check_rows(&self, change: &RowChange<'_>) -> Result<Findings, Halt> {
         let RowChange { warehouse, old, new, .. } = *change;
+        if branches::of(self.store, warehouse).is_some() {
+            return Ok(Findings::default());
+        }
         let switches =
             Switches::of(self.store, warehouse, NAMESPACES.get(self.store, &change.namespace));
         let replaced = change.object.filter(|_| old.is_none());

@@ -15,6 +15,7 @@ use crate::iceberg::format::metadata::outline::{
 };
 use crate::iceberg::format::metadata::properties::is_compressed;
 use crate::iceberg::format::random::Random;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::command::Target;
 use crate::iceberg::state::history::notes::BRANCHES;
 use crate::iceberg::state::keys::RECENT;
@@ -114,8 +115,9 @@ impl<'a> Scope<'a> {
         random: &mut Random,
     ) -> Passed<NextDocument> {
         let mut next = self.next_document((warehouse, object), source, new, random)?;
+        let forks = branches::of(self.store, warehouse).is_some_and(|it| !it.has_written(object));
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)
-            && !BRANCHES.contains(self.store, &object.history.0)
+            && (forks || !BRANCHES.contains(self.store, &object.history.0))
         {
             next.swap.summary.attach(Some(old), new, true);
         }

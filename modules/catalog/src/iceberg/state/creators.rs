@@ -13,7 +13,11 @@ pub const PROPERTY: &str = "creator-privileges";
 
 /// Returns whether the caller gets privileges as a creator in a catalog. An administrator needs
 /// none. A user of an identity provider has no account, so no `REVOKE` could take them away again.
+/// On a branch, the privileges end with the right on the branch.
 pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
+    if super::branches::of(access.store, warehouse).is_some() {
+        return !access.is_full();
+    }
     !access.is_full()
         && warehouse.properties.get(PROPERTY).is_some_and(|it| it.eq_ignore_ascii_case("true"))
         && access.context.name_of(access.context.caller.id).is_some()

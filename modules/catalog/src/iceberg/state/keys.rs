@@ -233,8 +233,9 @@ pub fn object(store: &dyn ReadStore, namespace: u64, name: &str) -> Option<Objec
 
 /// Returns the present names of an object of privileges, or `None` if it was dropped.
 pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    let of_branch = || Some(super::branches::by_id(store, on.catalog)?.full_name(store));
     on.names(
-        || Some(WAREHOUSES.get(store, &on.catalog)?.name),
+        || WAREHOUSES.get(store, &on.catalog).map(|warehouse| warehouse.name).or_else(of_branch),
         || Some(dotted(&live_namespace(store, on.database)?.levels, None)),
         || Some(OBJECTS.get(store, &on.object).filter(|one| one.namespace == on.database)?.name),
     )

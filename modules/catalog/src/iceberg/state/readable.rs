@@ -30,12 +30,7 @@ pub(crate) fn check(
     let (store, root) = (access.store, &*warehouse.location);
     let denied =
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
-    if !ENDINGS.iter().any(|ending| file.ends_with(ending)) {
-        return denied(&format!(
-            "the name ends in none of {}. Use a query engine",
-            ENDINGS.join(", ")
-        ));
-    }
+    check_ending(file)?;
     let owner = OWNERS.get(store, &table.id);
     let owned = owner.iter().flat_map(|owner| &owner.folders).map(|folder| &folder.url);
     let mut folders = owned.chain([&table.location]).chain(&table.left);
@@ -67,6 +62,17 @@ pub(crate) fn check(
         "the folder may also have files of other tables, so you need SELECT on all tables of \
          their catalogs. Ask for that, or use a query engine",
     )
+}
+
+/// Checks that a file is of a kind that has rows or leads to rows.
+pub(crate) fn check_ending(file: &str) -> Result<(), Refusal> {
+    if ENDINGS.iter().any(|ending| file.ends_with(ending)) {
+        return Ok(());
+    }
+    let endings = ENDINGS.join(", ");
+    let message =
+        format!("Cannot read {file}: the name ends in none of {endings}. Use a query engine");
+    Err(Refusal::new(Reason::Denied, message))
 }
 
 /// Returns whether keys would open the folder of a file, and whether that folder was empty when the

@@ -4,6 +4,7 @@ use quorate_guest::{Failure, ReadStore};
 use quorate_sql::{DatabaseName, GrantTarget, ObjectName, ObjectPrivilege};
 
 use crate::iceberg;
+use crate::iceberg::state::branches::Branched;
 use crate::route::choice::choose;
 use crate::shared::grants::{ALL, INTERNAL, Nameable, Names, ObjectType, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema, is_system};
@@ -24,7 +25,11 @@ pub(super) fn objects(
     match target {
         GrantTarget::AllCatalogs => Ok(vec![(Securable::catalog(ALL), String::new())]),
         GrantTarget::Catalogs(names) => {
-            names.iter().map(|name| catalog(scope, Some(name))).collect()
+            let find = |name: &String| match Branched::open(scope.context, scope.store, name)? {
+                Some(branched) => Ok((branched.branch.securable(), branched.warehouse.name)),
+                None => catalog(scope, Some(name)),
+            };
+            names.iter().map(find).collect()
         }
         GrantTarget::AllDatabases => {
             let (on, name) = catalog(scope, within)?;

@@ -170,17 +170,25 @@ impl<'a> Access<'a> {
     /// not suffice, reads the rows of the roles and of all sets that contain the object.
     fn has(&self, on: Securable, suffices: impl Fn(Grant) -> bool) -> bool {
         let own = GRANTS.get(self.store, &(on, self.context.caller.id)).unwrap_or_default();
-        if suffices(own) {
-            return true;
-        }
+        suffices(own) || !own.privileges.contains(Privileges::FINAL) && suffices(self.sum(on, own))
+    }
+
+    /// Returns the privileges that grants give to user and roles on an object.
+    pub(crate) fn held(&self, on: Securable) -> Privileges {
+        let own = GRANTS.get(self.store, &(on, self.context.caller.id)).unwrap_or_default();
+        self.sum(on, own).privileges
+    }
+
+    /// Adds the grants of roles and on sets to the user's `own` grant on an object.
+    fn sum(&self, on: Securable, own: Grant) -> Grant {
         let sets = on.sets();
         let keys = self.grantees().flat_map(|grantee| sets.iter().map(move |on| (*on, grantee)));
         // The first key is that of `own`.
         let others = GRANTS.get_many(self.store, keys.skip(1)).into_iter().flatten();
-        suffices(others.fold(own, |all, other| Grant {
+        others.fold(own, |all, other| Grant {
             privileges: all.privileges.with(other.privileges),
             grantable: all.grantable.with(other.grantable),
-        }))
+        })
     }
 
     /// Returns whether user or roles have a grant whose key begins with `place`.

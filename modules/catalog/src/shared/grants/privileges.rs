@@ -14,9 +14,13 @@ pub struct Privileges(u32);
 codec!(struct Privileges(bits));
 
 impl Privileges {
+    /// A mark that is never stored. With the mark, a store says that these are all privileges of
+    /// the caller on an object, whatever roles and sets have.
+    pub(crate) const FINAL: Self = Self(1 << 29);
+
     /// Returns whether the set has no privileges.
     pub fn is_empty(self) -> bool {
-        self.0 == 0
+        self.without(Self::FINAL).0 == 0
     }
 
     /// Returns whether the set has a privilege.

@@ -10,6 +10,7 @@ use crate::iceberg::apply::Change;
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::Origin;
 use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
@@ -25,6 +26,8 @@ use crate::shared::grants::{ALL, Access, Securable};
 /// Fails with the advice to wait.
 pub fn check(store: &dyn ReadStore, action: &Action) -> Result<(), Refusal> {
     let found = Lock::all(store).into_iter().find(|lock| Gate { store, lock }.stops(action));
+    // A command on a branch changes nothing that a publication reads.
+    let found = found.filter(|_| branches::current(store).is_none());
     found.map_or(Ok(()), |lock| Err(lock.refusal()))
 }
 

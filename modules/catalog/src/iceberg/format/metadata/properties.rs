@@ -48,7 +48,7 @@ pub(crate) const CONDITION_CHARS_MAX: usize = 2000;
 /// The property that says whether files of the table may be deleted.
 pub(crate) const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.
-const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
+pub(crate) const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
 /// The property with the compression of metadata files.
 const CODEC: &str = "write.metadata.compression-codec";
 /// Properties that need format version 3.

@@ -7,6 +7,7 @@ use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
+use crate::iceberg::state::branches::{self, Branched};
 use crate::iceberg::state::keys::{self, WAREHOUSES};
 use crate::iceberg::state::model::{Properties, Warehouse};
 use crate::iceberg::state::moments::shown::Shown;
@@ -27,6 +28,10 @@ impl Call<'_> {
     pub(super) fn config(&self) -> Evaluated {
         let wanted = self.warehouse();
         let (context, store) = (self.scope.context, self.scope.store);
+        if let Some(Branched { warehouse, .. }) = Branched::open(context, store, wanted)? {
+            let name = branches::prefix(&warehouse.name);
+            return Ok(reply(config(&Warehouse { name, ..warehouse }, None)));
+        }
         if let Some(shown) = Shown::open(context, store, wanted)? {
             return Ok(reply(config(&shown.warehouse, Some(shown.prefix()))));
         }

@@ -20,8 +20,18 @@ impl Call<'_> {
         scope.access().check(ObjectPrivilege::Select, table.securable(id), &table.name)?;
         let file = folders::resolve(&parameter(self.request, "location")?.unwrap_or_default())?;
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
+        let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
-        readable::check(&Access::new(scope.context, present), &warehouse, &table, &file)?;
+        let lake = Access::new(scope.context, present);
+        match self.branch.map(|branched| (&branched.warehouse, branched.origin(table.id))) {
+            None => readable::check(&lake, &warehouse, &table, &file)?,
+            Some((own, None)) => readable::check(&scope.access(), own, &table, &file)?,
+            // The folder around a fork has only files of this table.
+            Some(_) if folders::is_in(&file, folders::parent(&table.location)) => {
+                readable::check_ending(&file)?;
+            }
+            Some((_, Some(origin))) => readable::check(&lake, &warehouse, &origin, &file)?,
+        }
         let answer = HttpAnswer::new(204)
             .with_header("quorate-file", percent_encode(file.as_bytes()))
             .with_header("quorate-folder", percent_encode(warehouse.location.as_bytes()));

@@ -52,6 +52,9 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
+        if let Some(evaluated) = self.inherited(&object) {
+            return evaluated;
+        }
         if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
             return self.load_at(shown, &object, is_partial);
         }
@@ -215,6 +218,11 @@ impl Call<'_> {
     }
 
     fn proceed(&self, prepared: Prepared) -> Evaluated {
+        if let Prepared::Unchanged(object) | Prepared::Repeated(object) = &prepared
+            && let Some(evaluated) = self.inherited(object)
+        {
+            return self.scope.check_load(object).and(evaluated);
+        }
         let unchanged = |object: &Object| Reply::http(answer::loaded(object, None));
         self.scope.proceed(self.client, prepared, unchanged)
     }

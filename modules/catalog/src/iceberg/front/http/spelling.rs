@@ -10,6 +10,7 @@ use super::routes::{self, Operation};
 use super::{Call, path};
 use crate::iceberg::format::names::is_possible;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{self, STAGED};
 use crate::iceberg::state::model::Kind;
 use crate::iceberg::state::moments::shown::Shown;
@@ -78,7 +79,8 @@ impl Call<'_> {
                 || matches!(Shown::open(scope.context, scope.store, &names[0]), Ok(Some(_)));
             let is_url = || !is_prefix && self.find_warehouse(&names[0]).is_ok();
             let exists = keys::warehouse_id(scope.store, &names[0]).is_some();
-            usize::from(exists || is_moment() || is_url())
+            let is_branch = || !is_prefix && branches::named(scope.store, &names[0]).is_some();
+            usize::from(exists || is_branch() || is_moment() || is_url())
         })?;
         let rest = best(ways, &rest, operation.reads(), |rest| self.existing(&names[0], rest))?;
         names.extend(rest);

@@ -1,7 +1,7 @@
 //! The metadata tables `orders$snapshots`, `orders$history` and `orders$refs`. They read no
 //! document. Their first columns are those of StarRocks and Spark.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::ColumnType::{self, Int, Text, Timestamp, UInt};
 use quorate_guest::{
@@ -9,6 +9,7 @@ use quorate_guest::{
 };
 
 use crate::iceberg::format::metadata::annex::{REFS_BYTES_MAX, RefList};
+use crate::iceberg::state::branches::Branched;
 use crate::iceberg::state::history::notes::{BRANCHES, NOTES, noted_from};
 use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
 use crate::iceberg::state::model::{Commit, Object};
@@ -92,6 +93,8 @@ pub struct Subject<'a> {
     pub past: Option<&'a Past<'a>>,
     pub table: &'a Object,
     pub cursor: Option<&'a [u8]>,
+    /// On a branch: the number of its first own snapshot, and the earlier ones that the table has.
+    pub inherited: Option<(u64, BTreeSet<i64>)>,
 }
 
 /// A snapshot with its number in the history.
@@ -101,7 +104,24 @@ struct Traced {
     is_ancestor: bool,
 }
 
-impl Subject<'_> {
+impl<'a> Subject<'a> {
+    /// Returns the subject for a table on a branch, which inherits only the heads of its moment.
+    pub fn on_branch(self, branched: &'a Branched<'a>) -> Self {
+        let Some(origin) = &branched.origin(self.table.id) else { return self };
+        let past = Some(&branched.past);
+        let then =
+            Subject { store: &branched.past, past, table: origin, cursor: None, inherited: None };
+        let heads = then.refs().unwrap_or_default().with_main(origin.current);
+        let heads = heads.into_values().map(|head| head.snapshot).collect();
+        let past = past.filter(|_| !branched.branch.has_written(self.table));
+        Self { past, inherited: Some((origin.history.1, heads)), ..self }
+    }
+
+    fn has(&self, number: u64, commit: &Commit) -> bool {
+        let inherited = self.inherited.as_ref().filter(|(end, _)| number < *end);
+        inherited.is_none_or(|(_, heads)| heads.contains(&commit.snapshot.id))
+    }
+
     fn cursor<C: Codec>(&self) -> Result<Option<C>, Failure> {
         self.cursor.map(C::unpack).transpose().map_err(|why| invalid(format!("cursor: {why}")))
     }
@@ -128,6 +148,7 @@ impl Subject<'_> {
             }));
             next = page.next;
         }
+        all.retain(|one| self.has(one.number, &one.commit));
         let mut unseen: BTreeMap<_, _> =
             all.iter_mut().map(|one| (one.commit.snapshot.id, one)).collect();
         let mut id = self.table.current;
@@ -178,6 +199,7 @@ fn snapshots(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
     let ((history, end), mut page) = (table.history, RelationPage::default());
     let noted_from = if table.format == 1 { 0 } else { noted_from(store, table) };
     let all = HISTORY.scan_from(store, &(history, survey.next), &HISTORY.prefix(&history));
+    let all = all.filter(|((_, number), commit)| subject.has(*number, commit));
     // A moment has none of the later snapshots.
     for ((_, ordinal), Commit { snapshot, user, at }) in all.take_while(|(key, _)| key.1 < end) {
         if page.rows.len() == PAGE_SNAPSHOTS as usize {

@@ -8,6 +8,7 @@ use quorate_sql::{CatalogStatement, MomentStatement, ObjectName, Show};
 use super::catalogs::log;
 use super::{Lake, names};
 use crate::iceberg::format::names::is_possible;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::command::{Action, Command};
 use crate::iceberg::state::keys::{self, DROPPED, Levels, OBJECT_NAMES, name_key};
 use crate::iceberg::state::model::{Entry, Kind};
@@ -31,8 +32,11 @@ impl Lake<'_> {
         statement: MomentStatement,
     ) -> Result<Evaluation<Command>, Failure> {
         let (store, warehouse) = (self.store(), self.warehouse.id);
-        let exists =
-            |name: &str| is_possible(&[], name) && TAGS.contains(store, &(warehouse, name.into()));
+        let exists = |name: &str| {
+            is_possible(&[], name)
+                && TAGS.contains(store, &(warehouse, name.into()))
+                && branches::find(store, warehouse, name).is_none()
+        };
         match statement {
             MomentStatement::CreateTag { name, if_not_exists: true, .. } if exists(&name) => {
                 let note =
@@ -63,8 +67,13 @@ impl Lake<'_> {
         let (store, generation) = (self.store(), requests::generation(self.store()));
         let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime"]);
         let mut answer = Answer::from(columns.timestamps(&["Time", "CreateTime"]));
+        let branches =
+            BTreeSet::from_iter(branches::all(store, self.warehouse.id).map(|it| it.name));
         for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
             let Some(tag) = TAGS.get(store, &(warehouse, name.clone())) else { continue };
+            if branches.contains(&name) {
+                continue;
+            }
             let (time, created) = (timestamp_text(time_us), timestamp_text(tag.created.time_us));
             answer.push(
                 [name, format!("{generation}:{lsn}"), time, tag.user, created]

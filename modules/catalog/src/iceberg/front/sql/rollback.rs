@@ -20,6 +20,17 @@ use crate::shared::sql::Scope;
 /// # Errors
 /// Fails if the table lacks the snapshot, if the caller lacks `UPDATE`, or if a rule objects.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
+    let Some((name, id)) = parse(text)? else { return Ok(None) };
+    let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+    if catalog.eq_ignore_ascii_case(CATALOG) {
+        let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
+    Lake::open(scope, catalog)?.roll_back(&name, id).map(Some)
+}
+
+/// Returns the table and the snapshot of a rollback, or `None` for any other statement.
+pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, i64)>, Failure> {
     let tokens = &mut Tokens::new(text);
     let Some(name) = table_name(tokens) else { return Ok(None) };
     tokens.expect("(")?;
@@ -27,12 +38,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Comma
     let id = tokens.number()?;
     tokens.expect(")")?;
     tokens.end()?;
-    let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
-    if catalog.eq_ignore_ascii_case(CATALOG) {
-        let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
-        return Err(Failure::of(errors::UNSUPPORTED, message));
-    }
-    Lake::open(scope, catalog)?.roll_back(&name, id).map(Some)
+    Ok(Some((name, id)))
 }
 
 /// Reads the statement up to the name of the procedure.
@@ -47,7 +53,11 @@ fn table_name(tokens: &mut Tokens<'_>) -> Option<ObjectName> {
 }
 
 impl Lake<'_> {
-    fn roll_back(&self, name: &ObjectName, id: i64) -> Result<Evaluation<Command>, Failure> {
+    pub(super) fn roll_back(
+        &self,
+        name: &ObjectName,
+        id: i64,
+    ) -> Result<Evaluation<Command>, Failure> {
         self.check_seen()?;
         let (object, prepare) = (self.object(name)?, prepare::Scope::of(self.scope));
         if object.kind != Kind::Table {
@@ -67,7 +77,7 @@ impl Lake<'_> {
             Failure::of(errors::NOT_FOUND, message)
         };
         // The document decides: the history lacks very old snapshots, and loses expired ones later.
-        let list = match prepare.metadata(&object.metadata)? {
+        let list = match prepare.shown_metadata(&self.warehouse, &object)? {
             None => return Ok(Evaluation::Read(vec![prepare.to_read(&object)])),
             Some(json) => {
                 let table = Table::parse(&json).map_err(broken)?;

@@ -11,6 +11,7 @@ use super::history::{MetadataTable, Subject};
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
 use super::{column_search, names, warehouse};
+use crate::iceberg::state::branches::Branched;
 use crate::iceberg::state::history::rows::Totals;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Kind, Warehouse};
@@ -48,6 +49,8 @@ const VERSION_COLUMNS: [(&str, ColumnType); 9] = [
 /// of the catalog, which have no rows here.
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     let Some(catalog) = &name.catalog else { return Ok(None) };
+    let branched = Branched::open(access.context, access.store, catalog)?;
+    let access = &Access::new(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
     let store = shown.as_ref().map_or(access.store, |shown| shown);
     let access = &Access::new(access.context, store);
@@ -116,6 +119,8 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let catalog = name.catalog.as_deref().unwrap_or_default();
+    let branched = Branched::open(access.context, access.store, catalog)?;
+    let access = &Access::new(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
     let access = &Access::new(access.context, shown.as_ref().map_or(access.store, |shown| shown));
     let warehouse = warehouse(access.store, catalog)?;
@@ -130,7 +135,8 @@ pub fn scan(
             let table = &keys::object(store, namespace.id, name).ok_or_else(missing)?;
             access.check(ObjectPrivilege::Select, table.securable(warehouse.id), name)?;
             let past = shown.as_ref().map(|shown| &shown.past);
-            (found.page)(&Subject { store, past, table, cursor })
+            let subject = Subject { store, past, table, cursor, inherited: None };
+            (found.page)(&branched.iter().fold(subject, Subject::on_branch))
         }
     }
 }

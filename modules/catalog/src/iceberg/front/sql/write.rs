@@ -14,6 +14,7 @@ use crate::iceberg::format::metadata::{Commit, Table, plain};
 use crate::iceberg::front::maintenance::statements::execute;
 use crate::iceberg::prepare::appends::Company;
 use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::command::{Action, Client, Command, Named};
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Kind, Properties};
@@ -181,6 +182,8 @@ impl Lake<'_> {
                 // The commit reports a missing or damaged document.
                 let content = prepare.bytes_of(read).unwrap_or_default();
                 let content = plain(&content, DOCUMENT_BYTES_MAX).unwrap_or_default();
+                let content = branches::shown(self.store(), (&self.warehouse, &object), content)
+                    .unwrap_or_default();
                 match Table::parse(&content) {
                     Ok(table) => request(&table)?,
                     Err(_) => (r#"{"updates":[]}"#.to_owned(), Vec::new()),

@@ -48,7 +48,8 @@ impl<'a> Past<'a> {
         last.value.map(|record| decoded(&record))
     }
 
-    fn is_shown(&self, key: &[u8], value: &[u8]) -> bool {
+    /// Returns false for a row of an erased table.
+    pub(crate) fn is_shown(&self, key: &[u8], value: &[u8]) -> bool {
         match key[0] {
             tag::LAKE_OBJECT_NAMES => !self.is_erased(decoded::<Entry>(value).id),
             tag::LAKE_OBJECTS | tag::DEFINITIONS => !self.is_erased(id_in(key)),

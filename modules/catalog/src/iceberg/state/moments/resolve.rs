@@ -7,6 +7,7 @@ use super::undo::{decoded, has_tag};
 use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
 use crate::iceberg::format::names::is_possible;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::model::Warehouse;
 use crate::shared::calendar::{parse_datetime, timestamp_text};
 use crate::shared::model::Stamp;
@@ -57,6 +58,11 @@ pub(super) fn resolve_by(
         Refusal::new(Reason::NoWarehouse, format!("Moment {name}@{text} does not exist: {why}"))
     };
     if text.starts_with(|c: char| !c.is_ascii_digit()) {
+        if branches::find(store, *id, text).is_some() {
+            return Err(missing(format!(
+                "{text} is a branch. SHOW BRANCHES FROM {name} has the position of its beginning"
+            )));
+        }
         let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.to_owned())));
         let tag = tag.flatten().map(|tag| Moment { at: tag.at, tag: Some(text.to_owned()) });
         return tag

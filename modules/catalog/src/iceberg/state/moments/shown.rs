@@ -6,9 +6,11 @@ use quorate_sql::ObjectPrivilege;
 use super::resolve::{Clock, resolve_by};
 use super::undo::decoded;
 use super::{Moment, Past, newest, resolve, table_at};
+use crate::iceberg::format::branches::check_outside;
 use crate::iceberg::format::metadata::Table;
 use crate::iceberg::format::metadata::properties::{GC, PATHS};
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{self, OBJECTS};
 use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
 use crate::shared::grants::{ALL, Access, Securable};
@@ -140,8 +142,9 @@ pub(crate) fn fence(table: &mut Table<'_>) {
 }
 
 /// Checks that a new folder is not the location of a table at a moment, which a user may have
-/// copied from an engine's `SHOW CREATE TABLE`.
+/// copied from an engine's `SHOW CREATE TABLE`. The same goes for a branch.
 pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Refusal> {
+    check_outside(&warehouse.location, url)?;
     let below = url.strip_prefix(&warehouse.location).unwrap_or_default();
     // The first folder is in no table, and a database may have this name.
     if below.split('/').skip(2).all(|name| name != FENCE) {
@@ -154,8 +157,11 @@ pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Ref
     Err(Refusal::new(Reason::Argument, message))
 }
 
-/// Returns the refusal for a change, if `name` is that of a moment.
+/// Returns the refusal for a change, if `name` is that of a moment or a branch.
 pub fn read_only(store: &dyn ReadStore, name: &str) -> Option<Refusal> {
+    if branches::named(store, name).is_some() {
+        return Some(branches::only_in_lake(name));
+    }
     let (Warehouse { name: catalog, .. }, ..) = split(store, name)?;
     let message = format!(
         "{name} is a moment, which can only be read. Change the catalog {catalog}, or use RESTORE"

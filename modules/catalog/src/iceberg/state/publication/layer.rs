@@ -1,26 +1,21 @@
 //! The rows that a publication will write, as a store above the state.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 
-use quorate_guest::store::{KEY_BYTES_MAX, PAGE_ROWS_MAX};
 use quorate_guest::{Codec, Page, ReadStore, Table, WriteStore};
 
 use super::Lock;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::model::Object;
+use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay, host_of};
 use crate::shared::keys::{Tail, tag};
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
-pub const LAYERS: Table<(u64, Tail), Option<Vec<u8>>> = Table::new(tag::LAYERS);
+pub const LAYERS: Layers = Table::new(tag::LAYERS);
 /// The undo rows in a layer have this LSN plus the number of the publication, because they are
 /// written before its position is known.
 pub const PENDING_LSN: u64 = 1 << 62;
-/// The length of the tag and the number before the key of a row.
-const PREFIX_BYTES: usize = 9;
-/// The length of a key in a layer.
-const LAYERED_BYTES_MAX: usize = KEY_BYTES_MAX - PREFIX_BYTES - 1;
 /// An estimate of the fuel for a read or write, and for each of its bytes.
 pub const CALL_WORK: usize = 20_000;
 pub const BYTE_WORK: usize = 40;
@@ -119,33 +114,6 @@ impl<'a> Layered<'a> {
         self.count(page.pairs.iter().map(|(key, value)| key.len() + value.len()).sum());
         page
     }
-
-    /// Merges a page of the state with one of each layer, as far as all of them reach.
-    fn merged(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
-        let page = self.page(low, high, reverse, max_rows);
-        let (mut rows, mut ends) = (BTreeMap::from_iter(page.pairs), Vec::from_iter(page.next));
-        for number in &self.numbers {
-            let [low, high] = [low, high].map(|end| {
-                let end = &end[..end.len().min(LAYERED_BYTES_MAX + 1)];
-                LAYERS.stored_key(&(*number, Tail(end.to_vec())))
-            });
-            let page = self.page(&low, &high, reverse, max_rows);
-            ends.extend(page.next.map(|next| next[PREFIX_BYTES..].to_vec()));
-            for (key, value) in page.pairs {
-                match Codec::unpack(&value).expect("stored values decode") {
-                    Some(value) => rows.insert(key[PREFIX_BYTES..].to_vec(), value),
-                    None => rows.remove(&key[PREFIX_BYTES..]),
-                };
-            }
-        }
-        let next = if reverse { ends.into_iter().max() } else { ends.into_iter().min() };
-        let mut pairs = Vec::from_iter(rows);
-        pairs.retain(|(key, _)| next.as_ref().is_none_or(|next| (key < next) != reverse));
-        if reverse {
-            pairs.reverse();
-        }
-        Page { pairs, next }
-    }
 }
 
 impl ReadStore for Layered<'_> {
@@ -167,54 +135,12 @@ impl ReadStore for Layered<'_> {
         if !is_layered(low) {
             return self.page(low, high, reverse, max_rows);
         }
-        let (mut page, mut rows) = (self.merged(low, high, reverse, max_rows), max_rows);
-        while let Some(next) = page.next.as_deref().filter(|_| page.pairs.is_empty()) {
-            rows = PAGE_ROWS_MAX.min(2 * rows);
-            let (low, high) = if reverse { (low, next) } else { (next, high) };
-            page = self.merged(low, high, reverse, rows);
-        }
-        let kept = max_rows as usize;
-        if page.pairs.len() > kept {
-            page.next = Some(page.pairs[kept - usize::from(reverse)].0.clone());
-            page.pairs.truncate(kept);
-        }
-        page
+        let page = &|low: &[u8], high: &[u8], reverse, rows| self.page(low, high, reverse, rows);
+        let overlay = Overlay { layers: LAYERS, numbers: &self.numbers, stored: page, below: page };
+        overlay.scan(low, high, reverse, max_rows)
     }
 
-    #[cfg(not(target_family = "wasm"))]
-    fn native_delete_after_command(&self, location: &str) {
-        self.base.native_delete_after_command(location);
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_judge(
-        &self,
-        rule: &str,
-        change: &str,
-        settings: &[(String, String)],
-    ) -> quorate_guest::rules::Verdict {
-        self.base.native_judge(rule, change, settings)
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_round(&self) -> &quorate_guest::testing::Round<'_> {
-        self.base.native_round()
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_continue_with(&self, statement: &str) {
-        self.base.native_continue_with(statement);
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_end_with(&self, statement: &str) {
-        self.base.native_end_with(statement);
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_history(&self) -> &quorate_guest::testing::History {
-        self.base.native_history()
-    }
+    host_of!(base);
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
 
 /// The number of tables, views and namespaces that one step drops. Each changes about a dozen rows.
-const STEP_OBJECTS: usize = 64;
+pub(crate) const STEP_OBJECTS: usize = 64;
 
 /// Drops a part of what is in dropped warehouses and namespaces, beginning with the id `first`.
 /// Adds a job for the rest. `now` is the time of the running command or job.

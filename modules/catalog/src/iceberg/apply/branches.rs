@@ -1,0 +1,233 @@
+//! Commands and jobs that create, renew and end branches. [`run`] runs a command on a branch.
+
+use quorate_guest::store::prefix_end;
+use quorate_guest::{Context, Job, Key, Reply, WriteStore};
+use quorate_sql::ObjectPrivilege::{Alter, Usage};
+
+use super::Change;
+use super::moments::check_name;
+use crate::iceberg::format::branches::{life, root};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::command::BranchCommand;
+use crate::iceberg::state::branches::layer::LAYERS;
+use crate::iceberg::state::branches::{self, BRANCHES, Branch};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::moments::{TAGS, Tag};
+use crate::iceberg::state::outcome::LIFETIME_US;
+use crate::iceberg::state::owners::{self, Part, migration};
+use crate::shared::grants::{self, Grant, Securable};
+use crate::shared::keys::{GRANTS, tag};
+use crate::shared::model::Stamp;
+
+pub(crate) mod run;
+
+/// The number of branches of a catalog. `DROP CATALOG` ends all in one command.
+const BRANCHES_MAX: usize = 256;
+/// The number of rows that one job removes from a layer.
+const STEP_ROWS: u32 = 1024;
+/// The time for which an expiry waits for a merge, in microseconds: one hour.
+const PUT_OFF_US: u64 = 3_600_000_000;
+
+/// Runs a command for a branch.
+pub fn apply(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    command: BranchCommand,
+) -> Result<Reply, Refusal> {
+    let seen = Observed::default();
+    let mut change = Change::new(context, store, &seen);
+    match command {
+        BranchCommand::Create { warehouse, name, at, expiry_us } => {
+            change.create_branch(warehouse, name, at, expiry_us)?;
+        }
+        BranchCommand::Alter { id, expiry_us } => {
+            let branch = Branch { expiry_us, used_us: context.time_us, ..change.own_branch(id)? };
+            BRANCHES.put(change.store, &branch.key(), &branch);
+            plan_expiry(change.store, &branch);
+            change.tell_of_branch(&branch, "alter branch");
+        }
+        BranchCommand::Drop { id } => {
+            let branch = change.own_branch(id)?;
+            branch.check_unfrozen(change.store)?;
+            change.end_branch(&branch);
+            change.tell_of_branch(&branch, "drop branch");
+        }
+        BranchCommand::Run { id, number, command } => {
+            let branch = branches::by_id(store, id).filter(|branch| branch.number == number);
+            return run::logged(context, store, branch.ok_or_else(ended)?, *command);
+        }
+    }
+    Ok(Reply::done())
+}
+
+fn ended() -> Refusal {
+    Refusal::new(Reason::Conflict, "the branch was merged or dropped meanwhile")
+}
+
+/// Runs the expiry of a branch, or removes a part of a layer. Returns false for any other job.
+pub fn run_job(context: &Context, store: &mut dyn WriteStore, mut key: &[u8]) -> bool {
+    match <(u8, u64)>::decode_key(&mut key).ok().filter(|_| key.is_empty()) {
+        Some((tag::LAKE_BRANCHES, id)) => {
+            Change::new(context, store, &Observed::default()).expire_branch(id);
+        }
+        Some((tag::BRANCH_LAYERS, number)) => {
+            let layer = LAYERS.prefix(&number);
+            if store.delete_some(&layer, &prefix_end(&layer), STEP_ROWS).next.is_some() {
+                store.put_job(&job(tag::BRANCH_LAYERS, number, 0));
+            }
+        }
+        _ => return false,
+    }
+    true
+}
+
+fn job(tag: u8, number: u64, due_us: u64) -> Job {
+    Job { key: [&[tag][..], &number.to_be_bytes()].concat(), due_us, payload: Vec::new() }
+}
+
+/// Plans the next look at the last use. A command on the branch leaves this job as it is.
+fn plan_expiry(store: &mut dyn WriteStore, branch: &Branch) {
+    if let Some(due_us) = branch.expires_us() {
+        store.put_job(&job(tag::LAKE_BRANCHES, branch.id, due_us));
+    }
+}
+
+impl Change<'_> {
+    fn create_branch(
+        &mut self,
+        warehouse: u64,
+        name: String,
+        at: Option<Stamp>,
+        expiry_us: Option<u64>,
+    ) -> Result<(), Refusal> {
+        let lake = self.warehouse(warehouse)?;
+        self.access().check(Alter, Securable::catalog(warehouse), &lake.name)?;
+        check_name("branch", &name)?;
+        self.check_untagged(warehouse, &name)?;
+        at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+        self.check_branchable(&lake)?;
+        let (caller, now) = (&self.context.caller, self.stamp);
+        let branch = self.begin_life(Branch {
+            id: 0,
+            number: 0,
+            previous: None,
+            warehouse,
+            name,
+            home: lake.location,
+            life: String::new(),
+            at: at.unwrap_or(now),
+            user: caller.name.clone(),
+            creator: caller.id,
+            created: now,
+            began: now,
+            used_us: now.time_us,
+            expiry_us,
+            version: 0,
+            merging: None,
+        });
+        if !self.access().is_full() {
+            let grant = Grant { privileges: Usage.into(), grantable: Usage.into() };
+            GRANTS.put(self.store, &(branch.securable(), caller.id), &grant);
+        }
+        plan_expiry(self.store, &branch);
+        self.tell_of_branch(&branch, "create branch");
+        Ok(())
+    }
+
+    /// Checks that a warehouse can have one more branch.
+    fn check_branchable(&mut self, lake: &Warehouse) -> Result<(), Refusal> {
+        if branches::all(self.store, lake.id).count() >= BRANCHES_MAX {
+            let message = format!("A catalog can have {BRANCHES_MAX} branches. Drop one first");
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        migration::finish(self.store)?;
+        // Earlier releases let clients choose this folder.
+        let (folder, parts) =
+            (root(&lake.location), [Part::Databases, Part::Locations, Part::Paths]);
+        if parts.into_iter().any(|part| owners::exactly(self.store, part, &folder).is_some()) {
+            let message = format!(
+                "Branches need the folder {folder}, which a database or table has. Find the owner \
+                 in quorate.warehouse_folders, copy its content elsewhere, and drop the owner"
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        Ok(())
+    }
+
+    /// Returns a branch that the caller may change or drop.
+    fn own_branch(&self, id: u64) -> Result<Branch, Refusal> {
+        let branch = branches::by_id(self.store, id).ok_or_else(ended)?;
+        if branch.creator != self.context.caller.id {
+            let lake = branch.lake(self.store);
+            self.access().check(Alter, Securable::catalog(lake.id), &lake.name)?;
+        }
+        Ok(branch)
+    }
+
+    /// Stores a branch with an empty layer and new folders, and keeps its moment. The number of the
+    /// first life is the id of the branch.
+    fn begin_life(&mut self, branch: Branch) -> Branch {
+        let (number, now) = (keys::new_id(self.store), self.stamp);
+        let life = life(&branch.name, number, &Random::new(&self.context.seed()).id());
+        let id = if branch.previous.is_some() { branch.id } else { number };
+        let branch = Branch { id, number, life, began: now, used_us: now.time_us, ..branch };
+        BRANCHES.put(self.store, &branch.key(), &branch);
+        let tag = Tag { at: branch.at, user: branch.user.clone(), created: now };
+        TAGS.put(self.store, &branch.key(), &tag);
+        self.keep_moment(branch.warehouse, &branch.name, branch.at);
+        branch
+    }
+
+    /// Gives up the moment of a life. A job removes the layer at `due_us`.
+    fn end_life(&mut self, branch: &Branch, due_us: u64) {
+        TAGS.delete(self.store, &branch.key());
+        self.give_up_moment(branch.warehouse, &branch.name, branch.at.lsn);
+        self.store.put_job(&job(tag::BRANCH_LAYERS, branch.number, due_us));
+    }
+
+    /// Lets a branch begin again at a moment that has all its undo rows. The old layer stays for as
+    /// long as clients repeat requests.
+    pub(super) fn renew_branch(&mut self, branch: &Branch, at: Stamp) -> Branch {
+        self.end_life(branch, self.stamp.time_us + LIFETIME_US);
+        let (previous, version) = (Some(branch.number), branch.version + 1);
+        self.begin_life(Branch { at, previous, version, merging: None, ..branch.clone() })
+    }
+
+    /// Removes a branch. Its expiry finds nothing to do later.
+    pub(super) fn end_branch(&mut self, branch: &Branch) {
+        self.end_life(branch, 0);
+        BRANCHES.delete(self.store, &branch.key());
+        grants::removal::begin(self.store, &branch.securable().content());
+    }
+
+    /// Ends the branches of a warehouse that is dropped, which needs `force`.
+    pub(super) fn end_branches(&mut self, lake: &Warehouse, force: bool) -> Result<(), Refusal> {
+        let all: Vec<_> = branches::all(self.store, lake.id).collect();
+        if !all.is_empty() && !force {
+            let message = format!("Catalog {} has branches. Drop them, or use FORCE", lake.name);
+            return Err(Refusal::new(Reason::NotEmpty, message));
+        }
+        all.iter().for_each(|branch| self.end_branch(branch));
+        Ok(())
+    }
+
+    fn expire_branch(&mut self, id: u64) {
+        let Some(branch) = branches::by_id(self.store, id) else { return };
+        let now_us = self.stamp.time_us;
+        if branch.expires_us().is_none_or(|due_us| now_us < due_us) {
+            plan_expiry(self.store, &branch);
+        } else if branch.check_unfrozen(self.store).is_err() {
+            self.store.put_job(&job(tag::LAKE_BRANCHES, id, now_us + PUT_OFF_US));
+        } else {
+            self.end_branch(&branch);
+            self.tell_of_branch(&branch, "drop branch");
+        }
+    }
+
+    fn tell_of_branch(&mut self, branch: &Branch, action: &str) {
+        self.tell_of_tag(branch.lake(self.store), &branch.name, action);
+    }
+}

@@ -1,0 +1,119 @@
+//! Runs an ordinary command on a branch.
+//!
+//! The command runs on a draft, and only its rows are taken from there. So the command can give the
+//! lake no job and no event.
+
+use quorate_guest::{Context, Reply, WriteStore};
+
+use crate::iceberg::apply::{Change, creators, run_in};
+use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS, may_delete_files};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::{self, BRANCHES, Branch, Branched, layer};
+use crate::iceberg::state::command::{Action, Command};
+use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
+use crate::iceberg::state::maintenance::settings::is_registered;
+use crate::iceberg::state::model::{Kind, Properties, Warehouse};
+use crate::iceberg::state::moments::undo::is_recorded;
+use crate::iceberg::state::owners::databases;
+use crate::iceberg::state::publication;
+use crate::iceberg::state::removal::content::{self, STEP_OBJECTS};
+use crate::shared::draft::Draft;
+
+/// The number of steps in which one command drops the content of a database.
+const DROP_STEPS_MAX: usize = 4;
+
+/// Runs a command at its position in the log.
+pub(super) fn logged(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    mut branch: Branch,
+    command: Command,
+) -> Result<Reply, Refusal> {
+    let mut seen = creators::presumed(&command.action);
+    // No other program has files in the folders of a branch.
+    if let Action::Stage { swap, .. } = &command.action {
+        seen.empty.extend([swap.location.clone()]);
+    }
+    // The moment may have the changes of a publication that is not settled yet.
+    let (reply, writes) = publication::layer::read(store, |lake| {
+        let branched = Branched::new(lake, &branch).for_caller(context);
+        admit(&branched, &command.action)?;
+        let mut draft = Draft::new(&branched);
+        let reply = run_in(&mut Change::new(context, &mut draft, &seen), command)?;
+        Ok::<_, Refusal>((reply, draft.into_writes()))
+    })?;
+    branch.version += u64::from(writes.keys().any(|key| is_recorded(key)));
+    branch.used_us = context.time_us;
+    layer::write(store, &branch, writes)?;
+    BRANCHES.put(store, &branch.key(), &branch);
+    Ok(reply)
+}
+
+/// Checks that a branch takes a change from the caller now.
+pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
+    let is_possible = match action {
+        Action::Commit(swap) => !is_registered(&swap.summary),
+        Action::CreateNamespace { .. }
+        | Action::SetProperties { .. }
+        | Action::DropNamespace { .. }
+        | Action::ForceDropNamespace { .. }
+        | Action::Stage { .. }
+        | Action::Transaction { .. }
+        | Action::Rename { .. }
+        | Action::Drop { .. }
+        | Action::Recover { .. }
+        | Action::Refuse(_)
+        | Action::CountConflict { .. } => true,
+        _ => false,
+    };
+    if !is_possible {
+        return Err(branches::only_in_lake(&branched.warehouse.name));
+    }
+    branched.check_open()?;
+    branched.branch.check_unfrozen(branched.past.present)
+}
+
+/// Checks the properties that a table or view gets on a branch.
+pub fn check_properties(kind: Kind, properties: &Properties) -> Result<(), Refusal> {
+    let paths = if kind == Kind::Table { &PATHS[..] } else { &[METADATA_PATH] };
+    let path = paths.iter().copied().find(|name| properties.contains_key(*name));
+    let deletes = kind == Kind::Table && may_delete_files(properties);
+    let Some(name) = path.or(deletes.then_some(GC)) else { return Ok(()) };
+    let message = format!(
+        "Cannot change {name} on a branch: engines could then write or delete files of the lake. \
+         Change the property in the lake, after the merge"
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}
+
+impl Change<'_> {
+    /// Returns whether the command runs on a branch of this warehouse.
+    pub(in crate::iceberg::apply) fn is_on_branch(&self, warehouse: &Warehouse) -> bool {
+        branches::of(self.store, warehouse).is_some()
+    }
+
+    /// Lets a database of the lake own the folder that the database shows on a branch.
+    pub(in crate::iceberg::apply) fn inherit_database(&mut self, warehouse: &Warehouse, id: u64) {
+        if self.is_on_branch(warehouse)
+            && !OWNERS.contains(self.store, &id)
+            && let Some(namespace) = NAMESPACES.get(self.store, &id)
+        {
+            let url = databases::folder(self.store, warehouse, &namespace);
+            databases::assign(self.store, &namespace, &url, true);
+        }
+    }
+
+    /// Drops the rest of a dropped database at once, because a branch has no jobs.
+    pub(in crate::iceberg::apply) fn drop_content(&mut self) -> Result<(), Refusal> {
+        (1..DROP_STEPS_MAX).for_each(|_| content::remove(self.store, self.stamp, None));
+        if DROPPED_PLACES.iter(self.store).next().is_none() {
+            return Ok(());
+        }
+        let message = format!(
+            "On a branch, one statement drops about {} tables, views and databases at most. Drop a \
+             part of them first",
+            DROP_STEPS_MAX * (STEP_OBJECTS - 1)
+        );
+        Err(Refusal::new(Reason::TooLarge, message))
+    }
+}

@@ -1,0 +1,64 @@
+//! The folders of branches, and the properties that keep engines on a branch from deleting files.
+//!
+//! | folder in `quorate.branches` | content |
+//! |---|---|
+//! | `tables/<table>/<life>` | the files that a branch adds to a table or view of the lake |
+//! | `new/<life>` | the databases of a branch, with the tables and views that the branch creates |
+
+use std::collections::BTreeMap;
+
+use super::metadata::properties::{DELETE_AFTER_COMMIT, GC, PATHS};
+use super::refusal::{Reason, Refusal};
+use crate::shared::digest;
+
+/// The folder of all branches in a warehouse. The default folder of no database has this name.
+pub const FOLDER: &str = "quorate.branches";
+
+/// Returns the folder of all branches of a warehouse.
+pub fn root(warehouse: &str) -> String {
+    format!("{warehouse}/{FOLDER}")
+}
+
+/// Returns the folder around all forks of a table or view. A cluster from a backup may give the id
+/// to another table, so the UUID counts too.
+pub fn of_table(warehouse: &str, id: u64, uuid: &str) -> String {
+    format!("{}/tables/{id}-{}", root(warehouse), name_digest(uuid))
+}
+
+/// Returns the folder for the tables and views that a branch creates in one life.
+pub fn of_new(warehouse: &str, life: &str) -> String {
+    format!("{}/new/{life}", root(warehouse))
+}
+
+/// Returns the name of the folders that a branch has in one life.
+pub fn life(name: &str, number: u64, entropy: &str) -> String {
+    format!("{}-{number}-{entropy}", name_digest(name))
+}
+
+/// Returns eight hexadecimal digits that stand for a name.
+pub fn name_digest(name: &str) -> String {
+    digest::text(&digest::digest(name.as_bytes()))[..8].to_owned()
+}
+
+/// Returns whether a URL or path leads through a folder of branches.
+pub fn is_within(url: &str) -> bool {
+    url.split('/').any(|part| part == FOLDER)
+}
+
+/// Checks that a client may choose a folder for something in a warehouse.
+pub fn check_outside(warehouse: &str, url: &str) -> Result<(), Refusal> {
+    if !is_within(url.strip_prefix(warehouse).unwrap_or(url)) {
+        return Ok(());
+    }
+    let message = format!(
+        "Cannot use {url}: the files in {FOLDER} end with their branches. Choose another location, \
+         or run MERGE BRANCH"
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}
+
+/// Changes the properties of a table to those that the table has on a branch.
+pub fn fence(properties: &mut BTreeMap<String, String>) {
+    properties.retain(|name, _| !PATHS.contains(&name.as_str()) && name != DELETE_AFTER_COMMIT);
+    properties.insert(GC.to_owned(), "false".to_owned());
+}

@@ -1,0 +1,39 @@
+//! Requests about branches, and the way of a request on a branch into the log.
+
+use quorate_guest::{Evaluation, Then, Writing};
+
+use crate::iceberg::apply::branches::run::admit;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::branches::command::BranchCommand;
+use crate::iceberg::state::branches::{Branch, Branched};
+use crate::iceberg::state::command::Command;
+
+pub mod relation;
+pub mod statements;
+
+/// Turns an evaluation on the store of a branch into an evaluation for the host.
+pub fn confined(
+    branched: &Branched<'_>,
+    evaluation: Evaluation<Command>,
+) -> Result<Evaluation<BranchCommand>, Refusal> {
+    let Branch { id, number, ref home, .. } = branched.branch;
+    let wrap = |command: Command| {
+        admit(branched, &command.action)?;
+        Ok::<_, Refusal>(BranchCommand::Run { id, number, command: Box::new(command) })
+    };
+    Ok(match evaluation {
+        Evaluation::Reply(reply) => Evaluation::Reply(reply),
+        Evaluation::Listing(listing) => Evaluation::Listing(listing),
+        Evaluation::Read(locations) => Evaluation::Read(locations),
+        Evaluation::Command(command) => Evaluation::Command(wrap(command)?),
+        Evaluation::Write(Writing { claims, mut owned, documents, then }) => {
+            let then = match then {
+                Then::Reply(reply) => Then::Reply(reply),
+                Then::Command(command) => Then::Command(wrap(command)?),
+            };
+            // The host knows only the folder of the lake.
+            owned.fill(home.clone());
+            Evaluation::Write(Writing { claims, owned, documents, then })
+        }
+    })
+}

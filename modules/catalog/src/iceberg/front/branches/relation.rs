@@ -1,0 +1,68 @@
+//! The relation `quorate.branches`, and `SHOW BRANCHES`.
+
+use quorate_guest::ColumnType::{self, Text, Timestamp};
+use quorate_guest::{
+    Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Reply, requests,
+};
+
+use super::statements::NEVER;
+use crate::iceberg::state::branches::{self, BRANCHES, Branch};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::duration;
+use crate::shared::grants::{Access, Securable};
+use crate::shared::sql::answer::{Answer, Columns};
+use crate::shared::sql::page::Row;
+
+/// The name of the relation.
+pub const NAME: &str = "branches";
+/// The number of branches that are visited for one page.
+const PAGE_ROWS: u32 = 256;
+/// The columns after the catalog.
+const COLUMNS: [(&str, ColumnType); 8] = [
+    ("Name", Text),
+    ("Position", Text),
+    ("Time", Timestamp),
+    ("Creator", Text),
+    ("LastUsed", Timestamp),
+    ("Expires", Timestamp),
+    ("ExpireAfter", Text),
+    ("CreateTime", Timestamp),
+];
+
+/// Returns the description for the host.
+pub fn describe() -> Relation {
+    let columns = [("Catalog", Text)].into_iter().chain(COLUMNS);
+    let columns = columns.map(|(name, kind)| RelationColumn::new(name, kind)).collect();
+    Relation { name: RelationName::new(DATABASE, NAME), columns }
+}
+
+/// Returns one page, with the branches of the catalogs that the caller sees.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let (store, page) = (access.store, BRANCHES.page(access.store, cursor, PAGE_ROWS));
+    let seen = page.entries.iter().filter(|((id, _), _)| access.sees(Securable::catalog(*id)));
+    let rows = seen.map(|(_, one)| [vec![one.lake(store).name.into()], row(store, one)].concat());
+    RelationPage { rows: rows.collect(), next: page.next }
+}
+
+/// Lists the branches of a warehouse.
+pub(super) fn show(store: &dyn ReadStore, warehouse: u64) -> Result<Reply, Failure> {
+    let times = COLUMNS.iter().filter(|(_, kind)| *kind == Timestamp).map(|(name, _)| *name);
+    let columns = Columns::new(COLUMNS.map(|(name, _)| name)).timestamps(&Vec::from_iter(times));
+    let mut answer = Answer::from(columns);
+    branches::all(store, warehouse).for_each(|branch| answer.push(row(store, &branch)));
+    answer.reply(None)
+}
+
+fn row(store: &dyn ReadStore, branch: &Branch) -> Row {
+    vec![
+        branch.name.as_str().into(),
+        format!("{}:{}", requests::generation(store), branch.at.lsn).into(),
+        timestamp_text(branch.at.time_us).into(),
+        branch.user.as_str().into(),
+        timestamp_text(branch.used_us).into(),
+        branch.expires_us().map(timestamp_text).into(),
+        branch.expiry_us.map_or(NEVER.to_owned(), duration::text).into(),
+        timestamp_text(branch.created.time_us).into(),
+    ]
+}

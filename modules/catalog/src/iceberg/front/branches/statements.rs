@@ -1,0 +1,126 @@
+//! `CREATE BRANCH`, `ALTER BRANCH`, `DROP BRANCH` and `SHOW BRANCHES`.
+
+use quorate_guest::{Evaluation, Failure, Tokens, errors};
+
+use super::relation;
+use crate::iceberg::apply::branches::apply;
+use crate::iceberg::front::sql::Lake;
+use crate::iceberg::state::branches::command::BranchCommand;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::{branches, moments};
+use crate::shared::draft::Draft;
+use crate::shared::duration;
+use crate::shared::grants::Securable;
+use crate::shared::names::CATALOG;
+use crate::shared::refusal::{invalid, noted_if};
+use crate::shared::sql::Scope;
+
+/// The forms, for the description of the module.
+pub const FORMS: [&str; 3] = ["CREATE BRANCH ..", "ALTER BRANCH ..", "DROP BRANCH .."];
+/// The only property of a branch, its value for a branch that stays, and its default: a week.
+const EXPIRE_AFTER: &str = "expire-after";
+pub(super) const NEVER: &str = "never";
+const DEFAULT_EXPIRY_US: u64 = 7 * 86_400_000_000;
+
+type Evaluated = Result<Evaluation<BranchCommand>, Failure>;
+
+/// Evaluates a statement about branches. Returns `None` for any other.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
+    let tokens = &mut Tokens::new(text);
+    if tokens.accept("CREATE BRANCH") {
+        Some(create(scope, tokens))
+    } else if tokens.accept("ALTER BRANCH") {
+        Some(alter(scope, tokens))
+    } else if tokens.accept("DROP BRANCH") {
+        Some(drop(scope, tokens))
+    } else {
+        tokens.accept("SHOW BRANCHES").then(|| show(scope, tokens))
+    }
+}
+
+fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let may_exist = tokens.accept("IF NOT EXISTS");
+    let (name, lake) = names(scope, tokens)?;
+    let as_of = tokens.accept("AS OF").then(|| tokens.string()).transpose()?;
+    let expiry_us =
+        if tokens.accept("PROPERTIES") { expiry(tokens)? } else { Some(DEFAULT_EXPIRY_US) };
+    tokens.end()?;
+    if may_exist && branches::find(scope.store, lake.id, &name).is_some() {
+        let note = Failure::of(errors::ALREADY_EXISTS, format!("Branch '{name}' already exists"));
+        return noted_if(true, note).map(Evaluation::Reply);
+    }
+    let find = |text: String| moments::resolve(scope.context, scope.store, &lake, &text);
+    let at = as_of.map(find).transpose()?.map(|moment| moment.at);
+    propose(scope, BranchCommand::Create { warehouse: lake.id, name, at, expiry_us })
+}
+
+fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (name, lake) = names(scope, tokens)?;
+    tokens.expect("SET")?;
+    let expiry_us = expiry(tokens)?;
+    tokens.end()?;
+    let branch = branches::find(scope.store, lake.id, &name);
+    let id = branch.ok_or_else(|| branches::unknown(&lake.name, &name))?.id;
+    propose(scope, BranchCommand::Alter { id, expiry_us })
+}
+
+fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let may_lack = tokens.accept("IF EXISTS");
+    let (name, lake) = names(scope, tokens)?;
+    tokens.end()?;
+    let Some(branch) = branches::find(scope.store, lake.id, &name) else {
+        let unknown = branches::unknown(&lake.name, &name);
+        return noted_if(may_lack, unknown.into()).map(Evaluation::Reply);
+    };
+    propose(scope, BranchCommand::Drop { id: branch.id })
+}
+
+fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let named =
+        (tokens.accept("FROM") || tokens.accept("IN")).then(|| tokens.name()).transpose()?;
+    tokens.end()?;
+    let name = named.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+    let lake = lake(scope, name.rsplit_once('@').map_or(name, |(catalog, _)| catalog))?;
+    relation::show(scope.store, lake.id).map(Evaluation::Reply)
+}
+
+/// Reads `name ON CATALOG catalog`.
+fn names(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<(String, Warehouse), Failure> {
+    let name = tokens.name()?;
+    tokens.expect("ON CATALOG")?;
+    Ok((name, lake(scope, &tokens.name()?)?))
+}
+
+/// Returns a catalog that can have branches, and that the caller sees.
+pub fn lake(scope: &Scope<'_>, name: &str) -> Result<Warehouse, Failure> {
+    if name.eq_ignore_ascii_case(CATALOG) {
+        let message = format!("{CATALOG} has no branches: name an Iceberg catalog");
+        return Err(Failure::of(errors::UNSUPPORTED, message));
+    }
+    let warehouse = Lake::open(scope, name)?.warehouse;
+    scope.access().check_seen(Securable::catalog(warehouse.id), name)?;
+    Ok(warehouse)
+}
+
+/// Reads the properties of a branch, and returns its expiry.
+fn expiry(tokens: &mut Tokens<'_>) -> Result<Option<u64>, Failure> {
+    tokens.expect("(")?;
+    if tokens.string()? != EXPIRE_AFTER {
+        return Err(invalid(format!("Unknown property: a branch has only '{EXPIRE_AFTER}'")));
+    }
+    tokens.expect("=")?;
+    let value = tokens.string()?;
+    tokens.expect(")")?;
+    if value.eq_ignore_ascii_case(NEVER) {
+        return Ok(None);
+    }
+    let expiry_us = duration::parse(EXPIRE_AFTER, &value);
+    let expiry_us = expiry_us.map_err(|why| invalid(format!("{why}, or {NEVER}")))?;
+    Ok((expiry_us > 0).then_some(expiry_us))
+}
+
+/// Runs a command on a draft, so that the client learns why the command is refused.
+fn propose(scope: &Scope<'_>, command: BranchCommand) -> Evaluated {
+    apply(scope.context, &mut Draft::new(scope.store), command.clone())?;
+    Ok(Evaluation::Command(command))
+}

@@ -1,0 +1,82 @@
+//! Checks the branches against their tags, and the rows of a layer against each other.
+
+use quorate_guest::{Codec, Table};
+
+use super::Check;
+use crate::iceberg::state::branches::layer::{LAYERS, Source};
+use crate::iceberg::state::branches::{BY_ID, Branch};
+use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES, name_key, namespace_key};
+use crate::iceberg::state::model::{Commit, Definition, Entry, Namespace, Object, Warehouse};
+use crate::iceberg::state::moments::{TAGS, Tag};
+use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::{Tail, tag};
+
+/// The branches without their index, for look-ups that do not panic on damaged data.
+const BRANCHES: Table<(u64, String), Branch> = Table::new(tag::LAKE_BRANCHES);
+
+impl Check<'_> {
+    /// Checks a row about branches. `stored` is its key, which begins with `tag`.
+    pub(super) fn row_of_branches(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
+        match tag {
+            tag::LAKE_BRANCHES => self.branch(&decoded_key(&stored[1..])?, &decoded(value)?),
+            tag::BRANCH_IDS => self.audit.index_key(&BY_ID, &BRANCHES, stored),
+            _ => {
+                let (number, Tail(key)) = decoded_key(&stored[1..])?;
+                self.audit.id(number)?;
+                let is_possible = Source::of(&key).is_layered();
+                ensure(is_possible, || format!("layer {number} has a row that none can have"))?;
+                let value: Option<Vec<u8>> = decoded(value)?;
+                value.map_or(Ok(()), |value| self.row_of_layer(number, &key, &value))
+            }
+        }
+    }
+
+    fn branch(&self, key: &(u64, String), branch: &Branch) -> Verdict {
+        let Branch { name, warehouse, .. } = branch;
+        ensure(*key == branch.key(), || format!("branch {name} has the key of another"))?;
+        self.audit.id(branch.number)?;
+        let lake: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
+        let is_home = lake.is_some_and(|lake| lake.location == branch.home);
+        ensure(is_home, || format!("branch {name} lacks its warehouse"))?;
+        let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(key))?;
+        let is_held = tag.is_some_and(|tag| tag.at == branch.at);
+        ensure(is_held, || format!("no tag holds the moment of branch {name}"))?;
+        self.audit.indexed(&BY_ID, key, branch)
+    }
+
+    /// Checks a row that a branch has written. A job may have removed a part of an ended layer.
+    fn row_of_layer(&self, number: u64, key: &[u8], value: &[u8]) -> Verdict {
+        let (tag, key) = (key[0], &key[1..]);
+        let fits = match tag {
+            tag::NAMESPACES => decoded::<Namespace>(value)?.id == decoded_key::<u64>(key)?,
+            tag::LAKE_OBJECTS => decoded::<Object>(value)?.id == decoded_key::<u64>(key)?,
+            tag::NAMESPACE_NAMES => {
+                let (name, record) = (decoded_key(key)?, NAMESPACES.stored_key(&decoded(value)?));
+                self.agrees(number, record, |one: Namespace| namespace_key(&one) == name)?
+            }
+            tag::LAKE_OBJECT_NAMES => {
+                let (name, Entry { id, kind }) = (decoded_key(key)?, decoded(value)?);
+                self.agrees(number, OBJECTS.stored_key(&id), |one: Object| {
+                    one.kind == kind && name_key(one.namespace, &one.name) == name
+                })?
+            }
+            tag::DEFINITIONS => return decoded::<Definition>(value).map(drop),
+            tag::HISTORY => return decoded::<Commit>(value).map(drop),
+            _ => true,
+        };
+        ensure(fits, || format!("a key in layer {number} does not fit its record"))
+    }
+
+    /// Returns false if a layer has deleted a record, or has a record that does not fit.
+    fn agrees<V: Codec>(
+        &self,
+        number: u64,
+        key: Vec<u8>,
+        fits: impl FnOnce(V) -> bool,
+    ) -> Result<bool, String> {
+        match self.audit.read::<Option<Vec<u8>>>(&LAYERS.stored_key(&(number, Tail(key))))? {
+            Some(Some(record)) => decoded(&record).map(fits),
+            row => Ok(row.is_none()),
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Requests on a branch. Most are answered as for the lake, from another store.
+
+use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply, Then, Writing};
+
+use super::routes::{self, Operation};
+use super::{Call, Evaluated, answered, path, reply};
+use crate::iceberg::format::folders::empty_folders;
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::front::branches::confined;
+use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
+use crate::iceberg::state::branches::command::BranchCommand;
+use crate::iceberg::state::branches::{self, Branched};
+use crate::iceberg::state::model::{Kind, Object};
+use crate::iceberg::state::{answer, delegation, keys};
+use crate::shared::digest;
+
+/// Answers a request whose prefix names a branch. Returns `None` for any other.
+pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<BranchCommand>> {
+    let prefix = path::unescape(request.path.split('/').nth(2)?).ok()?;
+    let opened = Branched::open(scope.context, scope.store, &prefix).transpose()?;
+    let evaluated = opened.and_then(|branched| {
+        let operation = routes::find(request)?;
+        if !is_offered(operation) {
+            return Err(branches::only_in_lake(&branched.warehouse.name));
+        }
+        if !operation.reads() {
+            branched.check_open()?;
+        }
+        let scope = Scope { store: &branched, ..*scope };
+        confined(&branched, answered(scope, request, Some(&branched))?)
+    });
+    Some(evaluated.unwrap_or_else(|why| Evaluation::Reply(Reply::http(answer::refused(&why)))))
+}
+
+/// Returns whether a branch has an operation.
+fn is_offered(operation: Operation) -> bool {
+    !matches!(operation, Operation::RegisterTable | Operation::RegisterView)
+}
+
+impl Call<'_> {
+    /// Returns the refusal for the prefix of a branch that does not exist.
+    pub(super) fn lost_branch(&self) -> Option<Refusal> {
+        let (store, prefix) = (self.scope.store, self.warehouse());
+        let (catalog, name) = branches::split(prefix)?;
+        let id = keys::warehouse_id(store, catalog)?;
+        (keys::warehouse_id(store, prefix).is_none() && !self.scope.is_stranger(id))
+            .then(|| branches::unknown(catalog, name))
+    }
+
+    /// Answers with a table or view that a branch has not written, and returns `None` for any
+    /// other. The record of such a table names a document of the lake, which no engine on the
+    /// branch must get.
+    pub(super) fn inherited(&self, object: &Object) -> Option<Evaluated> {
+        let branched = self.branch.filter(|branched| !branched.branch.has_written(object))?;
+        Some(self.load_base(branched, object))
+    }
+
+    fn load_base(&self, branched: &Branched<'_>, object: &Object) -> Evaluated {
+        let Some(json) = self.scope.shown_metadata(&branched.warehouse, object)? else {
+            return Ok(Evaluation::Read(vec![object.metadata.location.clone()]));
+        };
+        if json.len() > SHOWN_BYTES_MAX {
+            let message = format!(
+                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata even without its history. \
+                 Remove old schemas and tags in the lake, and create the branch again",
+                object.name
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        let etag = format!("\"{}\"", digest::text(&digest::digest(&json)));
+        let keys = delegation::is_wanted(self.request).then(|| self.keys(object)).flatten();
+        let answer = if keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
+            HttpAnswer::new(304).with_header("etag", etag)
+        } else {
+            let origin = branched.origin(object.id).expect("an unwritten table is the lake's");
+            // As at a moment, the manifest list stands for a document that the lake has replaced.
+            let head = object.current.filter(|_| origin.metadata != object.metadata);
+            let list = head.and_then(|id| Table::parse(&json).ok()?.list_of(id));
+            let location = list.unwrap_or(origin.metadata.location);
+            let json = str::from_utf8(&json).expect("metadata is written as UTF-8");
+            answer::shown(Some(&location), json, Some(etag), keys.as_ref())
+        };
+        // An engine writes its files before the first commit.
+        let documents = empty_folders(&object.location);
+        if documents.is_empty() || object.kind == Kind::View || branched.check_open().is_err() {
+            return Ok(reply(answer));
+        }
+        let ((claims, owned), then) = (Default::default(), Then::Reply(Reply::http(answer)));
+        Ok(Evaluation::Write(Writing { claims, owned, documents, then }))
+    }
+}

@@ -1,0 +1,114 @@
+//! The catalog `lake@branch`.
+
+use quorate_guest::{Evaluation, Failure};
+use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in, unset_properties};
+
+use super::{Lake, rollback};
+use crate::iceberg::front::branches::confined;
+use crate::iceberg::state::branches::command::BranchCommand;
+use crate::iceberg::state::branches::{Branched, only_in_lake};
+use crate::iceberg::state::command::Command;
+use crate::shared::grants::Securable;
+use crate::shared::sql::columns::Described;
+use crate::shared::sql::{Catalog, Scope};
+
+/// Evaluates a statement that changes a database, table or view on a branch. Returns `None` for any
+/// other.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    text: &str,
+) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
+    let current = scope.current().catalog_name();
+    if !text.contains('@') && !current.contains('@') {
+        return Ok(None);
+    }
+    if let Some((table, id)) = rollback::parse(text)? {
+        return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, id));
+    }
+    if let Ok(Some(unset)) = unset_properties(text) {
+        return change(scope, unset.table.catalog.as_deref(), |lake| lake.unset_properties(&unset));
+    }
+    let Ok(statement) = catalog_statement_in(current, text) else { return Ok(None) };
+    let catalog = match &statement {
+        CatalogStatement::CreateDatabase(create) => &create.name.catalog,
+        CatalogStatement::AlterDatabase(alter) => &alter.name.catalog,
+        CatalogStatement::DropDatabase(drop) => &drop.name.catalog,
+        CatalogStatement::CreateIcebergTable(create) => &create.table.name.catalog,
+        CatalogStatement::CreateTableLike(like) => &like.name.catalog,
+        CatalogStatement::AlterTable(alter) => &alter.name.catalog,
+        CatalogStatement::TruncateTable(truncate) => &truncate.name.catalog,
+        CatalogStatement::DropTable(drop) => &drop.name.catalog,
+        CatalogStatement::RecoverTable(name) => &name.catalog,
+        CatalogStatement::CreateView(create) => &create.name.catalog,
+        CatalogStatement::AlterView(alter) => &alter.name.catalog,
+        CatalogStatement::DropView(drop) => &drop.name.catalog,
+        _ => return Ok(None),
+    };
+    change(scope, catalog.clone().as_deref(), |lake| lake.command(statement))
+}
+
+fn change(
+    scope: &Scope<'_>,
+    catalog: Option<&str>,
+    change: impl FnOnce(&Lake<'_>) -> Result<Evaluation<Command>, Failure>,
+) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
+    let name = catalog.unwrap_or_else(|| scope.current().catalog_name());
+    let Some(lake) = LakeOn::open(scope, name)? else { return Ok(None) };
+    lake.branched.check_open()?;
+    Ok(Some(confined(&lake.branched, lake.with(change)?)?))
+}
+
+/// An external catalog on a branch. [`evaluate`] has taken all changes that a branch allows.
+pub struct LakeOn<'a> {
+    scope: &'a Scope<'a>,
+    branched: Branched<'a>,
+}
+
+impl<'a> LakeOn<'a> {
+    /// Returns the branch with this name, or `None` if the name is not that of a branch.
+    pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Option<Self>, Failure> {
+        let branched = Branched::open(scope.context, scope.store, name)?;
+        Ok(branched.map(|branched| Self { scope, branched }))
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&Lake<'_>) -> T) -> T {
+        let scope = Scope { store: &self.branched, ..*self.scope };
+        work(&Lake { scope: &scope, warehouse: self.branched.warehouse.clone(), moment: None })
+    }
+
+    fn refuse<T>(&self) -> Result<T, Failure> {
+        Err(only_in_lake(&self.branched.warehouse.name).into())
+    }
+}
+
+impl Catalog for LakeOn<'_> {
+    type Command = Command;
+
+    fn identity(&self) -> (u64, &str) {
+        (self.branched.warehouse.id, &self.branched.warehouse.name)
+    }
+
+    fn write(&self, _statement: CatalogStatement) -> Result<Evaluation<Command>, Failure> {
+        self.refuse()
+    }
+
+    fn show(&self, show: Show) -> Result<Evaluation<Command>, Failure> {
+        self.with(|lake| lake.show(show))
+    }
+
+    fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
+        self.with(|lake| lake.describe(name))
+    }
+
+    fn use_database(&self, name: &str) -> Result<String, Failure> {
+        self.with(|lake| lake.use_database(name))
+    }
+
+    fn find_database(&self, _name: &str) -> Result<Securable, Failure> {
+        self.refuse()
+    }
+
+    fn find_object(&self, _name: &ObjectName) -> Result<Securable, Failure> {
+        self.refuse()
+    }
+}

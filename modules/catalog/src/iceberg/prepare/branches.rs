@@ -1,0 +1,66 @@
+//! The parts in which a commit on a branch differs from a commit in the lake.
+
+use std::borrow::Cow;
+
+use super::Scope;
+use super::metadata::Metadata;
+use crate::iceberg::apply::branches::run::check_properties;
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::{self, Branch};
+use crate::iceberg::state::keys::SNAPSHOTS;
+use crate::iceberg::state::model::{Object, Warehouse};
+
+impl<'a> Scope<'a> {
+    /// Works as [`metadata`](Self::metadata), also for a table or view that a branch inherits.
+    pub(crate) fn shown_metadata(
+        &self,
+        warehouse: &Warehouse,
+        object: &Object,
+    ) -> Result<Option<Cow<'a, [u8]>>, Refusal> {
+        let shown = |document| branches::shown(self.store, (warehouse, object), document);
+        self.metadata(&object.metadata)?.map(shown).transpose()
+    }
+
+    /// Returns whether a merge has brought all snapshots of a commit into the lake. The document on
+    /// the branch cannot tell, because the document has only the heads.
+    pub(super) fn was_merged(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
+        let added = commit.valid_snapshots();
+        let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
+        let is_earlier = |list: &String| !list.contains(&branch.life);
+        branch.previous.is_some()
+            && !added.is_empty()
+            && added.iter().all(|(one, list)| list.iter().any(is_earlier) && is_known(one.id))
+    }
+}
+
+/// Checks that engines can delete no file of the lake after a commit on a branch. The first
+/// document of a fork must not even name its predecessor.
+pub(super) fn fence<'m>(
+    (branch, object): (&Branch, &Object),
+    old: &Metadata<'m>,
+    new: &mut Metadata<'m>,
+) -> Result<(), Refusal> {
+    let refused = |message: String| Err(Refusal::new(Reason::Argument, message));
+    if folders::resolve(new.location())? != object.location {
+        return refused(format!(
+            "Cannot move {} on a branch. Name no location, or load the {} again",
+            object.name,
+            object.kind.name()
+        ));
+    }
+    check_properties(object.kind, new.properties())?;
+    let (Metadata::Table(old), Metadata::Table(new)) = (old, new) else { return Ok(()) };
+    if new.lacks_parts_of(old) {
+        return refused(format!(
+            "Cannot remove snapshots, schemas or partition specs of {} on a branch: the lake needs \
+             their files. Expire snapshots in the lake, after the merge",
+            object.name
+        ));
+    }
+    if !branch.has_written(object) {
+        new.clear_metadata_log();
+    }
+    Ok(())
+}

@@ -1,0 +1,25 @@
+//! The commands for branches. Never change or reuse a tag.
+
+use quorate_guest::codec;
+
+use crate::iceberg::state::command::Command;
+use crate::shared::model::Stamp;
+
+/// A command for a branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum BranchCommand {
+    /// Creates a branch at a kept moment, or at the moment of this command.
+    Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },
+    /// Sets the expiry.
+    Alter { id: u64, expiry_us: Option<u64> },
+    /// Drops a branch with all its changes.
+    Drop { id: u64 },
+    /// Runs an ordinary command on a branch, which must still be in the life `number`.
+    Run { id: u64, number: u64, command: Box<Command> },
+}
+codec!(enum BranchCommand {
+    0 = Create { warehouse, name, at, expiry_us },
+    1 = Alter { id, expiry_us },
+    2 = Drop { id },
+    3 = Run { id, number, command },
+});

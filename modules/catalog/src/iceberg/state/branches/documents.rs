@@ -1,0 +1,48 @@
+//! The documents of the tables and views that a branch has not written yet.
+
+use std::borrow::Cow;
+
+use quorate_guest::ReadStore;
+
+use super::Branch;
+use crate::iceberg::format::metadata::properties::METADATA_PATH;
+use crate::iceberg::format::metadata::{Table, View};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::model::{Kind, Object, Warehouse};
+use crate::iceberg::state::moments::{Past, table_at};
+
+/// Returns a table as the table begins on a branch. `then` is its record at the moment of the
+/// branch, and `newest` is the document of its newest record in the lake.
+pub fn base<'a>(
+    store: &dyn ReadStore,
+    branch: &Branch,
+    then: &Object,
+    newest: Table<'a>,
+) -> Result<Table<'a>, Refusal> {
+    let past = Past::new(store, branch.warehouse, branch.at.lsn);
+    Ok(table_at(&past, then, newest)?.into_base(location(branch, then)))
+}
+
+/// Returns the JSON of a table or view, given the `document` that its record names. Both differ
+/// only on a branch that has not written the table or view.
+pub fn shown<'a>(
+    store: &dyn ReadStore,
+    (warehouse, object): (&Warehouse, &Object),
+    document: Cow<'a, [u8]>,
+) -> Result<Cow<'a, [u8]>, Refusal> {
+    let branch = super::of(store, warehouse).filter(|branch| !branch.has_written(object));
+    let Some(branch) = branch else { return Ok(document) };
+    Ok(Cow::Owned(match object.kind {
+        Kind::Table => base(store, &branch, object, Table::parse(&document)?)?.to_json()?,
+        Kind::View => {
+            let mut view = View::parse(&document)?;
+            view.location = location(&branch, object);
+            view.properties.remove(METADATA_PATH);
+            view.to_json()
+        }
+    }))
+}
+
+fn location(branch: &Branch, object: &Object) -> String {
+    object.metadata.spelling().write(&branch.fork_folder(object))
+}

@@ -1,0 +1,123 @@
+//! The rows that a branch has changed. [`Source::of`] decides which rows a branch reads and writes.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::{Indexing, Key, ReadStore, Table, WriteStore};
+
+use super::Branch;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::moments::undo::id_in;
+use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers};
+use crate::shared::grants::Grant;
+use crate::shared::keys::{GRANTS_OF, ID_COUNTER, Tail, tag};
+
+/// The rows by the number of a life and their key.
+pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
+
+/// The place at which a branch has a kind of rows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    /// In the layer, and else in the lake.
+    Inherited,
+    /// Only in the layer.
+    Own,
+    /// In the lake. The branch only reads these rows.
+    Lake,
+    /// In the lake, where the branch also writes these rows.
+    Common,
+    /// Nowhere: a branch has no moments, holds, rules, maintenance or list of changes.
+    Absent,
+}
+
+impl Source {
+    /// Returns the source of a key. The rows of a new feature are absent until they are listed.
+    pub fn of(key: &[u8]) -> Self {
+        match key.first().copied().unwrap_or_default() {
+            tag::NAMESPACES..=tag::SNAPSHOTS
+            | tag::GRANTS
+            | tag::GRANTS_OF
+            | tag::OWNERS
+            | tag::FOLDER_OWNERS
+            | tag::SNAPSHOT_NOTES
+            | tag::BRANCHES => Self::Inherited,
+            tag::DROPPED
+            | tag::STAGED
+            | tag::RECENT
+            | tag::APPENDS
+            | tag::STRUCTURES
+            | tag::TENURES => Self::Own,
+            tag::WAREHOUSES | tag::MIGRATION | tag::UNDO | tag::LOCKS => Self::Lake,
+            tag::OUTCOMES | tag::OUTCOME_TIMES => Self::Common,
+            tag::NEXT_ID if key[1..] == [ID_COUNTER] => Self::Common,
+            _ => Self::Absent,
+        }
+    }
+
+    /// Returns whether a layer has such rows.
+    pub fn is_layered(self) -> bool {
+        matches!(self, Self::Inherited | Self::Own)
+    }
+}
+
+/// Returns the value of a key on a branch, if the life `number` has written or deleted the key.
+pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
+    (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
+}
+
+/// Stores the writes of a command on a branch. The command reaches the state in no other way.
+pub fn write(
+    store: &mut dyn WriteStore,
+    branch: &Branch,
+    writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+) -> Result<(), Refusal> {
+    for (key, value) in writes {
+        match (Source::of(&key), &value) {
+            (Source::Lake | Source::Absent, _) => {}
+            (Source::Common, Some(value)) => store.put(&key, value),
+            (Source::Common, None) => store.delete(&key),
+            _ if key.len() > LAYERED_BYTES_MAX => {
+                let message = "A name is too long for a branch. Choose a shorter one";
+                return Err(Refusal::new(Reason::TooLarge, message));
+            }
+            (Source::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
+            (Source::Inherited | Source::Own, _) => {
+                // The caller seems to have a grant on everything, so the command indexes no new one.
+                if let Some(indexed) = index_of_grant(&key).filter(|_| value.is_some()) {
+                    LAYERS.put(store, &(branch.number, Tail(indexed)), &Some(Vec::new()));
+                }
+                LAYERS.put(store, &(branch.number, Tail(key)), &value);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn index_of_grant(key: &[u8]) -> Option<Vec<u8>> {
+    let key = Key::decode_key(&mut key.strip_prefix(&[tag::GRANTS])?).ok()?;
+    GRANTS_OF.stored(&key, &Grant::default())
+}
+
+/// Returns the ids of the tables and views that a branch has created, changed or dropped, in
+/// ascending order from `from` on. `store` is the lake.
+pub fn changed_objects<'s>(
+    store: &'s dyn ReadStore,
+    branch: &Branch,
+    from: u64,
+) -> impl Iterator<Item = u64> + use<'s> {
+    changed(store, branch.number, tag::LAKE_OBJECTS, from)
+}
+
+/// Works as [`changed_objects`], for namespaces.
+pub fn changed_namespaces<'s>(
+    store: &'s dyn ReadStore,
+    branch: &Branch,
+    from: u64,
+) -> impl Iterator<Item = u64> + use<'s> {
+    changed(store, branch.number, tag::NAMESPACES, from)
+}
+
+fn changed(store: &dyn ReadStore, number: u64, tag: u8, from: u64) -> impl Iterator<Item = u64> {
+    let first = (number, Tail([&[tag][..], &from.to_be_bytes()].concat()));
+    let rows = LAYERS.scan_from(store, &first, &LAYERS.prefix(&(number, tag)));
+    rows.map(|((_, Tail(key)), _)| id_in(&key))
+}

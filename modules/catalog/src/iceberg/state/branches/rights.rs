@@ -1,0 +1,89 @@
+//! The privileges of a caller on a branch, which follow from those in the lake today.
+//!
+//! The store answers each question for a grant of the caller with [final](Privileges::FINAL)
+//! privileges. So grants on the database that a table has on the branch do not open the table.
+
+use quorate_guest::{Context, Indexing, Key};
+use quorate_sql::ObjectPrivilege::{CreateDatabase, CreateTable, CreateView, Select, Usage};
+
+use super::Branched;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::moments::HELD;
+use crate::iceberg::state::moments::undo::decoded;
+use crate::shared::grants::{ALL, Access, Grant, ObjectType, Privileges, Securable};
+use crate::shared::keys::{GRANTS_OF, tag};
+
+/// The user for whom a branch is read.
+pub(super) struct Caller<'a> {
+    lake: Access<'a>,
+    may_write: bool,
+}
+
+impl<'a> Branched<'a> {
+    /// Returns the store with the privileges that the caller has on the branch.
+    pub fn for_caller(self, context: &'a Context) -> Self {
+        let lake = Access::new(context, self.past.present);
+        Self { caller: Some(Caller { may_write: self.branch.is_open_to(&lake), lake }), ..self }
+    }
+
+    /// Checks that the caller may write on the branch.
+    pub fn check_open(&self) -> Result<(), Refusal> {
+        if self.caller.as_ref().is_some_and(|caller| caller.may_write) {
+            return Ok(());
+        }
+        let message = format!(
+            "Access denied; you may only read this branch. Ask {} or an admin for GRANT USAGE ON \
+             CATALOG `{}`",
+            self.branch.user, self.warehouse.name
+        );
+        Err(Refusal::new(Reason::Denied, message))
+    }
+
+    /// Returns the value of a key that names a grant to the caller in this catalog.
+    pub(super) fn grant(&self, key: &[u8]) -> Option<Grant> {
+        let (on, grantee): (Securable, u64) =
+            Key::decode_key(&mut key.strip_prefix(&[tag::GRANTS])?).ok()?;
+        let caller = self.caller.as_ref()?;
+        (grantee == caller.lake.context.caller.id && on.catalog == self.warehouse.id).then(|| {
+            let privileges = self.privileges(caller, on).with(Privileges::FINAL);
+            Grant { privileges, ..Grant::default() }
+        })
+    }
+
+    /// Returns false for a key in the index of grants that only the layer has, and that gives the
+    /// caller nothing any more.
+    pub(super) fn is_in_force(&self, indexed: &[u8]) -> bool {
+        let own = self.caller.as_ref().zip(self.own(indexed).and(GRANTS_OF.key(indexed)));
+        own.is_none_or(|(caller, (on, _))| !self.privileges(caller, on).is_empty())
+    }
+
+    fn privileges(&self, Caller { lake, may_write }: &Caller<'_>, on: Securable) -> Privileges {
+        let today = self.today(on);
+        let held = lake.held(today.unwrap_or(on));
+        if !may_write {
+            return held.iter().filter(|one| [Select, Usage].contains(one)).collect();
+        }
+        let gained = match on.object_type {
+            ObjectType::Catalog => CreateDatabase.into(),
+            ObjectType::Database if lake.sees(on) => {
+                [CreateTable, CreateView].into_iter().collect()
+            }
+            _ if held.has(Select) => on.object_type.privileges(),
+            _ => Privileges::default(),
+        };
+        let mut key = vec![tag::GRANTS];
+        (on, lake.context.caller.id).encode_key(&mut key);
+        let as_creator = self.own(&key).flatten().filter(|_| today.is_none());
+        let as_creator: Grant = as_creator.map(|grant| decoded(&grant)).unwrap_or_default();
+        held.with(gained).with(as_creator.privileges)
+    }
+
+    /// Returns an inherited table or view as the object of privileges in the lake.
+    fn today(&self, on: Securable) -> Option<Securable> {
+        let (lake, id) = (self.past.present, Some(on.object).filter(|id| *id != ALL)?);
+        let origin = self.origin(id)?;
+        let held = || HELD.scan_prefix(lake, &id).last().map(|(_, held)| held.object);
+        Some(OBJECTS.get(lake, &id).or_else(held).unwrap_or(origin).securable(on.catalog))
+    }
+}

@@ -1,0 +1,181 @@
+//! The state as a branch has it: a catalog of its own, with the ids of the lake.
+
+use quorate_guest::{Codec, Context, Page, ReadStore};
+
+use super::Branch;
+use super::layer::{self, LAYERS, Source};
+use super::rights::Caller;
+use crate::iceberg::format::branches::fence;
+use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::given::{TABLE_OVERRIDE, for_tables};
+use crate::iceberg::state::history::notes::Note;
+use crate::iceberg::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
+use crate::iceberg::state::model::{Commit, Definition, Object, Recent, Warehouse};
+use crate::iceberg::state::moments::undo::{decoded, id_in};
+use crate::iceberg::state::moments::{Past, newest};
+use crate::iceberg::state::overlay::{Overlay, host_of};
+use crate::iceberg::state::owners::{Holder, Owner};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::keys::tag;
+use crate::shared::names::fold;
+
+/// The store of a branch.
+pub struct Branched<'a> {
+    /// The lake at the moment of the branch.
+    pub past: Past<'a>,
+    pub branch: Branch,
+    /// The catalog, with the name of the branch and the folder for its new tables.
+    pub warehouse: Warehouse,
+    pub(super) caller: Option<Caller<'a>>,
+}
+
+impl<'a> Branched<'a> {
+    /// Returns the store of a branch. Privileges need [`for_caller`](Self::for_caller).
+    pub fn new(store: &'a dyn ReadStore, branch: &Branch) -> Self {
+        let mut warehouse = branch.lake(store);
+        warehouse.name = format!("{}@{}", warehouse.name, branch.name);
+        warehouse.location = branch.new_folder();
+        let properties = &mut warehouse.properties;
+        properties.retain(|key, _| for_tables(key).is_none_or(|name| !PATHS.contains(&name)));
+        properties.insert(format!("{TABLE_OVERRIDE}{GC}"), "false".to_owned());
+        let past = Past::new(store, branch.warehouse, branch.at.lsn);
+        Self { past, branch: branch.clone(), warehouse, caller: None }
+    }
+
+    /// Returns the branch that a client names, or `None` if the name is not that of a branch. Fails
+    /// if the caller has no privilege in the catalog.
+    pub fn open(
+        context: &'a Context,
+        store: &'a dyn ReadStore,
+        name: &str,
+    ) -> Result<Option<Self>, Refusal> {
+        let Some(branch) = super::named(store, name) else { return Ok(None) };
+        let on = Securable::catalog(branch.warehouse);
+        Access::new(context, store).check_seen(on, &branch.lake(store).name)?;
+        Ok(Some(Self::new(store, &branch).for_caller(context)))
+    }
+
+    /// Returns the record that a table or view had in the lake at the moment of the branch.
+    pub fn origin(&self, id: u64) -> Option<Object> {
+        OBJECTS.get(&self.past, &id)
+    }
+
+    /// Returns the value of a key, if the branch has written or deleted the key.
+    pub(super) fn own(&self, key: &[u8]) -> Option<Option<Vec<u8>>> {
+        layer::read(self.past.present, self.branch.number, key)
+    }
+
+    /// Returns a row of the lake as the branch has the row. [`Past`] reads histories and owners
+    /// from the present.
+    fn inherited(&self, key: &[u8], value: Vec<u8>) -> Option<Vec<u8>> {
+        let is_early = |commit: Commit| commit.at.lsn <= self.past.lsn;
+        match key[0] {
+            tag::LAKE_OBJECTS => Some(self.unwritten(decoded(&value), &decoded(&value)).pack()),
+            tag::DEFINITIONS => {
+                let mut definition: Definition = decoded(&value);
+                match definition.dialects.is_empty() {
+                    true => fence(&mut definition.properties),
+                    false => _ = definition.properties.remove(METADATA_PATH),
+                }
+                Some(definition.pack())
+            }
+            tag::HISTORY => is_early(decoded(&value)).then_some(value),
+            tag::SNAPSHOTS => {
+                let commit = HISTORY.get(self.past.present, &(id_in(key), decoded(&value)))?;
+                is_early(commit).then_some(value)
+            }
+            tag::SNAPSHOT_NOTES => {
+                let mut note: Note = decoded(&value);
+                note.times.retain(|(lsn, _)| *lsn <= self.past.lsn);
+                Some(note.pack())
+            }
+            // A database has another folder on the branch.
+            tag::OWNERS => (decoded::<Owner>(&value).holder != Holder::Database).then_some(value),
+            _ => Some(value),
+        }
+    }
+
+    /// Returns the record of a table or view whose document is still that of the lake.
+    fn unwritten(&self, object: Object, origin: &Object) -> Object {
+        let left = origin.left.iter().chain([&origin.location]).cloned().collect();
+        let metadata = newest(self.past.present, origin).metadata;
+        Object { metadata, location: self.branch.fork_folder(origin), left, ..object }
+    }
+
+    /// Returns a row of the layer after the later changes of the lake: an erasure, a `REVOKE`, or a
+    /// new document of a table that the branch has only renamed.
+    fn refreshed(&self, key: &[u8], value: Vec<u8>) -> Option<Vec<u8>> {
+        match key[0] {
+            _ if !self.past.is_shown(key, &value) => None,
+            tag::LAKE_OBJECTS if !self.branch.has_written(&decoded(&value)) => {
+                Some(self.unwritten(decoded(&value), &self.origin(id_in(key))?).pack())
+            }
+            tag::GRANTS_OF => self.is_in_force(key).then_some(value),
+            _ => Some(value),
+        }
+    }
+
+    /// Returns the fingerprints of the commits before the last merge. A client that repeats such a
+    /// commit must get no conflict, or the client deletes merged files.
+    fn merged_requests(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let row = layer::read(self.past.present, self.branch.previous?, key)??;
+        Some(Recent { requests: decoded::<Recent>(&row).requests, ..Recent::default() }.pack())
+    }
+
+    fn is_own_name(&self, key: &[u8]) -> bool {
+        let names = [self.warehouse.name.clone(), super::prefix(&self.warehouse.name)];
+        names.into_iter().any(|name| WAREHOUSE_NAMES.stored_key(&(fold(&name), name)) == key)
+    }
+}
+
+impl ReadStore for Branched<'_> {
+    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+        if let Some(grant) = self.grant(key) {
+            return Some(grant.pack());
+        }
+        match (*key.first()?, Source::of(key)) {
+            (tag::CURRENT_BRANCH, _) => Some(self.branch.pack()),
+            (tag::WAREHOUSE_NAMES, _) => self.is_own_name(key).then(|| self.warehouse.id.pack()),
+            (tag::WAREHOUSES, _) if id_in(key) == self.warehouse.id => Some(self.warehouse.pack()),
+            (tag::RECENT, _) => self.own(key).unwrap_or_else(|| self.merged_requests(key)),
+            (_, Source::Inherited) => match self.own(key) {
+                Some(value) => self.refreshed(key, value?),
+                None => self.inherited(key, self.past.get(key)?),
+            },
+            (_, Source::Own) => self.own(key)?,
+            (_, Source::Lake | Source::Common) => self.past.present.get(key),
+            (_, Source::Absent) => None,
+        }
+    }
+
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        keys.iter().map(|key| self.get(key)).collect()
+    }
+
+    fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let (source, lake) = (Source::of(low), self.past.present);
+        let stored = &|low: &[u8], high: &[u8], reverse, rows| lake.scan(low, high, reverse, rows);
+        let below = &|low: &[u8], high: &[u8], reverse, rows| match source {
+            Source::Own => Page::default(),
+            _ => mapped(self.past.scan(low, high, reverse, rows), |k, v| self.inherited(k, v)),
+        };
+        match source {
+            Source::Absent => Page::default(),
+            Source::Lake | Source::Common => stored(low, high, reverse, max_rows),
+            Source::Inherited | Source::Own => {
+                let numbers = &[self.branch.number];
+                let overlay = Overlay { layers: LAYERS, numbers, stored, below };
+                mapped(overlay.scan(low, high, reverse, max_rows), |k, v| self.refreshed(k, v))
+            }
+        }
+    }
+
+    host_of!(past.present);
+}
+
+fn mapped(page: Page, map: impl Fn(&[u8], Vec<u8>) -> Option<Vec<u8>>) -> Page {
+    let pairs = page.pairs.into_iter();
+    let pairs = pairs.filter_map(|(key, value)| map(&key, value).map(|value| (key, value)));
+    Page { pairs: pairs.collect(), next: page.next }
+}

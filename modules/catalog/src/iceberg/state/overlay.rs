@@ -1,0 +1,114 @@
+//! Reads a store as if the rows of some layers had been written to the store.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::store::{KEY_BYTES_MAX, PAGE_ROWS_MAX};
+use quorate_guest::{Codec, Page, Table};
+
+use crate::shared::keys::Tail;
+
+/// Rows by the number of their layer and their key. `None` hides a row below the layer.
+pub type Layers = Table<(u64, Tail), Option<Vec<u8>>>;
+/// A function that works as [`quorate_guest::ReadStore::scan`].
+type Scan<'a> = &'a dyn Fn(&[u8], &[u8], bool, u32) -> Page;
+
+/// The length of the tag and the number before the key of a row.
+const PREFIX_BYTES: usize = 9;
+/// The length of a key in a layer.
+pub const LAYERED_BYTES_MAX: usize = KEY_BYTES_MAX - PREFIX_BYTES - 1;
+
+/// Some layers above other rows.
+pub struct Overlay<'a> {
+    pub layers: Layers,
+    pub numbers: &'a [u64],
+    /// Reads the store that has the layers.
+    pub stored: Scan<'a>,
+    /// Reads the rows below the layers.
+    pub below: Scan<'a>,
+}
+
+impl Overlay<'_> {
+    /// Returns at most `max_rows` rows, and none only at the end of the range.
+    pub fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let (mut page, mut rows) = (self.merged(low, high, reverse, max_rows), max_rows);
+        while let Some(next) = page.next.as_deref().filter(|_| page.pairs.is_empty()) {
+            rows = PAGE_ROWS_MAX.min(2 * rows);
+            let (low, high) = if reverse { (low, next) } else { (next, high) };
+            page = self.merged(low, high, reverse, rows);
+        }
+        let kept = max_rows as usize;
+        if page.pairs.len() > kept {
+            page.next = Some(page.pairs[kept - usize::from(reverse)].0.clone());
+            page.pairs.truncate(kept);
+        }
+        page
+    }
+
+    /// Merges a page from below with one of each layer, as far as all of them reach.
+    fn merged(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        let page = (self.below)(low, high, reverse, max_rows);
+        let (mut rows, mut ends) = (BTreeMap::from_iter(page.pairs), Vec::from_iter(page.next));
+        for number in self.numbers {
+            let [low, high] = [low, high].map(|end| {
+                let end = &end[..end.len().min(LAYERED_BYTES_MAX + 1)];
+                self.layers.stored_key(&(*number, Tail(end.to_vec())))
+            });
+            let page = (self.stored)(&low, &high, reverse, max_rows);
+            ends.extend(page.next.map(|next| next[PREFIX_BYTES..].to_vec()));
+            for (key, value) in page.pairs {
+                match Codec::unpack(&value).expect("stored values decode") {
+                    Some(value) => rows.insert(key[PREFIX_BYTES..].to_vec(), value),
+                    None => rows.remove(&key[PREFIX_BYTES..]),
+                };
+            }
+        }
+        let next = if reverse { ends.into_iter().max() } else { ends.into_iter().min() };
+        let mut pairs = Vec::from_iter(rows);
+        pairs.retain(|(key, _)| next.as_ref().is_none_or(|next| (key < next) != reverse));
+        if reverse {
+            pairs.reverse();
+        }
+        Page { pairs, next }
+    }
+}
+
+/// Implements the methods of `ReadStore` that stand for the host, by those of a field.
+macro_rules! host_of {
+    ($($field:ident).+) => {
+        #[cfg(not(target_family = "wasm"))]
+        fn native_delete_after_command(&self, location: &str) {
+            self.$($field).+.native_delete_after_command(location);
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_judge(
+            &self,
+            rule: &str,
+            change: &str,
+            settings: &[(String, String)],
+        ) -> quorate_guest::rules::Verdict {
+            self.$($field).+.native_judge(rule, change, settings)
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_round(&self) -> &quorate_guest::testing::Round<'_> {
+            self.$($field).+.native_round()
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_continue_with(&self, statement: &str) {
+            self.$($field).+.native_continue_with(statement);
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_end_with(&self, statement: &str) {
+            self.$($field).+.native_end_with(statement);
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_history(&self) -> &quorate_guest::testing::History {
+            self.$($field).+.native_history()
+        }
+    };
+}
+pub(crate) use host_of;
