@@ -11,6 +11,7 @@ mod input;
 pub mod lists;
 pub mod manifests;
 pub mod output;
+pub mod replay;
 mod schema;
 
 use std::io::{BufRead, BufReader};

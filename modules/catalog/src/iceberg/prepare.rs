@@ -30,6 +30,7 @@ mod documents;
 mod evidence;
 mod expiry;
 mod foreign;
+pub(crate) mod graft;
 pub(crate) mod holds;
 mod load;
 mod metadata;

@@ -55,6 +55,7 @@ mod types;
 mod view;
 
 pub use append::{Append, Rebased, rebased_request};
+pub(crate) use change::graft;
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
 pub(crate) use commit::ALL_UPDATES;

@@ -36,6 +36,7 @@ pub(crate) use check::Checked;
 pub(super) use check::DOCUMENTS_MAX;
 pub(super) use files::FILE_BYTES_MAX;
 pub use merge::Merged;
+pub(super) use merge::list_header;
 pub use queue::{Company, Waiting};
 
 /// The number of snapshots that a table must have had before its conflicts are counted. Writers

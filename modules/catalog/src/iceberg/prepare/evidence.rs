@@ -21,7 +21,7 @@ pub(super) enum Cause<'c> {
     Commit(&'c Commit<'c>),
     /// A creation or a registration.
     Document,
-    /// A restore, which may also move the table to the rules of another database.
+    /// A restore or a merge, which may also move the table to the rules of another database.
     Restore,
 }
 

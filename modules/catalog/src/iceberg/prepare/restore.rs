@@ -85,7 +85,7 @@ impl<'a> Scope<'a> {
         })
     }
 
-    fn content(&self, object: &Object) -> Result<Cow<'a, [u8]>, Refusal> {
+    pub(super) fn content(&self, object: &Object) -> Result<Cow<'a, [u8]>, Refusal> {
         self.metadata(&object.metadata)?.ok_or_else(|| no_file(&object.metadata.location))
     }
 }

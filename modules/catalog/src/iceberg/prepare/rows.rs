@@ -21,7 +21,7 @@ use crate::iceberg::state::rules::Switches;
 use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
 
 mod inspection;
-mod shelf;
+pub(super) mod shelf;
 
 /// The number of columns whose statistics rules get. Java's writers keep as many by default.
 const DESCRIBED_MAX: usize = 100;
@@ -37,7 +37,7 @@ pub(super) struct RowChange<'a> {
     /// The document that `new` continues. Without such a document, all rows are new.
     pub old: Option<&'a Table<'a>>,
     pub new: &'a Table<'a>,
-    /// The manifest lists that the catalog has made, and not written yet.
+    /// The lists and manifests that the catalog has made, and not written yet.
     pub lists: &'a [(String, Vec<u8>)],
     /// The number of tables in the request, which share its limits.
     pub tables: usize,
@@ -97,7 +97,8 @@ impl Scope<'_> {
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
         }
-        if describes && change.lists.len() > 1 {
+        let adds_several = old.is_some_and(|old| new.snapshot_count() > old.snapshot_count() + 1);
+        if describes && adds_several && !change.lists.is_empty() {
             // A sum would hide one writer's rows. The first append is now evaluated alone.
             let message = "Rules get the statistics of each append alone";
             return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));

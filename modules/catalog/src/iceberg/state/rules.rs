@@ -316,7 +316,7 @@ impl FullRule {
 }
 
 /// Returns whether the value `new` of a property allows something that `old` forbids.
-fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) -> bool {
+pub(crate) fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) -> bool {
     let Some(rule) = FullRule::find(property) else {
         return new.is_none_or(|new| new == OFF) && old.is_some_and(|old| old != OFF);
     };

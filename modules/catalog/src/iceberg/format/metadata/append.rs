@@ -11,7 +11,7 @@ use super::table::Table;
 use crate::shared::digest::{digest, text};
 
 /// The key in the summary of a merged snapshot, with the digest of the one that its client sent.
-const MERGED_FROM: &str = "quorate.merged-from";
+pub(super) const MERGED_FROM: &str = "quorate.merged-from";
 /// The fields of a snapshot that can be merged.
 const FIELDS: [&str; 9] = [
     "snapshot-id",
@@ -120,12 +120,34 @@ fn plain_list(snapshot: &Object<'_>) -> Option<String> {
     snapshot.need("manifest-list").ok().filter(|_| snapshot.raw("key-id").is_none())
 }
 
-fn mark(json: &str) -> String {
+pub(super) fn mark(json: &str) -> String {
     text(&digest(json.as_bytes()))
 }
 
-fn is_kept(key: &str) -> bool {
+pub(super) fn is_kept(key: &str) -> bool {
     KEPT.contains(&key) || KEPT_BEGINNINGS.iter().any(|start| key.starts_with(start))
+}
+
+/// Returns whether a key of a summary counts the files or rows of one snapshot.
+pub(super) fn is_count(key: &str) -> bool {
+    ["changed-partition-count", "partition-summaries-included"].contains(&key)
+        || COUNTS.iter().chain(&["total-", "partitions."]).any(|start| key.starts_with(start))
+}
+
+/// Continues the totals of the parent in the summary of an append. A total that the parent lacks is
+/// left out.
+pub(super) fn add_totals(
+    summary: &mut BTreeMap<String, String>,
+    before: Option<&BTreeMap<String, String>>,
+) {
+    let count = |all: &BTreeMap<String, String>, key: &str| all.get(key)?.parse::<u64>().ok();
+    for (total, added) in TOTALS {
+        let old = before.map_or(Some(0), |before| count(before, total));
+        let added = added.map_or(Some(0), |added| count(summary, added));
+        if let Some(sum) = old.zip(added).and_then(|(old, added)| old.checked_add(added)) {
+            summary.insert(total.to_owned(), sum.to_string());
+        }
+    }
 }
 
 fn is_known((key, value): (&String, &String)) -> bool {
@@ -239,22 +261,14 @@ impl Append<'_> {
 }
 
 impl Rebased<'_> {
-    /// Returns the summary. `before` is that of the parent, if there is one. A total that the
-    /// parent lacks is left out.
+    /// Returns the summary. `before` is that of the parent, if there is one.
     fn summary(&self, before: Option<&BTreeMap<String, String>>) -> BTreeMap<String, String> {
         let mut summary = self.append.facts.summary.clone();
         summary.retain(|key, _| is_kept(key));
         summary.insert("added-records".to_owned(), self.rows.to_string());
         summary.insert("added-data-files".to_owned(), self.files.to_string());
         summary.insert(MERGED_FROM.to_owned(), mark(self.append.json));
-        let count = |all: &BTreeMap<String, String>, key: &str| all.get(key)?.parse::<u64>().ok();
-        for (total, added) in TOTALS {
-            let old = before.map_or(Some(0), |before| count(before, total));
-            let added = added.map_or(Some(0), |added| count(&summary, added));
-            if let Some(sum) = old.zip(added).and_then(|(old, added)| old.checked_add(added)) {
-                summary.insert(total.to_owned(), sum.to_string());
-            }
-        }
+        add_totals(&mut summary, before);
         summary
     }
 }

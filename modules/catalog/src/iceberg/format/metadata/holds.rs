@@ -217,6 +217,12 @@ impl<'a> Table<'a> {
         self.statistics.retain(|(id, _)| !ids.contains(id));
         self.partition_statistics.retain(|(id, _)| !ids.contains(id));
         self.close_log(&self.snapshots.iter().map(|one| one.id).collect());
+        self.set_guard();
+    }
+
+    /// Begins the day of a guard.
+    pub(super) fn set_guard(&mut self) {
+        self.refs.retain(|name, _| !name.starts_with(GUARD));
         if let Some(current) = self.current_snapshot_id {
             let end_ms = self.last_updated_ms.saturating_add(GUARD_MS);
             self.refs.insert(format!("{GUARD}{end_ms}"), tag(current));

@@ -22,6 +22,7 @@ use quorate_sql::ObjectPrivilege;
 
 use super::commit::{Commit, Update};
 use super::error::Result;
+use super::heads::Heads;
 use super::json::find_number;
 use super::snapshot::{MAIN, Parents, SnapshotFacts, SnapshotRef};
 use super::table::{Table, without_slash};
@@ -97,18 +98,7 @@ impl Commit<'_> {
     /// Fails if a snapshot is invalid.
     pub fn needs_of_snapshots(&self) -> Result<BTreeSet<Need>> {
         let snapshots = self.snapshots().map(|one| Ok(&one?.facts)).collect::<Result<Vec<_>>>()?;
-        let has = |kinds: &[&str]| snapshots.iter().any(|one| kinds.contains(&one.operation()));
-        // PyIceberg commits an overwrite or an upsert as two snapshots.
-        let rewrites = has(&["append"]) && has(&["delete", "overwrite"]);
-        let need = |snapshot: &SnapshotFacts| match snapshot.operation() {
-            "append" if rewrites => Need::UpdateOrInsert,
-            "append" | "replace" => Need::Insert,
-            "delete" if rewrites => Need::UpdateOrDelete,
-            "delete" => Need::Delete,
-            "overwrite" if !changes_rows(snapshot) => Need::UpdateOrDelete,
-            _ => Need::Update,
-        };
-        Ok(snapshots.into_iter().map(need).collect())
+        Ok(of_snapshots(snapshots))
     }
 
     /// Returns the needs of all updates.
@@ -125,6 +115,57 @@ impl Commit<'_> {
         self.updates.iter().try_for_each(|update| judge.update(update))?;
         Ok(judge.needs)
     }
+}
+
+impl Table<'_> {
+    /// Returns the needs of a commit that adds some snapshots, and whose result is `new`. `main` is
+    /// a snapshot with the present rows, from which the commit may advance.
+    pub(super) fn needs_to_become(
+        &self,
+        new: &Self,
+        main: Option<i64>,
+        added: &[SnapshotFacts],
+    ) -> Vec<Need> {
+        let (refs, needs) = (self.refs.clone(), of_snapshots(added.iter().collect()));
+        let mut judge = Judge { table: self, refs, parents: Parents::default(), needs };
+        if let Some((head, id)) = judge.refs.get_mut(MAIN).zip(main) {
+            head.snapshot_id = id;
+        }
+        let layout = |of: &Self| {
+            let Heads { schema, spec, order, fields, .. } = of.heads();
+            (of.format_version, schema, spec, order, fields, of.encryption_keys.len())
+        };
+        let mut alters = layout(self) != layout(new)
+            || self.properties != new.properties
+            || self.refs.keys().any(|name| !new.refs.contains_key(name));
+        added.iter().for_each(|one| alters |= judge.add(one));
+        new.refs.iter().for_each(|(name, one)| alters |= judge.set_ref(name.clone(), one.clone()));
+        for (old, new) in [
+            (&self.statistics, &new.statistics),
+            (&self.partition_statistics, &new.partition_statistics),
+        ] {
+            alters |= !new.starts_with(old);
+            judge.needs.extend((old != new).then_some(Need::InsertUpdateOrAlter));
+        }
+        judge.needs.extend(main.filter(|_| !new.refs.contains_key(MAIN)).map(|_| Need::Update));
+        judge.needs.extend((alters || judge.needs.is_empty()).then_some(Need::Alter));
+        judge.needs.into_iter().collect()
+    }
+}
+
+fn of_snapshots(snapshots: Vec<&SnapshotFacts>) -> BTreeSet<Need> {
+    let has = |kinds: &[&str]| snapshots.iter().any(|one| kinds.contains(&one.operation()));
+    // PyIceberg commits an overwrite or an upsert as two snapshots.
+    let rewrites = has(&["append"]) && has(&["delete", "overwrite"]);
+    let need = |snapshot: &SnapshotFacts| match snapshot.operation() {
+        "append" if rewrites => Need::UpdateOrInsert,
+        "append" | "replace" => Need::Insert,
+        "delete" if rewrites => Need::UpdateOrDelete,
+        "delete" => Need::Delete,
+        "overwrite" if !changes_rows(snapshot) => Need::UpdateOrDelete,
+        _ => Need::Update,
+    };
+    snapshots.into_iter().map(need).collect()
 }
 
 /// Returns whether the counts of a snapshot show that it puts new rows in the place of all that it

@@ -213,13 +213,7 @@ impl Appends<'_> {
                 writer.add(&entry).ok()?;
             }
             let id = append.facts.id;
-            let mut header = vec![
-                ("snapshot-id", id.to_string()),
-                ("parent-snapshot-id", parent.map_or("null".to_owned(), |id| id.to_string())),
-                ("format-version", format.to_string()),
-            ];
-            header.extend((format > 1).then(|| ("sequence-number", sequence.to_string())));
-            header.extend(first_row_id.map(|first| ("first-row-id", first.to_string())));
+            let header = list_header(format, (id, parent), sequence, first_row_id);
             let content = writer.list(&header).ok()?;
             // Beside the client's list, and with its spelling of the folder.
             let (folder, _) = append.list.rsplit_once('/')?;
@@ -244,6 +238,23 @@ impl Appends<'_> {
         let now_ms = (self.scope.context.time_us / 1000).cast_signed().max(table.last_updated_ms);
         Some(Merged { request: rebased_request(head, &rebased, now_ms), lists, appended })
     }
+}
+
+/// Returns the properties of the manifest list of a snapshot.
+pub fn list_header(
+    format: u8,
+    (id, parent): (i64, Option<i64>),
+    sequence: i64,
+    first_row_id: Option<i64>,
+) -> Vec<(&'static str, String)> {
+    let mut header = vec![
+        ("snapshot-id", id.to_string()),
+        ("parent-snapshot-id", parent.map_or("null".to_owned(), |id| id.to_string())),
+        ("format-version", format.to_string()),
+    ];
+    header.extend((format > 1).then(|| ("sequence-number", sequence.to_string())));
+    header.extend(first_row_id.map(|first| ("first-row-id", first.to_string())));
+    header
 }
 
 /// Returns whether the request itself is among the members, and gains by a merge.

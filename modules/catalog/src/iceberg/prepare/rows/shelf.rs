@@ -1,4 +1,4 @@
-//! The manifest lists and manifests that the checks of one table read.
+//! The manifest lists and manifests that the checks or the replay of one table read.
 //!
 //! The sizes that lists state decide which files are read, so each round of an evaluation chooses
 //! the same files.
@@ -34,7 +34,7 @@ const ENTRIES_MAX: usize = 200_000;
 /// The number of late files that are read again. Only the host limits the size of such a read.
 const LATE_MAX: usize = 2;
 
-pub struct Shelf<'a> {
+pub(in crate::iceberg::prepare) struct Shelf<'a> {
     scope: &'a Scope<'a>,
     change: &'a RowChange<'a>,
     /// The folders that the table has before the change.
@@ -141,11 +141,11 @@ impl<'a> Shelf<'a> {
     }
 
     /// Decodes a fetched file. The error is the reason for an unknown verdict.
-    fn decode<E>(
+    pub fn decode<T, E>(
         &mut self,
         location: &str,
-        read: impl FnOnce(&[u8], &mut Budget) -> Result<(), E>,
-    ) -> Result<(), String> {
+        read: impl FnOnce(&[u8], &mut Budget) -> Result<T, E>,
+    ) -> Result<T, String> {
         let (store, fail) =
             (self.scope.store, |why: &str| format!("{} {why}", file_name(location)));
         let url = self.fetched[location].as_ref().map_err(|why| fail(why))?;

@@ -8,8 +8,8 @@
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 
 use super::rows::{Deleted, NewCounts};
-use crate::iceberg::format::metadata::Summary;
 use crate::iceberg::format::metadata::annex::{Annex, DESCRIBED_MAX, RefList, TIMES_MAX};
+use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
 use crate::iceberg::state::keys::SNAPSHOTS;
 use crate::iceberg::state::model::Object;
 use crate::shared::keys::tag;
@@ -27,8 +27,10 @@ pub struct Note {
     pub is_staged: bool,
     /// The LSNs and the other times, in milliseconds, at which the snapshot became current.
     pub times: Vec<(u64, i64)>,
+    /// For a compaction: the last ancestor that has changed rows. That snapshot may have expired.
+    pub rows_from: Option<i64>,
 }
-versioned!(struct Note { 1 = { deleted, is_staged, times } });
+versioned!(struct Note { 1 = { deleted, is_staged, times, rows_from } });
 
 /// The facts about a whole history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -44,6 +46,23 @@ pub fn noted_from(store: &dyn ReadStore, table: &Object) -> u64 {
     BRANCHES.get(store, &table.history.0).map_or(u64::MAX, |found| found.noted_from)
 }
 
+/// Returns whether two heads are the same snapshot, or differ only by compactions. The snapshots
+/// between the heads may have expired.
+pub fn have_same_rows(store: &dyn ReadStore, history: u64, a: Option<i64>, b: Option<i64>) -> bool {
+    let origin = |head: Option<i64>| head.map(|id| origin_of_rows(store, history, id));
+    a == b || origin(a) == origin(b)
+}
+
+/// Returns the parent of a compaction.
+fn compacted(snapshot: &SnapshotSummary) -> Option<i64> {
+    snapshot.parent_id.filter(|parent| *parent >= 0 && snapshot.operation == "replace")
+}
+
+/// Returns [`Note::rows_from`] of a compaction, and the id of any other snapshot.
+fn origin_of_rows(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
+    NOTES.get(store, &(history, id)).and_then(|note| note.rows_from).unwrap_or(id)
+}
+
 /// Stores the annex of a commit. The history of `table` has the new snapshots.
 pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, counts: &NewCounts) {
     let (Annex { mut times, refs, .. }, (history, end)) = (summary.annex(), table.history);
@@ -57,9 +76,17 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
         times.into_iter().flatten().map(|time_ms| (table.changed.lsn, time_ms))
     };
     let mut counts = counts.clone();
-    for id in summary.added.iter().map(|one| one.id) {
+    for (one, later) in summary.added.iter().zip((0..summary.added.len()).rev()) {
+        let is_described = summary.has_carrier() && later < DESCRIBED_MAX;
+        let (id, parent) = (one.id, compacted(one).filter(|_| is_described));
+        let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
         let (deleted, times) = (counts.remove(&id).unwrap_or_default(), times.remove(&id));
-        let note = Note { deleted, is_staged: times.is_some(), times: stamped(times).collect() };
+        let note = Note {
+            deleted,
+            is_staged: times.is_some(),
+            times: stamped(times).collect(),
+            rows_from,
+        };
         if note != Note::default() {
             NOTES.put(store, &(history, id), &note);
         }

@@ -7,7 +7,7 @@ use super::{Check, FullCase, FullRule, Values};
 use crate::iceberg::format::metadata::annex::Deletes;
 use crate::iceberg::format::metadata::{Need, SnapshotSummary, Summary};
 use crate::iceberg::state::history;
-use crate::iceberg::state::history::notes::NOTES;
+use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
 use crate::iceberg::state::model::Kind;
 
 /// The number of stored snapshots over which `main` can advance at once.
@@ -74,6 +74,13 @@ fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), Stri
         }
         at = match added.get(&id) {
             Some(parent) => *parent,
+            // The merge of a branch continues the snapshot before a compaction.
+            None if at != summary.current
+                && !jumps(summary)
+                && have_same_rows(case.store, case.object.history.0, at, Some(old)) =>
+            {
+                return Ok(());
+            }
             None => {
                 let Some(found) = history::find(case.store, case.object.history.0, id) else {
                     break;

@@ -16,7 +16,7 @@ use crate::iceberg::format::metadata::snapshot::MAIN;
 use crate::iceberg::format::metadata::{Need, PartitionSpec};
 use crate::shared::model::Kind;
 
-mod later;
+pub(super) mod later;
 
 /// A document with the content of a moment.
 #[derive(Debug)]
@@ -130,7 +130,7 @@ impl<'a> Table<'a> {
     }
 
     /// Names the parts in which a restored document differs.
-    fn parts_for(&self, new: &Self) -> Vec<&'static str> {
+    pub(super) fn parts_for(&self, new: &Self) -> Vec<&'static str> {
         let others = |of: &Self| of.own_refs().into_iter().filter(|(name, _)| name != MAIN);
         let is_set = self.refs.get(MAIN).zip(new.refs.get(MAIN));
         let is_set = is_set.is_some_and(|(old, new)| !new.has_settings_of(old));

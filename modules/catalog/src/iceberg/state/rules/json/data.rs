@@ -7,7 +7,7 @@ use crate::iceberg::format::metadata::evidence::{Evidence, Move, SNAPSHOTS_MAX};
 use crate::iceberg::format::metadata::json::Output;
 use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
 use crate::iceberg::state::history;
-use crate::iceberg::state::history::notes::NOTES;
+use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
 use crate::iceberg::state::history::rows::{self, Deleted, NewCounts};
 use crate::iceberg::state::model::Kind;
 
@@ -127,11 +127,14 @@ impl<'a> Data<'a> {
     fn advance(&self, [from, mut at]: [Option<i64>; 2]) -> Option<Vec<&SnapshotSummary>> {
         let mut steps = Vec::new();
         while at != from && steps.len() < SNAPSHOTS_MAX {
-            let snapshot = *self.added.get(&at?)?;
+            let Some(&snapshot) = self.added.get(&at?) else { break };
             steps.push(snapshot);
             at = snapshot.parent_id;
         }
-        (at == from && !self.case.is_replaced).then_some(steps)
+        // The merge of a branch continues the snapshot before a compaction.
+        let (store, history) = (self.case.store, self.case.object.history.0);
+        let meets = at == from || !steps.is_empty() && have_same_rows(store, history, at, from);
+        (meets && !self.case.is_replaced).then_some(steps)
     }
 
     fn deleted(&self, id: i64) -> Deleted {

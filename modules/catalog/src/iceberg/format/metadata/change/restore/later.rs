@@ -18,7 +18,7 @@ const NAMES_MAX: usize = 8;
 const NAME_CHARS_MAX: usize = 160;
 
 /// Joins the first names. Returns `None` if there are none.
-fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
+pub fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
     let first = names.by_ref().take(NAMES_MAX);
     let mut shown: Vec<String> =
         first.map(|name| name.chars().take(NAME_CHARS_MAX).collect()).collect();
@@ -190,7 +190,7 @@ pub(super) fn mapping(
 }
 
 /// Returns the warning for the streaming writers whose snapshots leave the branches of `old`.
-pub(super) fn streams(old: &Table<'_>, new: &Table<'_>) -> Result<Option<String>> {
+pub fn streams(old: &Table<'_>, new: &Table<'_>) -> Result<Option<String>> {
     let all: BTreeMap<_, _> = old.snapshots.iter().map(|one| (one.id, one)).collect();
     let moved = |name: &str| !is_reserved(name) && old.refs.get(name) != new.refs.get(name);
     let [before, after] = [old, new].map(|table| {

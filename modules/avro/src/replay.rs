@@ -1,0 +1,252 @@
+//! Copies entries of a manifest into a new manifest, as the new files of another snapshot.
+//!
+//! The copy has the header and the schema of the original, so that values stay whole whatever their
+//! writer and their partition spec.
+
+use std::collections::BTreeSet;
+use std::io::BufRead;
+
+use anyhow::{Context, bail, ensure};
+
+use crate::input::Input;
+use crate::lists::chosen;
+use crate::manifests::{ADDED, DELETED};
+use crate::schema::{Schema, Type};
+use crate::{Budget, DEPTH_MAX, MAGIC, SYNC_BYTES, Visitor, output, records};
+
+/// The ids of fields.
+const STATUS: i64 = 0;
+const SNAPSHOT: i64 = 1;
+const DATA_FILE: i64 = 2;
+const ROWS: i64 = 103;
+const CONTENT: i64 = 134;
+/// The two sequence numbers and the first row id, which a new file inherits from the list.
+const INHERITED: [i64; 3] = [3, 4, 142];
+/// The size of the entries at which a block ends, and the maximum size of one value, in bytes.
+const BLOCK_BYTES: usize = 1 << 20;
+/// The maximum size of a block with its last entry, in bytes.
+const BLOCK_BYTES_MAX: usize = 8 << 20;
+
+/// A new manifest.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Replayed {
+    /// The file.
+    pub content: Vec<u8>,
+    /// The number of data files.
+    pub files: i64,
+    /// The number of rows in these files.
+    pub rows: i64,
+}
+
+/// Returns a manifest in which `snapshot` adds the live files that the snapshots `sources` have
+/// added. `inherited` is the snapshot of entries that name none. `sync` is random.
+///
+/// # Errors
+/// If the manifest is damaged or has delete files, or if the budget does not suffice.
+pub fn manifest(
+    file: &[u8],
+    budget: &mut Budget,
+    (sources, inherited): (&BTreeSet<i64>, Option<i64>),
+    snapshot: i64,
+    sync: [u8; SYNC_BYTES],
+) -> anyhow::Result<Replayed> {
+    let made = Replayed { content: header(file, &sync)?, ..Replayed::default() };
+    let mut copier = Copier { sources, inherited, snapshot, sync, made, plain: vec![], entries: 0 };
+    records(file, budget, &mut copier)?;
+    copier.end_block()?;
+    Ok(copier.made)
+}
+
+/// Returns the header of a file, for blocks that are compressed with deflate.
+fn header(file: &[u8], sync: &[u8; SYNC_BYTES]) -> anyhow::Result<Vec<u8>> {
+    let mut input = Input::new(file.strip_prefix(MAGIC).context("it is no Avro file")?);
+    let (mut pairs, mut count) = (Vec::new(), 0);
+    let mut add = |name: &str, value: &[u8]| {
+        output::bytes(&mut pairs, name.as_bytes());
+        output::bytes(&mut pairs, value);
+        count += 1;
+    };
+    while let (items @ 1.., _) = input.block()? {
+        for _ in 0..items {
+            let (name, value) = (input.text()?, input.bytes(file.len())?);
+            if name != "avro.codec" {
+                add(&name, &value);
+            }
+        }
+    }
+    add("avro.codec", b"deflate");
+    let mut out = MAGIC.to_vec();
+    output::length(&mut out, count);
+    out.extend(pairs);
+    output::length(&mut out, 0);
+    out.extend(sync);
+    Ok(out)
+}
+
+struct Copier<'a> {
+    sources: &'a BTreeSet<i64>,
+    inherited: Option<i64>,
+    snapshot: i64,
+    sync: [u8; SYNC_BYTES],
+    made: Replayed,
+    /// The entries of the next block, and their number.
+    plain: Vec<u8>,
+    entries: usize,
+}
+
+/// The numbers that an entry had.
+#[derive(Default)]
+struct Original {
+    status: Option<i64>,
+    snapshot: Option<i64>,
+    rows: Option<i64>,
+    content: Option<i64>,
+}
+
+impl Visitor for Copier<'_> {
+    fn record(&mut self, schema: &Schema, input: &mut Input<impl BufRead>) -> anyhow::Result<()> {
+        let (start, mut was) = (self.plain.len(), Original::default());
+        self.fields(schema, input, Schema::ROOT, &mut was, true)?;
+        let source = was.snapshot.or(self.inherited).context("an entry has no snapshot")?;
+        let status = was.status.context("an entry has no status")?;
+        if status == DELETED || !self.sources.contains(&source) {
+            self.plain.truncate(start);
+            return Ok(());
+        }
+        ensure!(was.content.unwrap_or(0) == 0, "it has a delete file");
+        let rows = was.rows.filter(|rows| *rows >= 0).and_then(|it| it.checked_add(self.made.rows));
+        self.made.rows = rows.context("an entry has no valid number of rows")?;
+        self.made.files += 1;
+        self.entries += 1;
+        if self.plain.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+    }
+}
+
+impl Copier<'_> {
+    fn end_block(&mut self) -> anyhow::Result<()> {
+        if self.entries > 0 {
+            self.made.content.extend(output::block(self.entries, &self.plain, &self.sync)?);
+        }
+        self.entries = 0;
+        self.plain.clear();
+        Ok(())
+    }
+
+    /// Copies the fields of an entry or of its data file, with new numbers. Deeper fields stay as
+    /// they are, because a partition field may have any id.
+    fn fields(
+        &mut self,
+        schema: &Schema,
+        input: &mut Input<impl BufRead>,
+        of: usize,
+        was: &mut Original,
+        is_entry: bool,
+    ) -> anyhow::Result<()> {
+        let Type::Record(fields) = schema.get(of) else { bail!("it has no records") };
+        for &(id, of) in fields {
+            let value = match id {
+                Some(DATA_FILE) if is_entry => {
+                    let of = copy_choice(schema, input, of, &mut self.plain)?;
+                    self.fields(schema, input, of, was, false)?;
+                    continue;
+                }
+                Some(STATUS) => {
+                    was.status = number(schema, input, of)?;
+                    Some(ADDED)
+                }
+                Some(SNAPSHOT) => {
+                    was.snapshot = number(schema, input, of)?;
+                    Some(self.snapshot)
+                }
+                Some(ROWS) => number(schema, input, of).inspect(|rows| was.rows = *rows)?,
+                Some(CONTENT) => number(schema, input, of).inspect(|kind| was.content = *kind)?,
+                Some(id) if INHERITED.contains(&id) => number(schema, input, of).map(|_| None)?,
+                _ => {
+                    copy(schema, input, of, &mut self.plain, 0)?;
+                    continue;
+                }
+            };
+            write_number(schema, of, value, &mut self.plain)?;
+        }
+        Ok(())
+    }
+}
+
+fn number(
+    schema: &Schema,
+    input: &mut Input<impl BufRead>,
+    of: usize,
+) -> anyhow::Result<Option<i64>> {
+    match schema.get(chosen(schema, input, of)?) {
+        Type::Int => input.long().map(Some),
+        Type::Fixed(0) => Ok(None),
+        _ => bail!("a number has another type"),
+    }
+}
+
+fn write_number(
+    schema: &Schema,
+    of: usize,
+    value: Option<i64>,
+    out: &mut Vec<u8>,
+) -> anyhow::Result<()> {
+    let fits = |of: &usize| {
+        matches!((schema.get(*of), value), (Type::Int, Some(_)) | (Type::Fixed(0), None))
+    };
+    let misfit = "a field cannot hold its new value";
+    match schema.get(of) {
+        Type::Union(all) => output::length(out, all.iter().position(fits).context(misfit)?),
+        _ => ensure!(fits(&of), misfit),
+    }
+    value.into_iter().for_each(|value| output::long(out, value));
+    Ok(())
+}
+
+/// Works as [`chosen`], and copies the choice.
+fn copy_choice(
+    schema: &Schema,
+    input: &mut Input<impl BufRead>,
+    of: usize,
+    out: &mut Vec<u8>,
+) -> anyhow::Result<usize> {
+    let variant = chosen(schema, input, of)?;
+    if let Type::Union(all) = schema.get(of) {
+        output::length(out, all.iter().take_while(|one| **one != variant).count());
+    }
+    Ok(variant)
+}
+
+/// Copies a value.
+fn copy(
+    schema: &Schema,
+    input: &mut Input<impl BufRead>,
+    of: usize,
+    out: &mut Vec<u8>,
+    depth: u32,
+) -> anyhow::Result<()> {
+    ensure!(depth < DEPTH_MAX, "its values are nested more than {DEPTH_MAX} deep");
+    ensure!(out.len() <= BLOCK_BYTES_MAX, "an entry is too large");
+    match schema.get(copy_choice(schema, input, of, out)?) {
+        Type::Fixed(bytes) => {
+            ensure!(*bytes <= BLOCK_BYTES as u64, "a value has {bytes} bytes");
+            input.pass(*bytes, |piece| out.extend_from_slice(piece))?;
+        }
+        Type::Int => output::long(out, input.long()?),
+        Type::Bytes => output::bytes(out, &input.bytes(BLOCK_BYTES)?),
+        Type::Union(_) => bail!("a union contains a union"),
+        Type::Record(fields) => {
+            fields.iter().try_for_each(|(_, of)| copy(schema, input, *of, out, depth + 1))?;
+        }
+        Type::List { key, item } => {
+            while let (count @ 1.., _) = input.block()? {
+                output::length(out, usize::try_from(count)?);
+                for of in (0..count).flat_map(|_| key.iter().chain([item])) {
+                    copy(schema, input, *of, out, depth + 1)?;
+                }
+            }
+            output::length(out, 0);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,347 @@
+//! Gives a table of the lake the changes that a branch of the catalog has made to its fork.
+//!
+//! A snapshot of the fork keeps its id only together with its parent, its list and its numbers. So
+//! `main` either [follows](Route::Follows) the fork from the base on, and any compaction since then
+//! leaves its ancestry; or `main` gets a [`Replay`], which is a new snapshot. Writers and expiry
+//! can therefore trust the ancestry as they do after any commit or rollback.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Change, Restored, Result, Table};
+use crate::iceberg::format::metadata::append::{MERGED_FROM, mark};
+use crate::iceberg::format::metadata::error::conflict;
+use crate::iceberg::format::metadata::holds::is_reserved;
+use crate::iceberg::format::metadata::json::{Object, Output, find_number};
+use crate::iceberg::format::metadata::snapshot::MAIN;
+use crate::iceberg::format::metadata::{Snapshot, SnapshotFacts, SnapshotRef};
+
+mod parts;
+mod replay;
+
+pub use parts::kept_guards;
+pub use replay::{Added, Replay};
+
+/// The key in the summary of a merged snapshot, with the name of the branch.
+const BRANCH: &str = "quorate.branch";
+/// The keys with which a snapshot is staged, and with which its copy names that snapshot.
+const STAGED: &str = "wap.id";
+const PICKED: &str = "source-snapshot-id";
+
+/// The three documents of a merge.
+#[derive(Clone, Copy)]
+pub struct Sides<'s, 'a> {
+    /// The table in the lake now.
+    pub lake: &'s Table<'a>,
+    /// The table with which the branch began. The only snapshots are the heads.
+    pub base: &'s Table<'a>,
+    /// The table on the branch now.
+    pub fork: &'s Table<'a>,
+    /// True if `main` has other rows in the lake than in the base. A compaction changes no rows.
+    pub has_lake_written: bool,
+    /// The name of the branch.
+    pub branch: &'s str,
+    pub now_ms: i64,
+}
+
+/// The way of `main` in a merge.
+pub enum Route {
+    /// `main` stays at the snapshot of the lake.
+    Stays,
+    /// `main` goes to the snapshot of the fork.
+    Follows,
+    /// `main` advances to this new snapshot.
+    Replays(Snapshot<'static>),
+}
+
+/// Returns the value of the side that has changed the value.
+fn either<T: PartialEq>([lake, base, fork]: [T; 3], what: &str) -> Result<T> {
+    match (lake == base, fork == base || fork == lake) {
+        (_, true) => Ok(lake),
+        (true, _) => Ok(fork),
+        _ => conflict(format!("the lake and the branch have both changed {what}")),
+    }
+}
+
+impl<'s, 'a> Sides<'s, 'a> {
+    fn each<T>(&self, part: impl Fn(&'s Table<'a>) -> T) -> [T; 3] {
+        [self.lake, self.base, self.fork].map(part)
+    }
+
+    /// Returns the snapshots by which `main` has advanced on the branch, the oldest first. Returns
+    /// `None` if `main` has left the base.
+    fn line(&self) -> Result<Option<Vec<SnapshotFacts>>> {
+        let mut all: BTreeMap<_, _> = self.fork.snapshots.iter().map(|one| (one.id, one)).collect();
+        self.base.snapshots.iter().for_each(|one| _ = all.remove(&one.id));
+        let (mut line, mut at) = (Vec::new(), self.fork.current_snapshot_id);
+        while let Some(snapshot) = at.and_then(|id| all.remove(&id)) {
+            let facts = snapshot.facts()?;
+            at = facts.parent();
+            line.push(facts);
+        }
+        line.reverse();
+        Ok((at == self.base.current_snapshot_id).then_some(line))
+    }
+
+    /// Returns the route, or `None` if both sides have advanced, so that a replay is the first
+    /// choice. The second choice is [`Route::Follows`], unless the lake has written.
+    ///
+    /// # Errors
+    /// Fails if the layout of one side conflicts with the other side.
+    pub fn route(&self) -> Result<Option<Route>> {
+        let [lake, base, fork] = self.each(|it| it.current_snapshot_id);
+        let compacts = |line: Vec<SnapshotFacts>| line.iter().all(|it| it.operation() == "replace");
+        let has_branch_written = !self.line()?.is_some_and(compacts);
+        self.check_layout(has_branch_written)?;
+        let [now, then, _] =
+            self.each(|it| (it.last_sequence_number, it.next_row_id, it.format_version));
+        Ok(match lake == base && now == then {
+            _ if fork == base || fork == lake => Some(Route::Stays),
+            true => Some(Route::Follows),
+            false => (!has_branch_written).then_some(Route::Stays),
+        })
+    }
+
+    /// Returns the successor of the lake's document, which is at `location`.
+    ///
+    /// # Errors
+    /// Fails with the reason of a conflict.
+    pub fn merged(&self, route: Route, location: &str) -> Result<Restored<Table<'a>>> {
+        let Self { lake, base, fork, .. } = *self;
+        let (mut new, mut warnings) = (lake.clone(), Vec::new());
+        let follows = matches!(route, Route::Follows);
+        assert!(!(follows && self.has_lake_written), "the rows of the lake stay");
+        let mut added = self.taken(fork.current_snapshot_id.filter(|_| follows))?;
+        let is_replay = matches!(route, Route::Replays(_));
+        match route {
+            Route::Follows => new.current_snapshot_id = fork.current_snapshot_id,
+            Route::Replays(snapshot) => {
+                new.current_snapshot_id = Some(snapshot.id);
+                added.push(snapshot);
+            }
+            Route::Stays
+                if [lake, base]
+                    .iter()
+                    .any(|it| it.current_snapshot_id == fork.current_snapshot_id) => {}
+            Route::Stays => warnings.push("the compaction on the branch is left out".to_owned()),
+        }
+        new.refs = self.refs(new.current_snapshot_id)?;
+        new.properties = parts::properties(self.each(|it| &it.properties), &mut warnings)?;
+        let facts = added.iter().map(Snapshot::facts).collect::<Result<Vec<_>>>()?;
+        self.take_layout(&mut new, &facts)?;
+        self.check_row_ids(&new, &facts)?;
+        let is_moved = new.current_snapshot_id != lake.current_snapshot_id;
+        new.receive(&added, is_moved, (self.branch, self.now_ms))?;
+        parts::take_files(fork, &mut new);
+        let ids = new.snapshot_ids();
+        if let Some((name, _)) = new.refs.iter().find(|(_, it)| !ids.contains(&it.snapshot_id)) {
+            return conflict(format!("the lake no longer has the snapshot of {name}"));
+        }
+
+        let from = if follows { base.current_snapshot_id } else { lake.current_snapshot_id };
+        let needs = lake.needs_to_become(&new, from, &facts);
+        let parts = self.changed_parts(&new, is_replay);
+        if follows {
+            warnings.extend(self.warning_for_readers(&facts));
+            warnings.extend(super::restore::later::streams(lake, &new)?);
+        }
+        let mut change = Change::of(new, &[], self.now_ms, i64::MIN);
+        change.is_changed = !parts.is_empty();
+        change.is_layout_changed = parts::layout(lake) != parts::layout(&change.table);
+        change.new_properties.clone_from(&change.table.properties);
+        change.new_properties.retain(|name, value| lake.properties.get(name) != Some(value));
+        let mut document = change.finish(lake.last_updated_ms, location)?;
+        if let Some(new) = &mut document {
+            // An expiry that has seen the compaction as an ancestor would delete the base's files.
+            if lake.current_snapshot_id.is_some_and(|old| new.ancestry(MAIN).all(|id| id != old)) {
+                new.set_guard();
+            }
+            new.move_guard();
+            new.revive_heads();
+        }
+        Ok(Restored { document, needs, warnings, parts })
+    }
+
+    /// Returns the snapshots that the branch has added, and that `main` or another head reaches.
+    fn taken(&self, main: Option<i64>) -> Result<Vec<Snapshot<'a>>> {
+        let [present, inherited, _] = self.each(Table::snapshot_ids);
+        let mut taken = self.fork.living(main)?;
+        taken.retain(|one| !inherited.contains(&one.id));
+        let mut known: BTreeSet<_> = inherited.intersection(&present).copied().collect();
+        for one in &taken {
+            if present.contains(&one.id) {
+                return conflict(format!("the lake has another snapshot with the id {}", one.id));
+            }
+            // Nothing has kept the files of any other parent.
+            if let Some(parent) = one.facts()?.parent().filter(|id| !known.contains(id)) {
+                return conflict(format!("the parent {parent} of snapshot {} is gone", one.id));
+            }
+            known.insert(one.id);
+        }
+        Ok(taken)
+    }
+
+    /// Returns the table's branches and tags after the merge.
+    fn refs(&self, main: Option<i64>) -> Result<BTreeMap<String, SnapshotRef>> {
+        let mut refs = self.lake.refs.clone();
+        let names = self.base.refs.keys().chain(self.fork.refs.keys());
+        for name in names.filter(|name| *name != MAIN && !is_reserved(name)) {
+            let what = format!("the table's branch or tag {name}");
+            match either(self.each(|it| it.refs.get(name)), &what)? {
+                Some(found) => refs.insert(name.clone(), found.clone()),
+                None => refs.remove(name),
+            };
+        }
+        refs.remove(MAIN);
+        if let Some(id) = main {
+            let at_head = |table: &Table<'_>| {
+                let mut found = table.refs.get(MAIN).cloned().unwrap_or(SnapshotRef::branch(id));
+                found.snapshot_id = id;
+                found
+            };
+            refs.insert(MAIN.to_owned(), either(self.each(at_head), "the retention of main")?);
+        }
+        Ok(refs)
+    }
+
+    /// Fails if `added` has row ids that the lake has given to rows which a head of `new` keeps.
+    fn check_row_ids(&self, new: &Table<'_>, added: &[SnapshotFacts]) -> Result<()> {
+        let shared = self.base.next_row_id..self.lake.next_row_id;
+        let uses = |one: &SnapshotFacts| {
+            one.operation() != "replace"
+                && one.added_rows > Some(0)
+                && one.first_row_id.is_some_and(|first| shared.contains(&first))
+        };
+        if !added.iter().any(uses) {
+            return Ok(());
+        }
+        let own = new.refs.iter().filter(|(name, _)| !is_reserved(name));
+        for one in self.lake.reached(own.map(|(_, found)| found.snapshot_id)) {
+            if uses(&one.facts()?) {
+                return conflict("the lake and the branch have given the same row ids to new rows");
+            }
+        }
+        Ok(())
+    }
+
+    fn warning_for_readers(&self, added: &[SnapshotFacts]) -> Option<String> {
+        let used = 1..=self.lake.last_sequence_number;
+        let what = if self.lake.current_snapshot_id != self.base.current_snapshot_id {
+            "the merge undoes a compaction in the lake"
+        } else if added.iter().any(|one| used.contains(&one.sequence_number)) {
+            "the snapshots have sequence numbers that the lake has used outside of main"
+        } else {
+            return None;
+        };
+        Some(format!("{what}. Incremental readers must go back to where the branch began"))
+    }
+
+    fn changed_parts(&self, new: &Table<'a>, is_replay: bool) -> Vec<&'static str> {
+        let (lake, mut parts) = (self.lake, self.lake.parts_for(new));
+        if is_replay {
+            parts[0] = "appends";
+        }
+        let has_more = new.snapshots.len() > lake.snapshots.len();
+        let further = [
+            ("format", lake.format_version != new.format_version),
+            ("staged snapshots", has_more && parts.is_empty()),
+            ("statistics", !has_more && parts::files(lake) != parts::files(new)),
+        ];
+        parts.extend(further.into_iter().filter_map(|(name, differs)| differs.then_some(name)));
+        parts
+    }
+}
+
+impl<'a> Table<'a> {
+    /// Returns the first document in the lake of a table that a branch has created. Location and
+    /// properties are still those on the branch.
+    ///
+    /// # Errors
+    /// Fails if a snapshot is invalid.
+    pub(crate) fn transplanted(&self, branch: &str, now_ms: i64) -> Result<Self> {
+        let mut new = Self {
+            snapshots: Vec::new(),
+            snapshot_log: Vec::new(),
+            metadata_log: Vec::new(),
+            statistics: Vec::new(),
+            partition_statistics: Vec::new(),
+            ..self.clone()
+        };
+        new.refs.retain(|name, _| !is_reserved(name));
+        new.receive(&self.living(self.current_snapshot_id)?, true, (branch, now_ms))?;
+        parts::take_files(self, &mut new);
+        Ok(new)
+    }
+
+    fn snapshot_ids(&self) -> BTreeSet<i64> {
+        self.snapshots.iter().map(|one| one.id).collect()
+    }
+
+    /// Returns some snapshots and their ancestors, in the order of the document.
+    fn reached(&self, heads: impl Iterator<Item = i64>) -> Vec<Snapshot<'a>> {
+        let mut others: BTreeMap<_, _> = self.snapshots.iter().map(|one| (one.id, one)).collect();
+        for mut at in heads.map(Some) {
+            while let Some(one) = at.and_then(|id| others.remove(&id)) {
+                at = find_number(&one.json, "parent-snapshot-id").ok();
+            }
+        }
+        self.snapshots.iter().filter(|one| !others.contains_key(&one.id)).cloned().collect()
+    }
+
+    /// Returns the history of `main`, of the other branches and tags, and of the staged snapshots
+    /// that wait to be published. The remaining snapshots were rolled back.
+    fn living(&self, main: Option<i64>) -> Result<Vec<Snapshot<'a>>> {
+        let mut staged = BTreeSet::new();
+        for one in self
+            .snapshots
+            .iter()
+            .filter(|it| [STAGED, PICKED].iter().any(|key| it.json.contains(key)))
+        {
+            let summary = one.facts()?.summary;
+            staged.extend(summary.contains_key(STAGED).then_some(one.id));
+            summary.get(PICKED).and_then(|id| id.parse().ok()).map(|id: i64| staged.remove(&id));
+        }
+        self.snapshot_log.iter().for_each(|(_, id)| _ = staged.remove(id));
+        let others = self.refs.iter().filter(|(name, _)| *name != MAIN && !is_reserved(name));
+        Ok(self.reached(others.map(|(_, found)| found.snapshot_id).chain(staged).chain(main)))
+    }
+
+    /// Adds snapshots with the time of the merge. With their own times, they would appear in the
+    /// past of the table for engines that travel by these times, and might expire at once.
+    fn receive(
+        &mut self,
+        added: &[Snapshot<'_>],
+        is_moved: bool,
+        (branch, now_ms): (&str, i64),
+    ) -> Result<()> {
+        let logged_ms = self.snapshot_log.last().map_or(i64::MIN, |(time, _)| *time);
+        let earliest_ms = logged_ms.saturating_add(1);
+        let now_ms = now_ms.max(self.last_updated_ms).max(earliest_ms);
+        for (one, later) in added.iter().zip((0..added.len() as u64).rev()) {
+            let SnapshotFacts { mut summary, sequence_number, first_row_id, added_rows, .. } =
+                one.facts()?;
+            summary.entry("operation".to_owned()).or_insert_with(|| "overwrite".to_owned());
+            summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
+            summary.insert(BRANCH.to_owned(), branch.to_owned());
+            let mut out = Output::default();
+            out.open('{');
+            for (name, json) in Object::parse(&one.json)?.others(&["timestamp-ms", "summary"]) {
+                out.field(&name).raw(&json);
+            }
+            let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
+            out.field("timestamp-ms").number(time_ms);
+            out.field("summary").map(&summary);
+            out.close('}');
+            self.snapshots.push(Snapshot { id: one.id, json: out.finish().into() });
+            self.last_sequence_number = self.last_sequence_number.max(sequence_number);
+            if let Some((first, rows)) = first_row_id.zip(added_rows)
+                && self.format_version > 2
+            {
+                self.next_row_id = self.next_row_id.max(first.saturating_add(rows));
+            }
+        }
+        self.last_updated_ms = now_ms;
+        self.snapshot_log
+            .extend(self.current_snapshot_id.filter(|_| is_moved).map(|id| (now_ms, id)));
+        Ok(())
+    }
+}

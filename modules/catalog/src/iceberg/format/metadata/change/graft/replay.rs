@@ -1,0 +1,162 @@
+//! Turns the appends of a branch into one append to the lake's table.
+//!
+//! The append has a new id. A writer that still works on the branch would take an old id for the
+//! snapshot that the writer has read, and would commit a list without the rows of the lake.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{PICKED, Route, STAGED, Sides, conflict, either};
+use crate::iceberg::format::metadata::append::{MERGED_FROM, add_totals, is_count, is_kept};
+use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::format::metadata::snapshot::{MAIN, NUMBER_MAX};
+use crate::iceberg::format::metadata::streaming::writer;
+use crate::iceberg::format::metadata::{Result, Snapshot, SnapshotFacts, Table};
+
+/// The counts that are 0 in an append.
+const REMOVALS: [&str; 4] =
+    ["deleted-data-files", "deleted-records", "added-position-deletes", "added-equality-deletes"];
+
+/// The appends of a branch.
+pub struct Replay {
+    /// Their snapshots.
+    pub sources: BTreeSet<i64>,
+    /// The rows that they add, if all summaries state that.
+    pub rows: Option<u64>,
+    /// The manifest lists of the lake, the base and the fork. An empty table has none.
+    pub lists: [Option<String>; 3],
+    /// The sequence number of the new snapshot.
+    pub sequence: i64,
+    /// The part of the new summary that the manifests do not tell.
+    summary: BTreeMap<String, String>,
+}
+
+/// The facts about the files of a replay.
+pub struct Added {
+    /// The id of the new snapshot.
+    pub id: i64,
+    /// The location of its manifest list.
+    pub list: String,
+    pub files: i64,
+    pub rows: i64,
+    /// The number of row ids that the list assigns.
+    pub row_ids: i64,
+}
+
+/// Returns whether a snapshot only adds files, or only rewrites manifests.
+fn keeps_files(one: &SnapshotFacts) -> bool {
+    let lacks = |name: &str| one.count(name).unwrap_or(0) == 0;
+    REMOVALS.into_iter().all(lacks)
+        && (one.operation() == "append" || one.operation() == "replace" && lacks("added-records"))
+}
+
+impl Sides<'_, '_> {
+    /// Returns the appends of the branch. `takes_marks` allows summaries with keys that the catalog
+    /// does not know. The last value of each such key stays.
+    ///
+    /// # Errors
+    /// Fails with the reason why no replay is possible.
+    pub fn replay(&self, takes_marks: bool) -> Result<Replay> {
+        let Self { lake, fork, .. } = *self;
+        let Some(mut line) = self.line()?.filter(|line| line.iter().all(keeps_files)) else {
+            return conflict("the branch has done more than to append");
+        };
+        line.retain(|one| one.operation() == "append");
+        // An expiry of such a snapshot would delete files that the replay has too.
+        let present = lake.snapshot_ids();
+        let mut picked = line.iter().filter_map(|one| one.summary.get(PICKED)?.parse::<i64>().ok());
+        if !self.taken(None)?.is_empty() || picked.any(|id| present.contains(&id)) {
+            return conflict(
+                "the branch has new snapshots that are tagged, staged or outside of main",
+            );
+        }
+        if lake.format_version != fork.format_version {
+            return conflict("the branch has another format version");
+        }
+        let sources = line.iter().map(|one| one.id).collect();
+        self.check_writers(&sources, &self.since_base()?)?;
+        let sum = |name| line.iter().try_fold(0_u64, |sum, one| sum.checked_add(one.count(name)?));
+        let mut summary: BTreeMap<_, _> = line.iter().flat_map(|one| one.summary.clone()).collect();
+        summary.retain(|key, _| !is_count(key) && ![MERGED_FROM, PICKED, STAGED].contains(&&**key));
+        if let Some(key) = summary.keys().find(|key| !takes_marks && !is_kept(key)) {
+            return conflict(format!(
+                "an append has the summary key {key}, with which its writer may note its progress. \
+                 If the lake does not have the same rows, merge WITH APPENDS"
+            ));
+        }
+        let size = "added-files-size";
+        summary.extend(sum(size).map(|bytes| (size.to_owned(), bytes.to_string())));
+        let list = |table: &Table<'_>| match table.current_snapshot_id.map(|id| table.list_of(id)) {
+            Some(None) => conflict("a snapshot is encrypted, or has no manifest list"),
+            found => Ok(found.flatten()),
+        };
+        let lists = [list(lake)?, list(self.base)?, list(fork)?];
+        let sequence = if lake.format_version > 1 { lake.last_sequence_number + 1 } else { 0 };
+        Ok(Replay { sources, rows: sum("added-records"), lists, sequence, summary })
+    }
+
+    /// Returns the snapshots that `main` has got in the lake since the base, up to the first that
+    /// has expired. Fails if `main` has provably left the base, on whose rows appends may depend.
+    fn since_base(&self) -> Result<BTreeSet<i64>> {
+        let Self { lake, base, .. } = *self;
+        let line: Vec<_> = lake.ancestry(MAIN).filter(|id| *id >= 0).collect();
+        let at = line.iter().position(|id| Some(*id) == base.current_snapshot_id);
+        if at.is_none() && base.current_snapshot_id.is_some() {
+            let older: BTreeSet<_> = lake.lineage(base.current_snapshot_id).collect();
+            let is_whole = line.last().is_none_or(|first| lake.snapshot_ids().contains(first));
+            if is_whole || line.iter().any(|id| older.contains(id)) {
+                return conflict("the lake's table was rolled back, restored or replaced");
+            }
+        }
+        Ok(line.into_iter().take(at.unwrap_or(usize::MAX)).collect())
+    }
+
+    /// Fails unless one snapshot can tell each streaming writer where the writer must go on.
+    fn check_writers(&self, sources: &BTreeSet<i64>, later: &BTreeSet<i64>) -> Result<()> {
+        let writers = |table: &Table<'_>, ids: &BTreeSet<i64>| -> Result<BTreeSet<String>> {
+            let snapshots = table.snapshots.iter().filter(|one| ids.contains(&one.id));
+            snapshots.filter_map(|one| writer(&one.json).transpose()).collect()
+        };
+        let own = writers(self.fork, sources)?;
+        match own.first() {
+            Some(_) if own.len() > 1 => conflict("several streaming writers have used the branch"),
+            Some(name) if writers(self.lake, later)?.contains(name) => {
+                conflict(format!("the streaming writer {name} has written to both sides"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the route of a replay whose files are made.
+    ///
+    /// # Errors
+    /// Fails if the table has used up its numbers.
+    pub fn replayed(&self, replay: Replay, added: &Added) -> Result<Route> {
+        let (lake, Replay { mut summary, sequence, .. }) = (self.lake, replay);
+        if sequence.max(lake.next_row_id.saturating_add(added.row_ids)) > NUMBER_MAX {
+            return conflict("the table has used up its sequence numbers or row ids");
+        }
+        let head = lake.snapshots.iter().find(|one| Some(one.id) == lake.current_snapshot_id);
+        let before = head.map(Snapshot::facts).transpose()?.map(|head| head.summary);
+        summary.insert("added-records".to_owned(), added.rows.to_string());
+        summary.insert("added-data-files".to_owned(), added.files.to_string());
+        add_totals(&mut summary, before.as_ref());
+        let schema = either(self.each(|it| it.current_schema_id), "the columns")?;
+        let (mut out, has_row_ids) = (Output::default(), lake.format_version > 2);
+        out.open('{');
+        for (name, number) in [
+            ("snapshot-id", Some(added.id)),
+            ("parent-snapshot-id", lake.current_snapshot_id),
+            ("sequence-number", (sequence > 0).then_some(sequence)),
+            ("timestamp-ms", Some(self.now_ms)),
+            ("schema-id", Some(schema.into())),
+            ("first-row-id", has_row_ids.then_some(lake.next_row_id)),
+            ("added-rows", has_row_ids.then_some(added.row_ids)),
+        ] {
+            number.into_iter().for_each(|number| out.field(name).number(number));
+        }
+        out.field("manifest-list").string(&added.list);
+        out.field("summary").map(&summary);
+        out.close('}');
+        Ok(Route::Replays(Snapshot { id: added.id, json: out.finish().into() }))
+    }
+}

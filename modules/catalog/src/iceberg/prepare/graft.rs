@@ -1,0 +1,312 @@
+//! The documents with which one table or view of a branch comes into the lake.
+//!
+//! The result passes the stages of a commit: needs, checks of rows, evidence for rules, and the
+//! values that moments keep. `format/metadata/change/graft.rs` decides what is a conflict.
+
+use quorate_guest::ReadStore;
+
+use super::appends::{Halt, is_merging};
+use super::commit::{CommitStop, damaged};
+use super::evidence::Cause;
+use super::metadata::{Metadata, NextDocument};
+use super::rows::RowChange;
+use super::source::Source;
+use super::{Documents, Place, Scope};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::graft::{Route, Sides};
+use crate::iceberg::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
+use crate::iceberg::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::rows::Findings;
+use crate::iceberg::state::branches::{self, Branch, Branched};
+use crate::iceberg::state::command::Swap;
+use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
+use crate::iceberg::state::holds::former::pinned;
+use crate::iceberg::state::keys::{self, NAMESPACES};
+use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::model::{Kind, Object, Warehouse};
+use crate::iceberg::state::moments::newest;
+use crate::iceberg::state::rules::Switches;
+use crate::iceberg::state::rules::rows::RULES;
+
+mod new;
+mod replay;
+
+/// The number of manifests that an estimate assumes for a snapshot, and for a table at most.
+const MANIFESTS_PER_SNAPSHOT: u64 = 2;
+const MANIFESTS_MAX: u64 = 200;
+
+/// A table or view that a branch has created or changed.
+pub struct Graft<'r> {
+    /// The catalog of the branch.
+    pub warehouse: &'r Warehouse,
+    pub branch: &'r Branch,
+    /// The record on the branch.
+    pub fork: &'r Object,
+    pub onto: Onto<'r>,
+    /// True if the statement allows a replay of appends.
+    pub with_appends: bool,
+}
+
+/// The place of a fork in the lake.
+#[derive(Clone, Copy)]
+pub enum Onto<'r> {
+    /// The present record with the id of the fork.
+    Existing(&'r Object),
+    /// A new table or view with the name of the fork, and with the guards of `replaced`.
+    New { place: &'r Place, replaced: Option<&'r Object> },
+}
+
+/// The next step for a [`Graft`].
+pub enum Grafted {
+    /// The host must read these documents.
+    Read(Vec<String>),
+    /// The reason why no merge is possible.
+    Conflict(String),
+    Ready(Box<Scion>),
+}
+
+/// The change of the lake for one table or view.
+#[derive(Default)]
+pub struct Scion {
+    /// `None` if the lake has the content already.
+    pub swap: Option<Swap>,
+    pub documents: Documents,
+    /// The names of the parts that change.
+    pub parts: Vec<&'static str>,
+    pub warnings: Vec<String>,
+}
+
+/// The reason for which a step has no result.
+enum Stop {
+    Conflict(String),
+    Stage(CommitStop),
+}
+
+impl From<Error> for Stop {
+    fn from(why: Error) -> Self {
+        Self::Conflict(why.to_string())
+    }
+}
+
+impl From<Halt> for Stop {
+    fn from(halt: Halt) -> Self {
+        Self::Stage(halt.into())
+    }
+}
+
+impl From<Refusal> for Stop {
+    fn from(why: Refusal) -> Self {
+        Self::Stage(why.into())
+    }
+}
+
+impl Graft<'_> {
+    /// Estimates the number of documents that the graft reads. `store` is the lake.
+    pub fn reads(&self, store: &dyn ReadStore) -> usize {
+        if self.fork.kind == Kind::View {
+            return 3;
+        }
+        let branched = Branched::new(store, self.branch);
+        let then = branched.origin(self.fork.id);
+        let mut properties = keys::definition(&branched, self.fork).properties;
+        let (namespace, present) = match self.onto {
+            Onto::Existing(now) => (now.namespace, Some(now)),
+            Onto::New { place, replaced } => (place.namespace.id, replaced),
+        };
+        properties
+            .extend(present.into_iter().flat_map(|it| keys::definition(store, it).properties));
+        let switches = Switches::of(store, self.warehouse, NAMESPACES.get(store, &namespace));
+        let is_checked = RULES.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
+        let has_moved = then.as_ref().zip(present).is_some_and(|(a, b)| a.metadata != b.metadata);
+        if !is_checked && !has_moved {
+            return 2;
+        }
+        let snapshots = self.fork.history.1.saturating_sub(then.map_or(0, |then| then.history.1));
+        5 + (snapshots * MANIFESTS_PER_SNAPSHOT).min(MANIFESTS_MAX) as usize
+    }
+}
+
+impl Scope<'_> {
+    /// Prepares the merge of a table or view. The store of the scope is the lake.
+    ///
+    /// # Errors
+    /// Fails if a document is gone or damaged, or if the request can read no more.
+    pub(crate) fn graft(&self, graft: &Graft<'_>, random: &mut Random) -> Result<Grafted, Refusal> {
+        let made = match graft.onto {
+            Onto::Existing(now) => self.graft_onto(graft, now, random),
+            Onto::New { place, replaced } => self.transplant(graft, (place, replaced), random),
+        };
+        match made {
+            Ok(scion) => Ok(Grafted::Ready(Box::new(scion))),
+            Err(Stop::Conflict(reason)) => Ok(Grafted::Conflict(reason)),
+            Err(Stop::Stage(CommitStop::Read(locations))) => Ok(Grafted::Read(locations)),
+            Err(Stop::Stage(CommitStop::Refused(why))) => Err(why),
+            Err(Stop::Stage(_)) => unreachable!("a merge has whole metadata, and takes no turn"),
+        }
+    }
+
+    /// Stops until the host has read the documents of these records.
+    fn need_documents(&self, objects: &[&Object]) -> Result<(), Stop> {
+        let mut wanted: Vec<_> = objects.iter().map(|it| it.metadata.location.clone()).collect();
+        wanted.retain(|location| self.documents.iter().all(|read| read.location != *location));
+        wanted.dedup();
+        // One table at a time enters the memory of the module.
+        wanted.iter().for_each(|location| self.hold(location));
+        if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted).into()) }
+    }
+
+    fn graft_onto(
+        &self,
+        graft: &Graft<'_>,
+        now: &Object,
+        random: &mut Random,
+    ) -> Result<Scion, Stop> {
+        let Graft { branch, fork, .. } = *graft;
+        if !branch.has_written(fork) {
+            return Ok(Scion::default());
+        }
+        let then = Branched::new(self.store, branch).origin(fork.id);
+        let Some(then) = then.filter(|then| then.history.0 == now.history.0) else {
+            return Err(Stop::Conflict("the lake has registered another document".to_owned()));
+        };
+        if now.kind == Kind::View {
+            return self.graft_view(graft, [now, &newest(self.store, &then)], random);
+        }
+        self.need_documents(&[now, fork])?;
+        let (ours, theirs) = (self.content(now)?, self.content(fork)?);
+        let lake = Table::parse(&ours).map_err(|why| damaged(now, &why.into()))?;
+        let sides = Sides {
+            base: &branches::base(self.store, branch, &then, lake.clone())?,
+            lake: &lake,
+            fork: &Table::parse(&theirs).map_err(|why| damaged(fork, &why.into()))?,
+            has_lake_written: !have_same_rows(self.store, now.history.0, then.current, now.current),
+            branch: &branch.name,
+            now_ms: self.now_ms(),
+        };
+        self.graft_table(graft, now, sides, random)
+    }
+
+    fn graft_view(
+        &self,
+        graft: &Graft<'_>,
+        [now, then]: [&Object; 2],
+        random: &mut Random,
+    ) -> Result<Scion, Stop> {
+        self.need_documents(&[now, then, graft.fork])?;
+        let texts = [self.content(now)?, self.content(then)?, self.content(graft.fork)?];
+        let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
+        let (lake, mut base, mut warnings) = (lake?, base?, Vec::new());
+        base.properties.remove(METADATA_PATH);
+        let wanted = lake.merged([&base, &fork?], &mut warnings)?;
+        let Restored { document, needs, parts, .. } = lake.restored(&wanted, self.now_ms())?;
+        let scion = Scion { parts, warnings, ..Scion::default() };
+        let Some(new) = document else { return Ok(scion) };
+        let next = self.successor(graft, now, [lake, new].map(Metadata::View), random)?;
+        Ok(scion.with(next, Effects { needs, ..Effects::default() }))
+    }
+
+    fn graft_table(
+        &self,
+        graft: &Graft<'_>,
+        now: &Object,
+        sides: Sides<'_, '_>,
+        random: &mut Random,
+    ) -> Result<Scion, Stop> {
+        let (warehouse, lake) = (graft.warehouse, sides.lake);
+        let mut owner = now.clone();
+        owner.left.push(folders::parent(&graft.fork.location).to_owned());
+        let (namespace, object) = (now.namespace, Some(&owner));
+        let place =
+            RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
+        let (route, documents) = self.route(graft, (now, &place), sides, random)?;
+        let mut old = lake.clone();
+        if matches!(route, Route::Follows) {
+            // The files that a compaction has replaced come back, but their rows are not new.
+            old.current_snapshot_id = sides.base.current_snapshot_id;
+        }
+        let Restored { document, needs, warnings, parts } =
+            sides.merged(route, &now.metadata.location)?;
+        let scion = Scion { swap: None, documents, parts, warnings };
+        let Some(mut new) = document else { return Ok(scion) };
+        let change = RowChange { old: Some(&old), new: &new, lists: &scion.documents, ..place };
+        let findings = self.check_rows(&change)?;
+        new.keep_documents(lake, || pinned(self.store, warehouse, now));
+        // The document loses nothing, so no later tag can make the document wrong.
+        let earlier = Some(Box::new(Earlier::of(lake, &new)));
+        let is_repartitioned = lake.heads().spec != new.heads().spec;
+        let mut next =
+            self.successor(graft, now, [lake.clone(), new].map(Metadata::Table), random)?;
+        self.attach_counts(graft, &findings, &mut next.swap);
+        Ok(scion.with(next, Effects { needs, earlier, is_repartitioned, ..Effects::default() }))
+    }
+
+    /// Returns the way of `main`, and the files that the catalog must write for that.
+    fn route(
+        &self,
+        graft: &Graft<'_>,
+        (now, change): (&Object, &RowChange<'_>),
+        sides: Sides<'_, '_>,
+        random: &mut Random,
+    ) -> Result<(Route, Documents), Stop> {
+        if let Some(route) = sides.route()? {
+            return Ok((route, Vec::new()));
+        }
+        let is_allowed = !sides.has_lake_written
+            || graft.with_appends
+            || NAMESPACES.get(self.store, &now.namespace).is_some_and(|namespace| {
+                let around = Settings::of(self.store, graft.warehouse, &namespace);
+                is_merging(&around.table(self.store, now.id))
+            });
+        let replayed = match sides.replay(graft.with_appends) {
+            Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
+            Ok(_) => Err(Stop::Conflict(format!(
+                "the appends of the branch may depend on what they have read. If not, merge WITH \
+                 APPENDS, or set {MERGE_APPENDS} in the lake"
+            ))),
+            Err(why) => Err(why.into()),
+        };
+        match replayed {
+            Err(Stop::Conflict(_)) if !sides.has_lake_written => Ok((Route::Follows, Vec::new())),
+            Err(Stop::Conflict(why)) => Err(Stop::Conflict(format!(
+                "the lake and the branch have both changed rows, and {why}"
+            ))),
+            other => other,
+        }
+    }
+
+    /// Returns the next document of `now`, with the evidence for rules.
+    fn successor(
+        &self,
+        graft: &Graft<'_>,
+        now: &Object,
+        [old, new]: [Metadata<'_>; 2],
+        random: &mut Random,
+    ) -> Result<NextDocument, Stop> {
+        let outline = self.outlined(now).map(|(outline, _)| outline);
+        let source = Source { metadata: &old, outline: outline.as_ref(), thin: None };
+        let next = self.exchange((graft.warehouse, now), &source, &new, random);
+        let mut next = next.map_err(Stop::Stage)?;
+        self.testify(graft.warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+        Ok(next)
+    }
+
+    /// Adds the findings about rows, and the deletes that commits on the branch have counted.
+    fn attach_counts(&self, graft: &Graft<'_>, findings: &Findings, swap: &mut Swap) {
+        findings.attach(&mut swap.summary);
+        let branched = Branched::new(self.store, graft.branch);
+        let listed = swap.summary.annex().deletes.into_iter().filter_map(|(id, _)| {
+            Some((id, NOTES.get(&branched, &(graft.fork.history.0, id))?.deleted.stated.listed?))
+        });
+        swap.summary.attach_listed(&listed.collect());
+    }
+}
+
+impl Scion {
+    fn with(mut self, next: NextDocument, effects: Effects) -> Self {
+        let (swap, content) = next.finish(effects);
+        self.documents.push((swap.metadata.location.clone(), content));
+        Self { swap: Some(swap), ..self }
+    }
+}

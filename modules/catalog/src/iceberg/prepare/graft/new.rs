@@ -1,0 +1,86 @@
+//! The first document in the lake of a table or view that a branch has created.
+
+use super::{Graft, Scion, Stop};
+use crate::iceberg::format::folders::empty_folders;
+use crate::iceberg::format::metadata::graft::kept_guards;
+use crate::iceberg::format::metadata::properties::{GC, PATHS, is_guard};
+use crate::iceberg::format::metadata::{Effects, Origin};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::rows::Findings;
+use crate::iceberg::prepare::commit::damaged;
+use crate::iceberg::prepare::create::created;
+use crate::iceberg::prepare::evidence::Cause;
+use crate::iceberg::prepare::metadata::Metadata;
+use crate::iceberg::prepare::rows::RowChange;
+use crate::iceberg::prepare::{Place, Scope, given};
+use crate::iceberg::state::keys;
+use crate::iceberg::state::model::{Kind, Object, Properties};
+use crate::iceberg::state::rules::{PREFIX, Switches, is_weaker};
+
+/// The property of a table that Spark has made from the files of another table.
+const BORROWS_FILES: &str = "snapshot";
+
+impl Scope<'_> {
+    pub(super) fn transplant(
+        &self,
+        graft: &Graft<'_>,
+        (place, replaced): (&Place, Option<&Object>),
+        random: &mut Random,
+    ) -> Result<Scion, Stop> {
+        let fork = graft.fork;
+        self.need_documents(&[fork])?;
+        let json = self.content(fork)?;
+        let mut new = Metadata::parse(fork.kind, &json).map_err(|why| damaged(fork, &why))?;
+        let (mut scion, mut findings) = (Scion::default(), Findings::default());
+        scion.warnings.extend(self.set_guards(fork.kind, (place, replaced), new.properties_mut()));
+        let location = self.new_location(place, None, &fork.name, random)?;
+        match &mut new {
+            Metadata::View(view) => view.location = location,
+            Metadata::Table(table) => {
+                *table = table.transplanted(&graft.branch.name, self.now_ms())?;
+                // The manifests are in the location on the branch.
+                findings = self.check_rows(&RowChange::creating(place, table, 1))?;
+                table.location = location;
+                scion.documents = empty_folders(&table.location);
+            }
+        }
+        let mut next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
+        self.attach_counts(graft, &findings, &mut next.swap);
+        Ok(scion.with(next, Effects { origin: Origin::Assigned, ..Effects::default() }))
+    }
+
+    /// Exchanges the guards of the branch for those that the object would have in the lake. Returns
+    /// the warning for stated values that are lost.
+    fn set_guards(
+        &self,
+        kind: Kind,
+        (Place { warehouse, namespace }, replaced): (&Place, Option<&Object>),
+        all: &mut Properties,
+    ) -> Option<String> {
+        if all.get(BORROWS_FILES).is_none_or(|value| value != "true") {
+            all.remove(GC);
+        }
+        let stated = all.clone();
+        let [mut defaults, overrides] =
+            if kind == Kind::Table { given(warehouse) } else { Default::default() };
+        let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
+        all.retain(|name, value| {
+            !name.starts_with(PREFIX)
+                || !is_weaker(name, Some(value), switches.value(&defaults, name))
+        });
+        defaults.retain(|name, _| !all.contains_key(name));
+        let mut inherited =
+            replaced.map(|old| keys::definition(self.store, old).properties).unwrap_or_default();
+        // These describe the files of the earlier table.
+        inherited.retain(|name, _| {
+            !(PATHS.contains(&&**name) || name == "location" || name.starts_with("encryption."))
+        });
+        let guards = defaults.into_iter().chain(overrides).chain(inherited);
+        all.extend(
+            guards.filter(|(name, _)| is_guard(name) && !(name == GC && stated.contains_key(GC))),
+        );
+        kept_guards(
+            stated.keys().filter(|name| all.get(*name) != stated.get(*name)).map(|it| &**it),
+        )
+    }
+}

@@ -1,0 +1,159 @@
+//! Writes the manifests and the list of the snapshot that replays the appends of a branch.
+//!
+//! The manifests of the branch cannot move: entries name their snapshot, and folded manifests also
+//! have older files, sequence numbers and row ids. So the entries of the new files are copied.
+
+use std::collections::BTreeSet;
+
+use quorate_avro::lists::{self, Entry, Writer};
+
+use super::Stop;
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::metadata::graft::{Added, Replay, Route, Sides};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::prepare::appends::list_header;
+use crate::iceberg::prepare::rows::RowChange;
+use crate::iceberg::prepare::rows::shelf::Shelf;
+use crate::iceberg::prepare::{Documents, Scope, documents};
+use crate::iceberg::state::model::Object;
+
+/// The number of manifests that a replay copies. One request reads and writes them.
+const MANIFESTS_MAX: usize = 192;
+/// The size of the entries of the new list without compression, in bytes.
+const LIST_BYTES_MAX: usize = 32 << 20;
+
+/// Returns the route of a replay onto the table `now`, and the new files.
+pub(super) fn write(
+    scope: &Scope<'_>,
+    (now, change): (&Object, &RowChange<'_>),
+    sides: Sides<'_, '_>,
+    replay: Replay,
+    random: &mut Random,
+) -> Result<(Route, Documents), Stop> {
+    let (lake, shelf) = (sides.lake, &mut Shelf::new(scope, change));
+    shelf.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
+    let (manifests, gain) = new_manifests(shelf, &replay).map_err(Stop::Conflict)?;
+    shelf.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;
+
+    let document = documents::location(change.warehouse, &now.location, &lake.properties, "");
+    let (folder, name) = (folders::parent(&document), random.uuid());
+    let id = (u128::from_be_bytes(random.bytes()) >> 65) as i64;
+    let url = format!("{folder}/snap-{id}-merged-{name}.avro");
+    let spelling = now.metadata.spelling();
+    let mut added = Added { id, list: spelling.write(&url), files: 0, rows: 0, row_ids: 0 };
+    let (mut files, mut entries) = (Documents::new(), Vec::new());
+    for old in manifests {
+        let (sources, sync) = ((&replay.sources, old.snapshot), random.bytes());
+        let copy = shelf.decode(&old.path, |file, budget| {
+            quorate_avro::replay::manifest(file, budget, sources, id, sync)
+        });
+        let copy = copy.map_err(Stop::Conflict)?;
+        if copy.files == 0 {
+            continue;
+        }
+        let url = format!("{folder}/{name}-m{}.avro", files.len());
+        entries.push(Entry {
+            path: spelling.write(&url),
+            bytes: i64::try_from(copy.content.len()).ok(),
+            snapshot: Some(id),
+            sequence: Some(replay.sequence),
+            min_sequence: Some(replay.sequence),
+            files: [copy.files, 0, 0].map(Some),
+            rows: [copy.rows, 0, 0].map(Some),
+            first_row_id: None,
+            ..old
+        });
+        added.files += copy.files;
+        added.rows = added.rows.saturating_add(copy.rows);
+        files.push((url, copy.content));
+    }
+    // Some writers have wrong counts in their lists, and others have none in their summaries.
+    let stated = replay.rows.filter(|rows| *rows > 0).map(i128::from);
+    if ![gain, stated].contains(&Some(added.rows.into())) {
+        let why = "the manifests of the branch do not have the rows that its appends state";
+        return Err(Stop::Conflict(why.to_owned()));
+    }
+    let list = list(shelf, (lake, &replay), entries, &mut added, random);
+    files.push((url, list.map_err(Stop::Conflict)?));
+    Ok((sides.replayed(replay, &added)?, files))
+}
+
+/// Visits the manifests of a list, if there is a list.
+fn visit(
+    shelf: &mut Shelf<'_>,
+    list: Option<&String>,
+    mut each: impl FnMut(&Entry),
+) -> Result<(), String> {
+    let Some(list) = list else { return Ok(()) };
+    shelf.decode(list, |file, budget| {
+        lists::read(file, budget, |entry| {
+            each(entry);
+            Ok(())
+        })
+    })
+}
+
+fn has_files(entry: &Entry) -> bool {
+    entry.files[..2] != [Some(0); 2]
+}
+
+/// Returns the manifests of data files that the fork has and the base lacks, and the number of rows
+/// that the fork has gained, if the lists tell that.
+fn new_manifests(
+    shelf: &mut Shelf<'_>,
+    Replay { lists: [_, base, fork], .. }: &Replay,
+) -> Result<(Vec<Entry>, Option<i128>), String> {
+    let base = base.as_ref().map_or(Ok(Vec::new()), |list| shelf.list(list))?;
+    let rows = |one: &Entry| if one.is_data() { one.live_rows().map(i128::from) } else { Some(0) };
+    let mut gain: Option<i128> = base.iter().map(|one| Some(-rows(one)?)).sum();
+    let known: BTreeSet<_> = base.iter().map(|one| &one.path).collect();
+    let (mut new, mut deletes) = (Vec::new(), false);
+    visit(shelf, fork.as_ref(), |one| {
+        gain = gain.zip(rows(one)).map(|(sum, rows)| sum + rows);
+        if has_files(one) && !known.contains(&one.path) {
+            deletes |= one.files[if one.is_data() { 2 } else { 0 }] > Some(0);
+            new.extend((one.is_data() && new.len() <= MANIFESTS_MAX).then(|| one.clone()));
+        }
+    })?;
+    if deletes {
+        return Err("an append of the branch deletes rows".to_owned());
+    }
+    if new.len() > MANIFESTS_MAX {
+        return Err(format!(
+            "the branch has more than {MANIFESTS_MAX} new manifests. Let an engine rewrite or \
+             merge the manifests on the branch"
+        ));
+    }
+    Ok((new, gain))
+}
+
+/// Returns the list with the `new` manifests and those of the lake, and counts its row ids.
+fn list(
+    shelf: &mut Shelf<'_>,
+    (lake, replay): (&Table<'_>, &Replay),
+    new: Vec<Entry>,
+    added: &mut Added,
+    random: &mut Random,
+) -> Result<Vec<u8>, String> {
+    let format = lake.format_version;
+    let (mut writer, mut next_row_id) = (Writer::new(format, random.bytes()), lake.next_row_id);
+    let mut add = |mut entry: Entry| {
+        // After an upgrade to format 3, older manifests need row ids too.
+        if format > 2 && entry.is_data() && entry.first_row_id.is_none() {
+            entry.first_row_id = Some(next_row_id);
+            next_row_id = next_row_id.checked_add_unsigned(entry.live_rows()?)?;
+        }
+        writer.add(&entry).ok().filter(|()| writer.plain_bytes() <= LIST_BYTES_MAX)
+    };
+    let mut is_whole = new.into_iter().all(|entry| add(entry).is_some());
+    visit(shelf, replay.lists[0].as_ref(), |entry| {
+        is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
+    })?;
+    added.row_ids = next_row_id - lake.next_row_id;
+    let first_row_id = (format > 2).then_some(lake.next_row_id);
+    let header =
+        list_header(format, (added.id, lake.current_snapshot_id), replay.sequence, first_row_id);
+    let why = || "a manifest list is too large, or has values that a copy would lose".to_owned();
+    writer.list(&header).ok().filter(|_| is_whole).ok_or_else(why)
+}
