@@ -41,6 +41,11 @@ fn the_compactor_keeps_all_rows_or_refuses_the_table() {
 }
 
 #[test]
+fn engines_read_and_write_tables_that_were_merged_from_a_branch() {
+    run("test_grafts", None);
+}
+
+#[test]
 fn the_compactor_needs_no_keys_of_a_bucket() {
     run("test_compaction.Worker", Some(&S3::start(&Python::new())));
 }

@@ -22,7 +22,13 @@ fn spark_shares_tables_in_a_folder() {
     lake::create(&cluster, dir.path());
     run(
         &python_with("spark", &cluster),
-        &["test_spark", "test_spark_moments", "test_spark_rules", "row_checks.BySpark"],
+        &[
+            "test_spark",
+            "test_spark_moments",
+            "test_spark_grafts",
+            "test_spark_rules",
+            "row_checks.BySpark",
+        ],
     );
     cluster.assert_agreement(0);
 }

@@ -68,10 +68,10 @@ class Case(clients.Case):
 
     def read(self, name, warehouse):
         """Returns the rows of a table, by engine."""
-        scanned = pyiceberg(1, warehouse).load_table(name).scan().to_arrow().to_pylist()
+        scanned = pyiceberg(len(URIS) // 2, warehouse).load_table(name).scan().to_arrow()
         return {
-            "PyIceberg": [tuple(row.values()) for row in scanned],
-            "DuckDB": duck(2, warehouse).sql(f"SELECT * FROM lake.{name}").fetchall(),
+            "PyIceberg": [tuple(row.values()) for row in scanned.to_pylist()],
+            "DuckDB": duck(-1, warehouse).sql(f"SELECT * FROM lake.{name}").fetchall(),
         }
 
     def write(self, name, first):

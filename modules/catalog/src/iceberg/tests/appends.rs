@@ -11,6 +11,7 @@ mod batches;
 mod check;
 mod conflicts;
 mod foreign;
+mod grafts;
 mod missing;
 mod parents;
 mod purged;
@@ -25,6 +26,8 @@ mod trips;
 struct Lake {
     client: Client,
     format: u8,
+    /// The path of the table, in the lake or on a branch.
+    path: String,
     folder: String,
     /// The number of appends that were prepared.
     count: i64,
@@ -85,7 +88,7 @@ impl Lake {
         if is_merging {
             client.done("POST", ORDERS, &set(json!({ "commit.merge-appends": "true" })));
         }
-        Self { client, format, folder, count: 0 }
+        Self { client, format, path: ORDERS.to_owned(), folder, count: 0 }
     }
 
     /// Returns a table with merging and two snapshots, and an append that has missed the second.
@@ -98,7 +101,7 @@ impl Lake {
     }
 
     fn metadata(&mut self) -> Value {
-        self.client.get(ORDERS).body["metadata"].take()
+        self.client.get(&self.path).body["metadata"].take()
     }
 
     fn snapshots(&mut self) -> Vec<Value> {
@@ -183,7 +186,8 @@ impl Lake {
     }
 
     fn request(&mut self, draft: &Draft) -> HttpRequest {
-        request("POST", ORDERS, &self.write(draft), &[])
+        let commit = self.write(draft);
+        request("POST", &self.path, &commit, &[])
     }
 
     fn send(&mut self, draft: &Draft) -> u16 {
@@ -199,7 +203,7 @@ impl Lake {
     /// Sends an append that must fail and change nothing.
     fn refused(&mut self, draft: &Draft) -> (u16, String, String) {
         let commit = self.write(draft);
-        self.client.refused("POST", ORDERS, &commit)
+        self.client.refused("POST", &self.path, &commit)
     }
 
     fn together(&mut self, requests: &[HttpRequest]) -> Vec<u16> {

@@ -1,0 +1,74 @@
+"""A merge brings the files that PyIceberg and DuckDB have written on a branch into the lake."""
+
+from branched import DEV, FOLDING, Case
+from clients import COLUMNS, URIS, duck, rows
+from pyiceberg.types import StringType
+from quorate.compact_table import compact
+from test_compaction import Played
+from test_moments import clean_next_week
+from tools import SqlError, sql
+
+
+class Grafts(Case):
+    def test_folded_appends_are_replayed_and_outlive_the_branch(self) -> None:
+        table = self.create("t", properties=FOLDING | {"format-version": "1"})
+        table.update_spec().add_identity("id").commit()
+        table.append(rows(1, 2))
+        fork = self.branch()
+        fork.append(rows(3))
+        fork.append(rows(4, 5))
+        table.delete("id = 1")
+        with self.assertRaisesRegex(SqlError, "WITH APPENDS"):
+            self.merge()
+        self.merge("WITH APPENDS")
+        self.release()
+        clean_next_week()
+        self.assert_rows("t", [2, 3, 4, 5])
+        self.assertEqual(self.ids("t", row_filter="id = 4"), [4])
+        table.refresh().delete("id = 4")
+        self.assert_rows("t", [2, 3, 5])
+
+    def test_replayed_rows_get_new_row_ids_and_sequence_numbers(self) -> None:
+        lake, t = duck(0), f"lake.{self.name('t')}"
+        lake.sql(f"CREATE TABLE {t} (id bigint) WITH ('format-version' = '3')")
+        lake.sql(f"INSERT INTO {t} VALUES (0), (1)")
+        self.branch()
+        duck(0, DEV).sql(f"INSERT INTO {t} VALUES (4), (5)")
+        lake.sql(f"INSERT INTO {t} VALUES (2), (3)")
+        lake.sql(f"DELETE FROM {t} WHERE id = 1")
+        self.merge("WITH APPENDS")
+        lake.sql(f"INSERT INTO {t} VALUES (6)")
+        found = lake.sql(f"SELECT id, _row_id, _last_updated_sequence_number FROM {t} ORDER BY id")
+        ids, row_ids, numbers = zip(*found.fetchall(), strict=True)
+        self.assertEqual((ids, numbers), ((0, 2, 3, 4, 5, 6), (1, 2, 2, 4, 4, 5)))
+        self.assertEqual(len(set(row_ids)), len(ids))
+
+    def test_delete_files_of_the_branch_apply_after_a_compaction_in_the_lake(self) -> None:
+        table, t = self.create("t", 1, 2), f"lake.{self.name('t')}"
+        table.append(rows(3, 4))
+        self.branch()
+        dev = duck(0, DEV)
+        dev.sql(f"DELETE FROM {t} WHERE id = 1")
+        dev.sql(f"UPDATE {t} SET id = 5, total = 50 WHERE id = 3")
+        worker = Played(f"{URIS[0]}/v1/lake/namespaces/{self.space}/tables/t", None, {})
+        self.assertEqual(compact(worker)["message"], "compacted 2 files into 1")
+        undo = self.merge()
+        self.assert_rows("t", [2, 4, 5])
+        duck(0).sql(f"DELETE FROM {t} WHERE id = 5")
+        self.assert_rows("t", [2, 4])
+        sql(undo)
+        self.assert_rows("t", [1, 2, 3, 4])
+
+    def test_no_column_shows_the_values_of_another(self) -> None:
+        table, fork = self.create("t", 1), self.branch()
+        table.update_schema().add_column("city", StringType()).commit()
+        fork.update_schema().add_column("secret", StringType()).commit()
+        with self.assertRaisesRegex(SqlError, "both changed the columns"):
+            self.merge("WITH APPENDS")
+
+    def test_a_new_table_takes_writes_in_the_lake(self) -> None:
+        self.create("t")
+        self.branch().catalog.create_table(self.name("new"), COLUMNS).append(rows(1, 2))
+        self.merge()
+        duck(0).sql(f"UPDATE lake.{self.name('new')} SET id = 3, total = 30 WHERE id = 1")
+        self.assert_rows("new", [2, 3])
