@@ -16,6 +16,7 @@
 //! Nobody learns which users exist: the login of an unknown user has the same steps, takes as long,
 //! and ends with the same error. `pauses` limits how many passwords somebody can try.
 
+mod acting;
 mod age;
 mod attempt;
 mod exchange_key;
@@ -46,6 +47,7 @@ use exchange_key::ExchangeKey;
 use pauses::Pauses;
 use token::{Claims, Credential, Sealed};
 
+pub(crate) use acting::ActingToken;
 pub use attempt::Attempt;
 pub use external::is_external_name;
 pub use password::{Scramble, verifier};
@@ -382,6 +384,17 @@ impl Logins {
     /// Returns the login of a client with a token, if the token is valid at this address. The user
     /// must be the one who could log in from there with a password.
     fn find_token(&self, accounts: &Accounts, text: &str, address: IpAddr) -> Option<Login> {
+        self.find_token_for(accounts, text, address, None)
+    }
+
+    /// Works as [`find_token`](Self::find_token). A login token must be sealed for `subject`.
+    fn find_token_for(
+        &self,
+        accounts: &Accounts,
+        text: &str,
+        address: IpAddr,
+        subject: Option<u64>,
+    ) -> Option<Login> {
         let now_us = self.source.now_us();
         let (credential, roles, until_us) = if let Some(hash) = token::api_token_hash(text) {
             let (id, token) = accounts.token(&hash)?;
@@ -391,7 +404,7 @@ impl Logins {
         } else {
             let sealed = Sealed::parse(text)?;
             let credential = sealed.credential;
-            let Claims { roles, expires_us, proof } = sealed.open(accounts)?;
+            let Claims { roles, expires_us, proof } = sealed.open_for(accounts, subject)?;
             if now_us >= expires_us || !credential.accepts(&proof, accounts) {
                 return None;
             }

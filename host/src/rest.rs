@@ -10,6 +10,7 @@
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 
+mod acting;
 mod answer;
 mod body;
 mod oauth;
@@ -29,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::Port;
 use crate::query::Held;
-use crate::session::credentials::{Peer, challenged, log_in};
+use crate::session::credentials::{Peer, challenged};
 use crate::session::front::Front;
 use crate::session::web::{self, Listener};
 use crate::session::{FrontendServices, HttpReply, signpost};
@@ -94,9 +95,12 @@ async fn reply(
     if oauth::asks_for_token(&parts) {
         return Ok(oauth::answer(services.sessions(), peer, &parts, body).await);
     }
-    let login = log_in(services.sessions(), peer, &parts.headers).await?;
+    let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
     let mut session = services.sessions().open(peer.address)?;
     session.authenticate(login);
+    if let Some(user) = user {
+        session.act_for(user)?;
+    }
     let memory = &services.sessions().settings().memory;
     let mut held = Held::none(&memory.part("a request", usize::MAX, BODY_BYTES_FREE));
     let killed = session.killed();

@@ -221,6 +221,13 @@ impl Session {
         self.entry.set_database(None);
     }
 
+    /// Lets a session that has just authenticated run for the user whom its token names.
+    pub(crate) fn act_for(&mut self, user: u64) -> Result<(), Failure> {
+        self.identity.act_for(user, &self.sessions.logins().accounts())?;
+        self.entry.identify(self.identity.caller());
+        Ok(())
+    }
+
     /// Returns the user with the roles that it has now, for servers that run the requests of a
     /// client at the same time and so outside of its session.
     ///

@@ -75,6 +75,7 @@ mod secure_clients;
 mod sessions;
 mod settings;
 mod shadow;
+mod shared_engine;
 mod sim;
 mod spark;
 mod start;

@@ -60,3 +60,11 @@ fn trino_has_the_rights_of_its_group_at_an_identity_provider() {
     let python = crate::providers::trust(&mut cluster, &provider).with(trino.environment());
     run(&python, &["test_provider.WithTrino"]);
 }
+
+#[test]
+fn each_user_of_a_shared_trino_has_their_own_privileges() {
+    let dir = crate::folder();
+    let trino = Trino::start(&dir.path().join("trino"));
+    let (_cluster, python) = crate::shared_engine::start(dir.path());
+    run(&python.with(trino.environment()), &["test_shared.WithTrino"]);
+}

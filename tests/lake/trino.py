@@ -38,7 +38,9 @@ class Trino:
     the properties that the catalog has sent with a table.
     """
 
-    def __init__(self, keys=None, warehouse="lake", name=None, frontend=0, token=None):
+    def __init__(
+        self, keys=None, warehouse="lake", name=None, frontend=0, token=None, shared_login=None
+    ):
         self.name = name or "lake_" + uuid.uuid4().hex
         properties = {
             "iceberg.catalog.type": "rest",
@@ -51,6 +53,12 @@ class Trino:
             properties |= {
                 "iceberg.rest-catalog.security": "OAUTH2",
                 "iceberg.rest-catalog.oauth2.token": token,
+            }
+        if shared_login:
+            properties |= {
+                "iceberg.rest-catalog.security": "OAUTH2",
+                "iceberg.rest-catalog.oauth2.credential": shared_login,
+                "iceberg.rest-catalog.session": "USER",
             }
         if "MINIO_URL" in os.environ:
             properties |= {
@@ -69,8 +77,8 @@ class Trino:
         listed = ", ".join(f"\"{name}\" = '{value}'" for name, value in properties.items())
         send(f"CREATE CATALOG {self.name} USING iceberg WITH ({listed})")
 
-    def __call__(self, statement):
-        return send(statement, **{"X-Trino-Catalog": self.name})
+    def __call__(self, statement, user=HEADERS["X-Trino-User"]):
+        return send(statement, **{"X-Trino-Catalog": self.name, "X-Trino-User": user})
 
 
 def with_session_token(token):

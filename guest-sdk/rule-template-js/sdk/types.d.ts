@@ -14,6 +14,7 @@ export interface Change {
   kind: "table" | "view";
   time: string;
   user: string;
+  via: string;
   roles: string[];
   catalog: string;
   database: string[];

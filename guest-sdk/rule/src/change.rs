@@ -16,6 +16,8 @@ pub struct Change {
     pub kind: Kind,
     /// The name of the user who makes the change.
     pub user: String,
+    /// The login that acts for the user, such as that of a shared Trino. Empty if there is none.
+    pub via: String,
     /// The names of the user's active roles.
     pub roles: Vec<String>,
     /// The name of the catalog.
@@ -62,7 +64,7 @@ object!(Change {
     "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
     "removed-snapshots": removed_snapshots, "time": time, "changed": changed, "updates": updates,
     "totals": totals, "partial": partial, "refs": refs, "lost-rows": lost_rows,
-    "new-rows": new_rows,
+    "new-rows": new_rows, "via": via,
 });
 
 /// The operation of a change.
@@ -250,11 +252,12 @@ impl Change {
     /// keeps it unless it is a drop or an erasure.
     #[must_use]
     pub fn then(self, operation: Operation) -> Self {
-        let Self { kind, user, roles, catalog, database, name, time, after: before, .. } = self;
+        let Self { kind, user, via, roles, catalog, database, name, time, after: before, .. } =
+            self;
         let ends = matches!(operation, Operation::Drop | Operation::Erase);
         let after = before.clone().filter(|_| !ends);
         let rest = Self { operation, before, after, refs: Some(Vec::new()), ..Self::default() };
-        Self { kind, user, roles, catalog, database, name, time, ..rest }
+        Self { kind, user, via, roles, catalog, database, name, time, ..rest }
     }
 
     /// Sets a property in the definition after the change.

@@ -16,3 +16,17 @@ pub const USER_ADMIN: u64 = 4;
 pub const SECURITY_ADMIN: u64 = 5;
 /// The number of the role `public`, which every user has and no user activates.
 pub const PUBLIC: u64 = 6;
+
+/// The numbers among a caller's roles that mark an actor. No account has such a number.
+const ACTORS: std::ops::Range<u64> = 1 << 61..1 << 62;
+
+/// Returns the number that a caller has among its roles while the user `actor` acts for it, as a
+/// shared query engine does. The mark gives no privilege. Callers can have one from level 6 on.
+pub fn actor_mark(actor: u64) -> u64 {
+    ACTORS.start | actor
+}
+
+/// Returns the number of the user who acts for a caller with these roles: see [`actor_mark`].
+pub fn actor(roles: &[u64]) -> Option<u64> {
+    roles.last().filter(|last| ACTORS.contains(last)).map(|mark| mark - ACTORS.start)
+}

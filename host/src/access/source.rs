@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use quorate_wire::Failure;
 
 use crate::state_machine::Accounts;
-use crate::types::ExternalCommand;
+use crate::types::{ExternalCommand, Level};
 
 /// The default of [`AccountSource::age_max`].
 pub(crate) const ACCOUNTS_AGE_MAX: Duration = Duration::from_secs(20);
@@ -36,6 +36,11 @@ pub trait AccountSource: Send + Sync + 'static {
     /// Returns the time in microseconds since 1970, for the expiry of tokens: that of this
     /// frontend's clock, but not before the time of the last applied entry.
     fn now_us(&self) -> u64;
+
+    /// Returns the level in force.
+    fn level(&self) -> Level {
+        Level::NEWEST
+    }
 
     /// Runs a command as the host itself.
     fn run(&self, command: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>>;

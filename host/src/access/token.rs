@@ -158,10 +158,11 @@ impl Sealed {
         Self::unpack(&bytes).ok()
     }
 
-    /// Decrypts the content. Returns `None` if the secret has changed since the token was issued.
-    pub fn open(mut self, accounts: &Accounts) -> Option<Claims> {
+    /// Decrypts the content. Returns `None` if the secret has changed since the token was issued,
+    /// or if the token was not sealed for `user`.
+    pub fn open_for(mut self, accounts: &Accounts, user: Option<u64>) -> Option<Claims> {
         let key = self.credential.key(accounts)?;
-        let context = Aad::from(self.credential.pack());
+        let context = context(self.credential, user);
         let nonce = Nonce::assume_unique_for_key(self.nonce);
         Claims::unpack(key.open_in_place(nonce, context, &mut self.claims).ok()?).ok()
     }
@@ -169,12 +170,29 @@ impl Sealed {
 
 /// Creates a login token. Returns `None` if the user or the API token was dropped.
 pub(super) fn seal(credential: Credential, claims: &Claims, accounts: &Accounts) -> Option<String> {
+    seal_for(credential, claims, accounts, None)
+}
+
+/// Works as [`seal`]. With a `user`, the token only serves to act for that user.
+pub(super) fn seal_for(
+    credential: Credential,
+    claims: &Claims,
+    accounts: &Accounts,
+    user: Option<u64>,
+) -> Option<String> {
     let key = credential.key(accounts)?;
     let mut claims = claims.pack();
-    let context = Aad::from(credential.pack());
+    let context = context(credential, user);
     let nonce = key.seal_in_place_append_tag(context, &mut claims).ok()?;
     let sealed = Sealed { credential, nonce: *nonce.as_ref(), claims };
     Some(format!("{LOGIN_PREFIX}{}", URL_SAFE_NO_PAD.encode(sealed.pack())))
+}
+
+/// Returns the data that the seal covers beside the claims.
+fn context(credential: Credential, user: Option<u64>) -> Aad<Vec<u8>> {
+    let mut context = credential.pack();
+    context.extend(user.into_iter().flat_map(u64::to_be_bytes));
+    Aad::from(context)
 }
 
 fn is_token(text: &str, prefix: &str) -> bool {

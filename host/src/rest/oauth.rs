@@ -12,8 +12,7 @@
 //! expires. It never asks again after a renewal has failed, and goes on with the token that it has.
 //! So a client with an API token gets that token itself, which outlives a failed renewal.
 //!
-//! Trino can send a JWT that names its user, to be exchanged. Nobody has signed it, so it proves
-//! nothing: the client gets a token with its own rights.
+//! Trino can send a JWT that names its user, to be exchanged: see [`acting`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,6 +26,8 @@ use quorate_wire::{Failure, Header, errors};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use super::acting::{self, Subject};
+use crate::access::ActingToken;
 use crate::session::credentials::{Credentials, Peer, log_in};
 use crate::session::{HttpReply, Sessions, shortened};
 
@@ -99,6 +100,8 @@ async fn issue(
     let grant = form.remove("grant_type");
     let is_for_user = grant.as_deref() == Some(EXCHANGE)
         && form.get("subject_token_type").is_some_and(|kind| kind == JWT);
+    let text = form.get("subject_token").cloned().unwrap_or_default();
+    let subject = if is_for_user { Subject::Named(&text) } else { Subject::Earlier(&text) };
     let client = match (grant.as_deref(), client) {
         (None, _) => return Err(Refusal::Invalid("the parameter grant_type is missing")),
         (Some(CREDENTIALS), None) => {
@@ -112,21 +115,34 @@ async fn issue(
                 Some(actor) => actor,
                 None => {
                     let login = log_in(sessions, peer, &request.headers).await?;
-                    return Ok(sessions.logins().issue(&login).await?);
+                    let (own, valid) = sessions.logins().issue(&login).await?;
+                    let token = acting::exchange(sessions, peer, &login, own, subject).await?;
+                    return Ok((token, valid));
                 }
             }
         }
-        (Some(EXCHANGE), _) => Credentials::Token(old_token(&mut form)?),
+        (Some(EXCHANGE), _) => {
+            let old = old_token(&mut form)?;
+            if let Some(token) = ActingToken::parse(&old) {
+                let actor = acting::actor(sessions, peer, token).await?;
+                return Ok((old, sessions.logins().next_renewal(&actor)?));
+            }
+            Credentials::Token(old)
+        }
         (Some(_), _) => return Err(Refusal::Grant),
     };
     let (Credentials::Password { password: secret, .. } | Credentials::Token(secret)) = &client;
     let secret = secret.clone();
     let (logins, login) = (sessions.logins(), client.log_in(sessions, peer).await?);
-    Ok(match logins.remaining(&login) {
+    let (own, valid) = match logins.remaining(&login) {
         Some(remaining) if is_for_user => (secret, remaining),
         _ if login.is_by_token() => logins.renew(&login, secret)?,
         _ => logins.issue(&login).await?,
-    })
+    };
+    if grant.as_deref() != Some(EXCHANGE) {
+        return Ok((own, valid));
+    }
+    Ok((acting::exchange(sessions, peer, &login, own, subject).await?, valid))
 }
 
 /// Returns the credentials of the client: those in the body, or else those in the header. Some

@@ -68,6 +68,10 @@ impl AccountSource for AppliedAccounts {
         self.cluster.environment().now_us().max(self.cluster.machine().view().time_us())
     }
 
+    fn level(&self) -> Level {
+        self.cluster.machine().view().level()
+    }
+
     fn run(&self, command: ExternalCommand) -> BoxFuture<'_, Result<(), Failure>> {
         let command = HostCommand::Account(AccountCommand::External(command));
         let deadline = Instant::now() + REFRESH_TIMEOUT;

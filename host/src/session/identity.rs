@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPrivilege};
+use quorate_wire::roles::actor_mark;
 use quorate_wire::{Failure, errors};
 
 use crate::access::{Login, Logins};
@@ -22,6 +23,8 @@ pub(super) struct Identity {
     user: u64,
     /// The users that `EXECUTE AS` has chosen, each once, with the caller who first did so.
     impersonated: BTreeMap<u64, Caller>,
+    /// The number of the login's user, if the client has a token to act for `user`.
+    actor: Option<u64>,
     /// The roles that the login allows, if it was made with a token for some of the user's roles.
     allowed: Option<Vec<u64>>,
     /// The roles that `SET ROLE` has chosen. `None` for those that are active after the login.
@@ -40,6 +43,7 @@ impl Identity {
             login: None,
             user: Caller::NOBODY.id,
             impersonated: BTreeMap::new(),
+            actor: None,
             allowed: None,
             chosen: None,
             accounts: None,
@@ -110,6 +114,7 @@ impl Identity {
         self.roles = if names.is_empty() { "NONE".to_owned() } else { names.join(", ") };
         // `EXECUTE AS` does not replace the missing password.
         self.caller = Caller { is_anonymous, ..caller };
+        self.caller.roles.extend(self.actor.map(actor_mark));
         self.accounts = Some(Arc::clone(accounts));
         Ok(())
     }
@@ -180,6 +185,19 @@ impl Identity {
                 return Err(accounts.denied(&self.caller, "IMPERSONATE", &object));
             }
         };
+        self.switch_to(target, accounts)
+    }
+
+    /// Continues as the user for whom the login acts, with the default roles of that user.
+    ///
+    /// # Errors
+    /// As for [`refresh`](Self::refresh).
+    pub fn act_for(&mut self, user: u64, accounts: &Arc<Accounts>) -> Result<(), Failure> {
+        self.actor = Some(self.user);
+        self.switch_to(user, accounts)
+    }
+
+    fn switch_to(&mut self, target: u64, accounts: &Arc<Accounts>) -> Result<(), Failure> {
         // `Login::check` decides whether a client without a password may go on.
         let by = Caller { is_anonymous: false, ..self.caller.clone() };
         self.impersonated.entry(target).or_insert(by);

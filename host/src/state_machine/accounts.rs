@@ -8,6 +8,7 @@
 //! use the roles of a [`Caller`] as far as its user still has them, so a role that was revoked
 //! earlier in the log no longer counts.
 
+mod acting;
 mod builtin;
 mod external;
 mod hosts;
@@ -20,6 +21,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use quorate_sql::SystemPrivilege;
+use quorate_wire::roles::{actor, actor_mark};
 use quorate_wire::{Failure, errors};
 
 use super::{keys, rows};
@@ -206,7 +208,11 @@ impl Accounts {
         if caller.roles.iter().all(is_granted) {
             return Some(Cow::Borrowed(&caller.roles[..]));
         }
-        let held = self.with_inherited(granted.iter().copied().chain([PUBLIC]));
+        let mut held = self.with_inherited(granted.iter().copied().chain([PUBLIC]));
+        if let Some(actor) = actor(&caller.roles) {
+            self.users.get(&actor)?;
+            held.insert(actor_mark(actor));
+        }
         Some(caller.roles.iter().copied().filter(|role| held.contains(role)).collect())
     }
 

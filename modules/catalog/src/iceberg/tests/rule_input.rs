@@ -78,6 +78,17 @@ fn the_manual_shows_the_input_of_a_delete() {
 }
 
 #[test]
+fn a_rule_sees_the_login_that_acts_for_the_user_and_no_further_role() {
+    let mut client = Client::with_table();
+    let seen = Seen::bind(&mut client, "CATALOG lake");
+    client.harness.accounts.add_user(700, "trino");
+    client.harness.caller.roles.push(quorate_guest::roles::actor_mark(700));
+    client.done("POST", ORDERS, &set(json!({ "a": "b" })));
+    let change = seen.last();
+    assert_eq!([change.user, change.via, change.roles.join(" ")], ["root", "trino", "root public"]);
+}
+
+#[test]
 fn a_rule_sees_nested_fields_partitioning_and_order_through_the_life_of_a_table() {
     let mut client = Client::with_table();
     client.run_as_root(&["CREATE TABLE lake.shop.t (at TIMESTAMPTZ, buyers \

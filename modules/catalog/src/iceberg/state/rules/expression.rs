@@ -26,7 +26,7 @@ const REMOVAL: &str = r#""version": 1, "kind": "table", "time": "2030-01-01T00:0
         "columns": [], "fields": [], "partition": [], "order": []},
     "changed": [], "updates": [], "refs": [], "snapshots": [], "dropped-columns": [],
     "renamed-columns": [], "rollback": false, "lost-rows": 0, "removed-snapshots": 0,
-    "partial": false"#;
+    "via": "", "partial": false"#;
 
 /// Checks the settings of a binding.
 ///

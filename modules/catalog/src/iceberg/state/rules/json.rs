@@ -4,7 +4,7 @@
 //! so a rule that needs the member fails, and accepts nothing that it has not seen.
 
 use quorate_guest::Context;
-use quorate_guest::roles::ROOT_ROLE;
+use quorate_guest::roles::{ROOT_ROLE, actor};
 
 use self::data::Data;
 use self::sides::Sides;
@@ -36,6 +36,8 @@ pub(crate) const NEITHER: Shown = [false; 2];
 /// The user who makes a change, and the time of its log entry.
 pub(crate) struct Author<'a> {
     pub user: &'a str,
+    /// The login that acts for the user, or an empty text.
+    pub via: &'a str,
     pub roles: &'a [String],
     pub time_us: u64,
 }
@@ -56,6 +58,13 @@ pub(crate) fn roles(context: &Context) -> Vec<String> {
     // The user `root` has the same number as the role, and the host names users first.
     let name = |id: &u64| if *id == ROOT_ROLE { Some("root".into()) } else { context.name_of(*id) };
     context.caller.roles.iter().filter_map(name).collect()
+}
+
+/// Returns the name of the login that acts for the caller, or an empty text.
+pub(crate) fn via(context: &Context) -> String {
+    let account = actor(&context.caller.roles).and_then(|id| context.name_of(id));
+    let parts = account.as_deref().and_then(|it| it.strip_prefix('\'')?.rsplit_once("'@'"));
+    parts.map_or("", |(name, _)| name).to_owned()
 }
 
 /// Returns the input for a change.
@@ -106,6 +115,7 @@ pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize, show
     let from = out.len();
     data.write_effects(&mut out, moves);
     out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
+    out.field("via").string(author.via);
     out.field("changed").strings(sides.changed());
     out.field("updates").strings(&evidence.updates);
     let statistics = summary.carried().and_then(|found: Findings| found.statistics);

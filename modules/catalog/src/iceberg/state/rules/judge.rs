@@ -177,7 +177,8 @@ impl Judge {
         self.document = None;
         let (user, roles) = (&context.caller.name, &json::roles(context));
         let room = STRUCTURES_BYTES_MAX.saturating_sub(self.structure_bytes) / count;
-        let author = json::Author { user, roles, time_us: context.time_us };
+        let author =
+            json::Author { user, via: &json::via(context), roles, time_us: context.time_us };
         let input = json::within(case, &author, room, shown);
         self.structure_bytes += input.structure_bytes * count;
         input

@@ -30,6 +30,7 @@ pub(crate) const CHANGE: Members = &[
     ("omitted-snapshots", Int),
     ("partial", Bool),
     ("version", Int),
+    ("via", Text),
 ];
 
 const OPERATION: Shape = Word(&[
