@@ -43,6 +43,7 @@ pub(crate) mod restore;
 mod rules;
 mod tenure;
 mod warnings;
+pub(crate) mod webhooks;
 
 /// Runs a command at its position in the log.
 ///

@@ -11,3 +11,4 @@ pub mod restore;
 pub mod rules;
 pub mod search;
 pub mod sql;
+pub(crate) mod webhooks;

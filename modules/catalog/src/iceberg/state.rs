@@ -26,6 +26,7 @@ pub(crate) mod readable;
 pub mod removal;
 pub mod restore;
 pub mod rules;
+pub(crate) mod webhooks;
 
 /// A namespace with its warehouse.
 pub struct Place {

@@ -15,12 +15,14 @@ use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::restore::large::{self, Way};
 use crate::iceberg::front::rules::admission;
 use crate::iceberg::front::sql::rollback;
+use crate::iceberg::front::webhooks;
 use crate::iceberg::front::{branches, http, sql};
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::holds::{Care, Observed};
 use crate::iceberg::state::restore::large::LargeStep;
 use crate::iceberg::state::rules::counts::Refused;
+use crate::iceberg::state::webhooks::WebhookCommand;
 use crate::shared::sql::Scope;
 
 /// The tag before a command that concerns the holds. A [`Command`] has lower ones.
@@ -33,6 +35,8 @@ const BRANCH: u8 = 150;
 const BATCH: u8 = 170;
 /// The tag before the count of a refusal by a commit rule.
 const REFUSED: u8 = 180;
+/// The tag before a command for a webhook.
+const WEBHOOK: u8 = 230;
 
 /// A change of the state. A [`Command`] converts into one with the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +49,7 @@ enum Family {
     Restore(Box<LargeStep>),
     Branch(BranchCommand),
     Batch(Batch),
+    Webhook(Box<WebhookCommand>),
     Refused(Refused),
 }
 
@@ -53,7 +58,9 @@ impl AnyCommand {
     pub fn into_plain(self) -> Option<Command> {
         match self.0 {
             Family::Plain(command) => Some(command),
-            Family::Restore(_) | Family::Branch(_) | Family::Refused(_) => None,
+            Family::Restore(_) | Family::Branch(_) | Family::Refused(_) | Family::Webhook(_) => {
+                None
+            }
             Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
@@ -81,6 +88,10 @@ impl Codec for AnyCommand {
                 out.byte(BRANCH);
                 command.encode(out);
             }
+            Family::Webhook(command) => {
+                out.byte(WEBHOOK);
+                command.encode(out);
+            }
             Family::Batch(batch) => {
                 out.byte(BATCH);
                 batch.encode(out);
@@ -101,6 +112,7 @@ impl Codec for AnyCommand {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
             Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
             Some(&BRANCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_branch),
+            Some(&WEBHOOK) => input.byte().and_then(|_| Codec::decode(input)).map(of_webhook),
             Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
             Some(&REFUSED) => input.byte().and_then(|_| Codec::decode(input)).map(of_refused),
             _ => Command::decode(input).map(Self::from),
@@ -114,6 +126,10 @@ fn of_care(care: Care) -> AnyCommand {
 
 fn of_branch(command: BranchCommand) -> AnyCommand {
     AnyCommand(Family::Branch(command))
+}
+
+fn of_webhook(command: WebhookCommand) -> AnyCommand {
+    AnyCommand(Family::Webhook(Box::new(command)))
 }
 
 fn of_batch(batch: Batch) -> AnyCommand {
@@ -139,6 +155,7 @@ pub fn statements() -> Vec<StatementKind> {
         .chain(of_rules)
         .chain(of_holds)
         .chain(branches::statements::FORMS.map(StatementKind::writes))
+        .chain(webhooks::statements::forms())
         .chain(of_workers)
         .chain(cancel)
         .collect()
@@ -163,6 +180,9 @@ pub fn evaluate(
         }
         if let Some(evaluation) = engines::commit(scope, text)? {
             return Ok(converted(evaluation, |command| Command::Iceberg(Box::new(command)).into()));
+        }
+        if let Some(evaluation) = webhooks::statements::evaluate(scope, text) {
+            return Ok(converted(evaluation?, of_webhook));
         }
         if let Some(evaluation) = batch::evaluate(scope, text)? {
             return Ok(converted(evaluation, of_batch));
@@ -252,6 +272,7 @@ pub fn apply(
         Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
         Family::Branch(command) => iceberg::apply::branches::apply(context, store, command)
             .map_err(iceberg::apply::conflict),
+        Family::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),
         Family::Batch(batch) => batch::apply(context, store, batch),
         Family::Refused(refused) => {
             refused.apply(context, store);

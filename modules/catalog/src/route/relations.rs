@@ -15,6 +15,7 @@ use crate::iceberg::front::inventory;
 use crate::iceberg::front::moments as history;
 use crate::iceberg::front::restore::{explain, relation as restores};
 use crate::iceberg::front::sql::table_names;
+use crate::iceberg::front::webhooks::relation as webhooks;
 use crate::iceberg::front::{maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
@@ -33,6 +34,7 @@ pub fn fixed() -> Vec<Relation> {
         lake.chain([rules::relation::describe(), restores::describe()]).chain(holds::describe());
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
     all.push(branches::describe());
+    all.push(webhooks::describe());
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
 }
@@ -87,6 +89,7 @@ pub fn scan(
         (DATABASE, restores::NAME) => Ok(restores::scan(access, cursor)),
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
         (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),
+        (DATABASE, webhooks::NAME) => Ok(webhooks::scan(access, cursor)),
         (DATABASE, holds::FOR_PEOPLE) => holds::filtered(access, constraints, cursor),
         (DATABASE, holds::FOR_CLEAN) => holds::named(access, constraints, cursor),
         (DATABASE, name) => maintenance::filtered::scan(access, name, constraints, cursor)

@@ -128,6 +128,10 @@ pub mod tag {
     pub const LITTERED: u8 = 54;
     pub const ROUNDS: u8 = 55;
 
+    // The tables of `iceberg/state/webhooks.rs`.
+    pub const WEBHOOKS: u8 = 230;
+    pub const CHANGE_PARTS: u8 = 231;
+
     // The table in `iceberg/state/appends.rs`.
     pub const APPENDS: u8 = 56;
 

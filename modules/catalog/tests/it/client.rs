@@ -2,11 +2,11 @@
 
 use catalog::Catalog;
 use quorate_guest::testing::Harness;
-use quorate_guest::{Body, Constraint, Failure, Operator, Reply, Value};
+use quorate_guest::{Body, Constraint, Failure, Machine, Operator, Reply, Value};
 
 /// A harness that runs SQL statements and returns text.
-pub struct Client {
-    pub harness: Harness<Catalog>,
+pub struct Client<M = Catalog> {
+    pub harness: Harness<M>,
 }
 
 impl Client {
@@ -22,7 +22,9 @@ impl Client {
     pub fn empty() -> Self {
         Self { harness: Harness::new() }
     }
+}
 
+impl<M: Machine> Client<M> {
     /// Runs the next statements for a user with these active roles.
     pub fn log_in(&mut self, user: u64, roles: &[u64]) {
         self.harness.caller = self.harness.accounts.caller(user, roles);

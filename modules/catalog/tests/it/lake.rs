@@ -14,8 +14,9 @@ mod shown;
 mod spark;
 mod tables;
 mod views;
+mod webhooks;
 
-use quorate_guest::{Body, HttpRequest};
+use quorate_guest::{Body, HttpRequest, Machine};
 use serde_json::{Value, json};
 
 use crate::client::Client;
@@ -43,7 +44,7 @@ fn shop() -> Client {
 }
 
 /// Sends a request as a client of Iceberg's REST protocol, and returns status and body.
-fn rest(client: &mut Client, method: &str, path: &str, body: &str) -> (u16, String) {
+fn rest(client: &mut Client<impl Machine>, method: &str, path: &str, body: &str) -> (u16, String) {
     let request = HttpRequest {
         method: method.into(),
         path: path.into(),
@@ -81,7 +82,7 @@ fn create_view(client: &mut Client, name: &str, query: &str) {
 }
 
 /// Commits a snapshot with 10 new rows to `lake.shop.orders`. Ids begin with 1.
-fn append(client: &mut Client, id: i64) {
+fn append(client: &mut Client<impl Machine>, id: i64) {
     let parent =
         if id > 1 { format!(r#""parent-snapshot-id":{},"#, id - 1) } else { String::new() };
     let total = id * 10;

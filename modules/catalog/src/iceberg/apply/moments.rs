@@ -18,6 +18,7 @@ use crate::iceberg::state::moments::{
 };
 use crate::iceberg::state::owners::{self, Part};
 use crate::iceberg::state::restore::ending::RESTORE_TAGS;
+use crate::iceberg::state::webhooks::parts;
 use crate::iceberg::state::{lifecycle, removal};
 use crate::shared::duration;
 use crate::shared::grants::Securable;
@@ -194,9 +195,14 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NoWarehouse, message));
         };
         TAGS.delete(self.store, &key);
-        RESTORE_TAGS.delete(self.store, &(warehouse.id, user, name.clone()));
+        let own = (warehouse.id, user, name.clone());
+        let first = RESTORE_TAGS.contains(self.store, &own).then(|| parts::begin(self.store));
+        RESTORE_TAGS.delete(self.store, &own);
         self.give_up_moment(warehouse.id, &name, at.lsn);
         self.tell_of_tag(warehouse, &name, "drop tag");
+        if let Some(first) = first {
+            parts::end(self.store, first);
+        }
         Ok(())
     }
 

@@ -21,6 +21,7 @@ use crate::iceberg::state::restore::model::{
 };
 use crate::iceberg::state::restore::plan::{Database, Plan};
 use crate::iceberg::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
+use crate::iceberg::state::webhooks::parts;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 
@@ -170,7 +171,9 @@ impl Change<'_> {
     /// Creates the tag of a restore, whatever tags the catalog has. Returns its name.
     fn put_own_tag(&mut self, warehouse: u64, of: &Ending, at: Stamp) -> Result<String, Refusal> {
         let name = of.free_tag(self.store, warehouse);
+        let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;
+        parts::end(self.store, first);
         let key = (warehouse, self.context.caller.name.clone(), name);
         RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
         Ok(key.2)

@@ -7,6 +7,7 @@ use crate::iceberg::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, n
 use crate::iceberg::state::model::Place;
 use crate::iceberg::state::publication::{Deed, Edit};
 use crate::iceberg::state::removal::content;
+use crate::iceberg::state::webhooks::parts;
 
 /// The occasion on which edits run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,10 +30,13 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let hearing = self.hearing.get_mut();
         (hearing.is_restore, hearing.is_exempt) = (true, mode == Mode::Tried);
+        let first = parts::begin(self.store);
         edits.into_iter().try_for_each(|Edit { heading, deed }| {
             self.run_deed(warehouse, deed, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
-        })
+        })?;
+        parts::end(self.store, first);
+        Ok(())
     }
 
     fn run_deed(&mut self, warehouse: u64, deed: Deed, mode: Mode) -> Result<(), Refusal> {

@@ -99,7 +99,7 @@ fn note(tokens: &mut Tokens<'_>) -> Result<Note, Failure> {
 }
 
 /// Takes a list with commas.
-pub(super) fn items<K: Ord, V>(
+pub(crate) fn items<K: Ord, V>(
     tokens: &mut Tokens<'_>,
     max: usize,
     item: impl Fn(&mut Tokens<'_>) -> Result<(K, V), Failure>,

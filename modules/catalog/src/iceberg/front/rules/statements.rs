@@ -147,7 +147,7 @@ pub(super) fn unknown(name: &str) -> Failure {
 }
 
 /// Completes the name of a place from the session.
-fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTarget, Failure> {
+pub(crate) fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTarget, Failure> {
     let current = || Some(scope.current().catalog_name().to_owned());
     Ok(match target {
         RuleTarget::Catalog(_) => target,
@@ -162,7 +162,7 @@ fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTarget, Failur
 }
 
 /// Returns the ids of the warehouse and of a place with a complete name, which the caller sees.
-pub(super) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64), Failure> {
+pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64), Failure> {
     let (catalog, database, table) = match target {
         RuleTarget::Catalog(name) => (Some(name), None, None),
         RuleTarget::Database(name) => (name.catalog.as_ref(), Some(&name.name), None),

@@ -1,0 +1,75 @@
+//! Answers `READ WEBHOOK` with CloudEvents 1.0 in JSON.
+
+use quorate_guest::requests::generation;
+use quorate_guest::roles::PUBLIC;
+use quorate_guest::{Caller, Context, Failure, Reply, Value};
+
+use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::state::webhooks::Webhook;
+use crate::iceberg::state::webhooks::backlog::Backlog;
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::Change;
+use crate::shared::grants::{Access, Securable};
+use crate::shared::model::Stamp;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::page::Row;
+
+/// Returns the next events, each with the cursor after the event. The last row has only a cursor.
+/// The worker names the owner's roles, because a module can ask only for those of its caller.
+pub fn read(
+    scope: &Scope<'_>,
+    (name, webhook): (&str, &Webhook),
+    roles: &[String],
+) -> Result<Reply, Failure> {
+    let id = webhook.subscription.owner;
+    let owner = scope.context.name_of(id).ok_or_else(|| invalid(super::relation::ORPHANED))?;
+    let roles = roles.iter().filter_map(|role| scope.context.find_role(role)).chain([PUBLIC]);
+    let caller = Caller { id, name: owner, roles: roles.collect() };
+    let context = Context { caller, ..scope.context.clone() };
+    let backlog = Backlog::of(&Access::new(&context, scope.store), webhook);
+
+    let (source, mut rows) = ((name, generation(scope.store)), Vec::new());
+    if backlog.has_gap() {
+        let gap = gap(Stamp::of(&context), webhook, &backlog);
+        rows.push(row(source, webhook.cursor + backlog.lost, true, &gap));
+    }
+    rows.extend(backlog.changes.iter().map(|(number, it)| row(source, number + 1, false, it)));
+    rows.push(vec![backlog.end.cast_signed().into(), Value::Int(0), Value::Null, Value::Null]);
+    Ok(Reply::rows(Columns::new(["At", "Gap", "Id", "Event"]).integers(&["At", "Gap"]).0, rows))
+}
+
+fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
+    let reason = if backlog.is_restored { "cluster-restored" } else { "changes-expired" };
+    Change {
+        at,
+        user: String::new(),
+        object: webhook.subscription.filter.object.clone(),
+        on: Securable::catalog(0),
+        action: "gap".to_owned(),
+        details: format!(r#"{{"action":"gap","reason":"{reason}"}}"#),
+    }
+}
+
+fn row((name, generation): (&str, u64), cursor: u64, is_gap: bool, change: &Change) -> Row {
+    // A gap sorts between two changes.
+    let (place, Stamp { lsn, time_us }) = (2 * cursor + u64::from(is_gap), change.at);
+    // A restored cluster gives the same numbers to other changes, but not the same times.
+    let id = format!("{name}-{place}-{time_us}");
+    let second = timestamp_text(time_us).replace(' ', "T");
+    let mut out = Output::default();
+    out.open('{');
+    out.field("specversion").string("1.0");
+    out.field("id").string(&id);
+    out.field("source").string(&format!("/quorate/webhooks/{name}"));
+    out.field("type").string(&format!("quorate.{}", change.action.replace(' ', "_")));
+    out.field("subject").string(&change.object);
+    out.field("time").string(&format!("{second}.{:06}Z", time_us % 1_000_000));
+    out.field("sequence").string(&format!("{generation:010}-{place:020}"));
+    out.field("position").string(&format!("{generation}:{lsn}"));
+    out.field("datacontenttype").string("application/json");
+    out.field("data").raw(&change.details);
+    out.close('}');
+    vec![cursor.cast_signed().into(), i64::from(is_gap).into(), id.into(), out.finish().into()]
+}

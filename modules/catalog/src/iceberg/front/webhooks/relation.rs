@@ -1,0 +1,86 @@
+//! The relation `quorate.webhooks`, which has the rows of `SHOW WEBHOOKS`.
+
+use quorate_guest::{Relation, RelationColumn, RelationName, RelationPage, Value};
+
+use crate::iceberg::apply::webhooks::manages;
+use crate::iceberg::state::keys::{self, WAREHOUSES};
+use crate::iceberg::state::webhooks::backlog::Backlog;
+use crate::iceberg::state::webhooks::{Subscription, WEBHOOKS, Webhook, next_change};
+use crate::shared::calendar::timestamp_text;
+use crate::shared::changes::DATABASE;
+use crate::shared::grants::Access;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::page::Row;
+
+/// The name of the relation.
+pub const NAME: &str = "webhooks";
+/// The number of webhooks that are visited for one page.
+const PAGE_ROWS: u32 = 4;
+pub(super) const UNCLAIMED: &str =
+    "No frontend sends to the receiver yet, so events wait. Add its section to lake_webhooks_file";
+pub(super) const ORPHANED: &str = "The owner was dropped. Drop the webhook";
+const RESTORED: &str = "The cluster was restored. Events wait for ALTER SYSTEM TAKE OVER WAREHOUSE";
+
+pub(super) fn columns() -> Columns {
+    let names = "Name, Object, Events, Receiver, Owner, State, Pending, PendingSince, Behind, \
+                 Delivered, Gaps, Failures, Message, Worker, Version, SinceMs, NextMs, Warehouse";
+    Columns::new(names.split(", "))
+        .integers(&["Pending", "Behind", "Delivered", "Gaps", "Failures"])
+        .integers(&["Version", "SinceMs", "NextMs"])
+        .timestamps(&["PendingSince"])
+}
+
+/// Returns the description for the host.
+pub fn describe() -> Relation {
+    let columns = columns().0.into_iter().map(|it| RelationColumn::new(&it.name, it.column_type));
+    Relation { name: RelationName::new(DATABASE, NAME), columns: columns.collect() }
+}
+
+/// Returns one page, with the webhooks that the caller manages.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let page = WEBHOOKS.page(access.store, cursor, PAGE_ROWS);
+    let seen = page.entries.iter().filter(|(_, webhook)| manages(access, webhook));
+    RelationPage { rows: seen.map(|(name, it)| row(access, name, it)).collect(), next: page.next }
+}
+
+fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
+    let (store, backlog) = (access.store, Backlog::of(access, webhook));
+    let Subscription { receiver, owner, filter } = &webhook.subscription;
+    let (owner, is_new) = (access.context.name_of(*owner), webhook.worker.is_empty());
+    let since_us = is_new.then_some(webhook.created_us).or(backlog.since_us());
+    let is_due =
+        since_us.is_some() || backlog.has_gap() || webhook.is_claimed || webhook.failures > 0;
+    let (state, message) = match &owner {
+        None => ("OWNER DROPPED", ORPHANED),
+        _ if webhook.is_claimed => ("SENDING", &*webhook.message),
+        _ if webhook.failures > 0 => ("FAILING", &*webhook.message),
+        _ if backlog.is_restored => ("RESTORED", RESTORED),
+        _ if is_new => ("NEW", UNCLAIMED),
+        _ => (if is_due { "DUE" } else { "IDLE" }, ""),
+    };
+    // A copy of a cluster must not send, so a worker first asks who owns the warehouse.
+    let warehouse = keys::warehouse_id(store, &filter.catalog).filter(|_| backlog.is_restored);
+    let warehouse = warehouse.and_then(|id| WAREHOUSES.get(store, &id));
+    let can_send = owner.is_some() && (!backlog.is_restored || warehouse.is_some());
+    let number = |number: u64| Value::Int(number.cast_signed());
+    vec![
+        name.into(),
+        filter.object.as_str().into(),
+        (!filter.actions.is_empty()).then(|| filter.actions.join(", ")).into(),
+        receiver.as_str().into(),
+        owner.into(),
+        state.into(),
+        number(backlog.changes.len() as u64 + u64::from(backlog.has_gap())),
+        since_us.map(timestamp_text).into(),
+        number(next_change(store) - webhook.cursor),
+        number(webhook.delivered),
+        number(webhook.gaps),
+        number(webhook.failures),
+        message.into(),
+        webhook.worker.as_str().into(),
+        number(webhook.version),
+        since_us.map_or(Value::Null, |us| number(us / 1000)),
+        if is_due && can_send { number(webhook.free_us.div_ceil(1000)) } else { Value::Null },
+        warehouse.filter(|_| access.is_full()).map(|it| it.location).into(),
+    ]
+}

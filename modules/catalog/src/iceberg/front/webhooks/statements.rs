@@ -1,0 +1,207 @@
+//! Evaluates the statements about webhooks, those of users and those of workers.
+
+use quorate_guest::requests::{continue_with, generation};
+use quorate_guest::{Evaluation, Failure, Listing, Reply, StatementKind, Tokens, errors};
+use quorate_sql::{DatabaseName, ObjectName, RuleTarget};
+
+use super::{events, relation};
+use crate::iceberg::apply::webhooks::{apply, leased, manages, unknown};
+use crate::iceberg::front::maintenance::parts::items;
+use crate::iceberg::front::rules::statements::{find, qualified};
+use crate::iceberg::state::maintenance::SECOND_US;
+use crate::iceberg::state::rules::bindings::locate;
+use crate::iceberg::state::webhooks::filter::{ACTIONS, Filter};
+use crate::iceberg::state::webhooks::{Report, Step, Subscription, WEBHOOKS, WebhookCommand};
+use crate::shared::draft::Draft;
+use crate::shared::refusal::{invalid, noted_if};
+use crate::shared::sql::Scope;
+
+/// The length of the name of a webhook or receiver, in bytes.
+const NAME_BYTES_MAX: usize = 64;
+/// The length of a worker's name or message, in characters.
+const TEXT_CHARS_MAX: usize = 1000;
+/// The number of items in a list of events or roles.
+const ITEMS_MAX: usize = 10_000;
+/// The time for which `CREATE WEBHOOK` waits for a worker to find the receiver.
+const PATIENCE_US: u64 = 3 * SECOND_US;
+
+type Evaluated = Result<Evaluation<WebhookCommand>, Failure>;
+type Evaluate = fn(&Scope<'_>, &mut Tokens<'_>) -> Evaluated;
+
+/// Returns the forms, for the description of the module.
+pub fn forms() -> impl Iterator<Item = StatementKind> {
+    let writes = ["CREATE WEBHOOK ..", "DROP WEBHOOK ..", "CLAIM WEBHOOK ..", "FINISH WEBHOOK .."];
+    let reads = ["SHOW WEBHOOKS", "AWAIT WEBHOOK name", "READ WEBHOOK .."];
+    writes.map(StatementKind::writes).into_iter().chain(reads.map(StatementKind::reads))
+}
+
+/// Evaluates a statement about webhooks. Returns `None` for any other.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
+    let all: [(&str, Evaluate); 7] = [
+        ("CREATE WEBHOOK", create),
+        ("DROP WEBHOOK", remove),
+        ("SHOW WEBHOOKS", show),
+        ("AWAIT WEBHOOK", wait),
+        ("CLAIM WEBHOOK", claim),
+        ("READ WEBHOOK", read),
+        ("FINISH WEBHOOK", finish),
+    ];
+    let tokens = &mut Tokens::new(text);
+    let (_, evaluate) = all.into_iter().find(|(words, _)| tokens.accept(words))?;
+    Some(evaluate(scope, tokens))
+}
+
+fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (may_exist, name) = (tokens.accept("IF NOT EXISTS"), webhook_name(tokens)?);
+    tokens.expect("ON")?;
+    let mut filter = place(scope, tokens)?;
+    tokens.expect("TO")?;
+    let receiver = plain_name(tokens, "TO takes the name of a section in lake_webhooks_file")?;
+    if tokens.accept("EVENTS") {
+        tokens.expect("(")?;
+        filter.actions =
+            items(tokens, ITEMS_MAX, |it| Ok((action(it)?, ())))?.into_keys().collect();
+        tokens.expect(")")?;
+    }
+    let mut owner = scope.context.caller.id;
+    if tokens.accept("FOR USER") {
+        let user = tokens.text()?;
+        let host = if tokens.accept("@") { tokens.text()? } else { "%".to_owned() };
+        // The command refuses a number that no user has, after it has checked the privilege.
+        owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
+    }
+    let subscription = Subscription { receiver, owner, filter };
+    match log(scope, tokens, &name, Step::Create { subscription }) {
+        Ok(command) => {
+            continue_with(scope.store, &format!("AWAIT WEBHOOK '{name}'"));
+            Ok(command)
+        }
+        Err(why) => {
+            noted_if(may_exist && errors::ALREADY_EXISTS.is(&why), why).map(Evaluation::Reply)
+        }
+    }
+}
+
+/// Parses the object after `ON`, which the caller must see.
+fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> {
+    let kinds = [("CATALOG", 1), ("DATABASE", 2), ("TABLE", 3), ("VIEW", 3)];
+    let kind = kinds.into_iter().find(|(word, _)| tokens.accept(word));
+    let (_, levels) = kind.ok_or_else(|| tokens.unexpected())?;
+    let (mut above, mut name) = (Vec::new(), tokens.name()?);
+    while above.len() + 1 < levels && tokens.accept(".") {
+        above.push(std::mem::replace(&mut name, tokens.name()?));
+    }
+    let target = match levels {
+        1 => RuleTarget::Catalog(name),
+        2 => RuleTarget::Database(DatabaseName { name, catalog: above.pop() }),
+        _ => RuleTarget::Table(ObjectName { name, database: above.pop(), catalog: above.pop() }),
+    };
+    let (warehouse, place) =
+        find(&scope.access(), &qualified(scope, target)?).map_err(
+            |why| match errors::UNSUPPORTED.is(&why) {
+                true => {
+                    Failure::of(errors::UNSUPPORTED, "Webhooks need an Iceberg catalog: name one")
+                }
+                false => why,
+            },
+        )?;
+    let found =
+        locate(scope.store, warehouse, place).ok_or_else(|| invalid("The object is gone"))?;
+    let (object, is_table) = (found.full_name(), found.name.is_some());
+    Ok(Filter { catalog: found.catalog, object, is_table, actions: Vec::new() })
+}
+
+fn action(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
+    let text = cut(&tokens.text()?);
+    let action = text.to_ascii_lowercase().trim_start_matches("quorate.").replace('_', " ");
+    match ACTIONS.split(", ").any(|known| known == action) {
+        true => Ok(action),
+        false => Err(invalid(format!("Unknown event '{text}'. The events are: {ACTIONS}"))),
+    }
+}
+
+fn remove(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (may_lack, name) = (tokens.accept("IF EXISTS"), webhook_name(tokens)?);
+    log(scope, tokens, &name, Step::Drop)
+        .or_else(|why| noted_if(may_lack && errors::NOT_FOUND.is(&why), why).map(Evaluation::Reply))
+}
+
+fn show(_: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    tokens.end()?;
+    Ok(Evaluation::Listing(Listing::new(relation::describe().name, relation::columns().0)))
+}
+
+/// Ends `CREATE WEBHOOK` with a warning if no worker can use the receiver.
+fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let name = webhook_name(tokens)?;
+    tokens.end()?;
+    let found = WEBHOOKS.get(scope.store, &name).filter(|it| manages(&scope.access(), it));
+    let webhook = found.ok_or_else(|| unknown(&name))?;
+    let is_new = webhook.worker.is_empty();
+    let warning = if is_new { relation::UNCLAIMED } else { &webhook.message };
+    let mut reply = Reply::done();
+    if (is_new || webhook.is_claimed) && scope.context.time_us < webhook.created_us + PATIENCE_US {
+        continue_with(scope.store, &format!("AWAIT WEBHOOK '{name}'"));
+    } else if !warning.is_empty() {
+        reply = reply.with_warning(errors::OTHER.number, warning);
+    }
+    Ok(Evaluation::Reply(reply))
+}
+
+fn claim(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (name, version) = (webhook_name(tokens)?, number(tokens, "VERSION")?);
+    tokens.expect("WORKER")?;
+    let worker = cut(&tokens.string()?);
+    log(scope, tokens, &name, Step::Claim { version, worker })
+}
+
+fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
+    tokens.expect("ROLES")?;
+    let roles = Vec::from_iter(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, ())))?.into_keys());
+    tokens.end()?;
+    let webhook = leased(&scope.access(), &name, lease)?;
+    events::read(scope, (&name, &webhook), &roles).map(Evaluation::Reply)
+}
+
+fn finish(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+    let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
+    let report = Report {
+        cursor: number(tokens, "AT")?,
+        delivered: number(tokens, "DELIVERED")?,
+        gaps: number(tokens, "GAPS")?,
+        failure: if tokens.accept("FAILED") { Some(cut(&tokens.string()?)) } else { None },
+    };
+    log(scope, tokens, &name, Step::Finish { lease, report })
+}
+
+/// Ends a statement, and returns its command unless the command would fail or change nothing.
+fn log(scope: &Scope<'_>, tokens: &mut Tokens<'_>, name: &str, step: Step) -> Evaluated {
+    tokens.end()?;
+    let (name, generation) = (name.to_owned(), generation(scope.store));
+    let (command, mut draft) = (WebhookCommand { name, generation, step }, Draft::new(scope.store));
+    let reply = apply(scope.context, &mut draft, command.clone())?;
+    Ok(if draft.is_unchanged() { Evaluation::Reply(reply) } else { Evaluation::Command(command) })
+}
+
+fn webhook_name(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
+    plain_name(tokens, "Incorrect name of a webhook")
+}
+
+fn plain_name(tokens: &mut Tokens<'_>, complaint: &str) -> Result<String, Failure> {
+    let (name, is_plain) =
+        (tokens.text()?, |c: char| c.is_ascii_alphanumeric() || "_-".contains(c));
+    if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.chars().all(is_plain) {
+        return Ok(name.to_ascii_lowercase());
+    }
+    Err(invalid(format!("{complaint}: use up to {NAME_BYTES_MAX} letters, digits, _ and -")))
+}
+
+fn number(tokens: &mut Tokens<'_>, word: &'static str) -> Result<u64, Failure> {
+    tokens.expect(word)?;
+    tokens.number()
+}
+
+fn cut(text: &str) -> String {
+    text.chars().take(TEXT_CHARS_MAX).collect()
+}

@@ -1,0 +1,74 @@
+//! Finds the changes that wait for a webhook.
+
+use std::collections::BTreeMap;
+
+use quorate_guest::requests::generation;
+
+use super::filter::is_visible;
+use super::parts::PARTS;
+use super::{Webhook, next_change};
+use crate::shared::changes::{CHANGES_MAX, Change};
+use crate::shared::grants::Access;
+use crate::shared::keys::{CHANGES, tag};
+
+/// The number of changes that one call examines, and their size in bytes.
+const CHANGES_EXAMINED: usize = 1000;
+const BYTES_EXAMINED: usize = 512 << 10;
+
+/// The first changes after the cursor of a webhook.
+pub struct Backlog {
+    /// True if the receiver has not heard that the cluster was restored.
+    pub is_restored: bool,
+    /// The number of changes after the cursor that are no longer kept.
+    pub lost: u64,
+    /// The wanted changes that the user sees, with their numbers.
+    pub changes: Vec<(u64, Change)>,
+    /// The number of the first change that was not examined.
+    pub end: u64,
+    /// The time of that change, if the change exists.
+    pub more_us: Option<u64>,
+}
+
+impl Backlog {
+    pub fn of(access: &Access<'_>, webhook: &Webhook) -> Self {
+        let store = access.store;
+        let first = webhook.cursor.max(next_change(store).saturating_sub(CHANGES_MAX));
+        let mut backlog = Self {
+            is_restored: webhook.generation != generation(store),
+            lost: first - webhook.cursor,
+            changes: Vec::new(),
+            end: first,
+            more_us: None,
+        };
+        let mut runs = PARTS.scan_from(store, &first, &[tag::CHANGE_PARTS]).peekable();
+        let (mut bytes, mut seen) = (0, BTreeMap::new());
+        let changes = CHANGES.scan_from(store, &first, &[tag::CHANGES]);
+        for (count, (number, change)) in changes.enumerate() {
+            if count == CHANGES_EXAMINED || bytes > BYTES_EXAMINED {
+                backlog.more_us = Some(change.at.time_us);
+                break;
+            }
+            bytes += change.object.len() + change.details.len();
+            backlog.end = number + 1;
+            runs.next_if(|(last, _)| *last < number);
+            if runs.peek().is_none_or(|(_, first)| number < *first)
+                && webhook.subscription.filter.wants(&change)
+                && *seen
+                    .entry((change.on, change.action.clone()))
+                    .or_insert_with(|| is_visible(access, &change))
+            {
+                backlog.changes.push((number, change));
+            }
+        }
+        backlog
+    }
+
+    pub fn has_gap(&self) -> bool {
+        self.is_restored || self.lost > 0
+    }
+
+    /// Returns the time of the oldest change that waits for a worker.
+    pub fn since_us(&self) -> Option<u64> {
+        self.changes.first().map(|(_, change)| change.at.time_us).or(self.more_us)
+    }
+}
