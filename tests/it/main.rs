@@ -90,6 +90,7 @@ mod trips;
 mod turns;
 mod verify;
 mod visible;
+mod webhooks;
 
 /// Creates a temporary folder. It is removed when the returned value is dropped.
 fn folder() -> tempfile::TempDir {

@@ -40,6 +40,7 @@ mod store;
 mod survey;
 #[cfg(test)]
 mod testing;
+pub mod webhooks;
 pub mod worker;
 
 pub use alive::{Doubt, Kept};

@@ -201,7 +201,7 @@ impl Worker {
             }
             let found = match found {
                 Ok(found) => Some(found),
-                Err(error) if lacks_maintenance(&error) => Some(Vec::new()),
+                Err(error) if lacks_relation(&error) => Some(Vec::new()),
                 Err(error) => {
                     self.complain(&error, &mut told);
                     None
@@ -371,8 +371,8 @@ impl Worker {
     }
 }
 
-/// Returns whether an error of the query for the counts tells that the module has none.
-fn lacks_maintenance(error: &anyhow::Error) -> bool {
+/// Returns whether an error of a query tells that the module lacks the relation.
+pub(crate) fn lacks_relation(error: &anyhow::Error) -> bool {
     use errors::{NO_SUCH_TABLE, UNKNOWN_DATABASE, UNKNOWN_SYSTEM_TABLE, UNKNOWN_TABLE};
     let codes = [NO_SUCH_TABLE, UNKNOWN_DATABASE, UNKNOWN_SYSTEM_TABLE, UNKNOWN_TABLE];
     codes.into_iter().any(|code| is_error(error, code))

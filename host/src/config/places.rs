@@ -54,6 +54,7 @@ impl Config {
             ("storage_keys_file", self.storage_keys_file.clone()),
             ("engine_keys_file", self.engine_keys_file.clone()),
             ("lake_engines_file", self.lake_worker.engines_file.clone()),
+            ("lake_webhooks_file", self.lake_webhooks_file()),
         ];
         places.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
     }

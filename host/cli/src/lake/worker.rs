@@ -4,7 +4,9 @@ pub mod apart;
 mod engines;
 pub mod inside;
 mod metrics;
+mod reread;
 mod rules;
+mod webhooks;
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

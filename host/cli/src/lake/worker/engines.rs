@@ -14,20 +14,18 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use parking_lot::{Mutex, MutexGuard};
 use quorate::config::reader;
 use quorate::mysql::client::{Connection, Login};
 use quorate_lake::Place;
 use quorate_lake::worker::{Ending, Engines, Offer, Outcome, TableAccess, Task};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
+use super::reread::Reread;
 use crate::client::tls;
 pub use compactor::Compactor;
 use file::{ALL, Engine, Kind};
 
-/// Time after which the file is read again.
-const FRESH: Duration = Duration::from_secs(5);
 /// Time limit for a connection to an engine, with its login.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The MySQL port of StarRocks.
@@ -46,25 +44,17 @@ type Sections = BTreeMap<String, Arc<Engine>>;
 
 /// The file with the engines.
 pub struct File {
-    path: Option<PathBuf>,
-    read: Mutex<Read>,
+    sections: Reread<Sections>,
     /// The requests that cancel merges.
     cancels: TaskTracker,
     compactor: Option<Compactor>,
 }
 
-struct Read {
-    sections: Sections,
-    at: Instant,
-    has_failed: bool,
-}
-
 impl File {
     /// Reads the file, if there is one. An error contains no value of it.
     pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
-        let sections = path.as_deref().map(read).transpose()?.unwrap_or_default();
-        let read = Mutex::new(Read { sections, at: Instant::now(), has_failed: false });
-        Ok(Self { path, read, cancels: TaskTracker::new(), compactor: None })
+        let sections = Reread::open(path, "engines", read)?;
+        Ok(Self { sections, cancels: TaskTracker::new(), compactor: None })
     }
 
     /// Adds the engine of the type `zamboni`, which also serves catalogs without a section.
@@ -78,24 +68,9 @@ impl File {
         self.cancels.wait().await;
     }
 
-    fn fresh(&self) -> MutexGuard<'_, Read> {
-        let mut known = self.read.lock();
-        if let Some(path) = self.path.as_deref().filter(|_| known.at.elapsed() >= FRESH) {
-            let again = read(path);
-            let had_failed = std::mem::replace(&mut known.has_failed, again.is_err());
-            match again {
-                Ok(sections) => known.sections = sections,
-                Err(error) if !had_failed => tracing::warn!("the engines stay the same: {error:#}"),
-                Err(_) => {}
-            }
-            known.at = Instant::now();
-        }
-        known
-    }
-
     fn engine(&self, catalog: &str) -> Option<Arc<Engine>> {
-        let known = self.fresh();
-        let found = known.sections.get(&catalog.to_lowercase()).or_else(|| known.sections.get(ALL));
+        let known = self.sections.fresh();
+        let found = known.get(&catalog.to_lowercase()).or_else(|| known.get(ALL));
         let engine = found.cloned().unwrap_or_else(|| Arc::new(Engine::usual()));
         let is_missing = engine.kind == Kind::Zamboni && self.compactor.is_none();
         (engine.kind != Kind::None && !is_missing).then_some(engine)
@@ -158,7 +133,7 @@ impl Engines for File {
     }
 
     fn offer(&self) -> Option<Offer> {
-        let mut names: Vec<_> = self.fresh().sections.keys().cloned().collect();
+        let mut names: Vec<_> = self.sections.fresh().keys().cloned().collect();
         let is_general = self.serves(ALL);
         names.retain(|name| self.serves(name) != is_general);
         Some(if is_general { Offer::AllExcept(names) } else { Offer::Only(names) })

@@ -1,5 +1,5 @@
 //! The worker inside a frontend. It has a thread and a runtime of its own, with a low priority.
-//! With `lake_worker = false` it claims nothing, and only keeps the metrics current.
+//! With `lake_worker = false` it claims no task, but sends webhooks and keeps the metrics current.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -22,7 +22,9 @@ use quorate_wire::{Body, Rows};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, rules, work};
+use super::{
+    RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, rules, webhooks, work,
+};
 use crate::lake::files::{Files, location};
 
 /// The name of the worker as a user.
@@ -34,7 +36,7 @@ const THREADS_MAX: usize = 16;
 /// Time between two looks for the first module of a new frontend.
 const MODULE_PAUSE: Duration = Duration::from_millis(200);
 
-/// Checks the settings of the worker, and the file with its engines.
+/// Checks the settings of the worker, and the files with its engines and receivers.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     let own = &config.lake_worker;
     ensure!(
@@ -43,6 +45,8 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
          lake_worker = false",
         config.source_of("lake_worker_mem_limit"),
     );
+    webhooks::File::open(config.lake_webhooks_file())
+        .map_err(|error| error.context(config.source_of("lake_webhooks_file").to_owned()))?;
     let checked = engines::File::open(own.engines_file.clone());
     checked
         .map(drop)
@@ -102,6 +106,8 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         lease: LEASE,
         memory_bytes: Some(config.lake_worker.mem_limit),
     };
+    let (receivers, name) =
+        (webhooks::File::open(config.lake_webhooks_file())?, settings.name.clone());
     let (local, shown) = (own.local.clone(), own.local.clone());
     let texts = Arc::new(Mutex::new(no_metrics()));
     let show = move |part: usize, text| {
@@ -109,7 +115,7 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         texts[part] = text;
         shown.set_metrics(texts.concat());
     };
-    let (own, show_rules) = (Arc::new(own), show.clone());
+    let (own, show_part) = (Arc::new(own), show.clone());
     let tell = Box::new(move |event: Event<'_>| match event {
         Event::Counts(counts) => show(0, metrics::render(counts)),
         event => log(&event),
@@ -123,16 +129,17 @@ fn run(own: Own, config: &Config, stop: &CancellationToken) -> anyhow::Result<()
         }
         tokio::select! {
             () = work(&worker, &engines, stop.cancelled()) => {}
-            () = rules::watch(&*own, |text| show_rules(1, text)) => {}
+            () = rules::watch(&*own, |text| show_part(1, text)) => {}
+            () = receivers.serve(&*own, &name, |text| show_part(2, text)) => {}
         }
     });
     runtime.shutdown_background();
     Ok(())
 }
 
-/// Returns the metrics of maintenance and of commit rules, without samples.
-fn no_metrics() -> [String; 2] {
-    [metrics::render(&[]), rules::render(&[])]
+/// Returns the metrics of maintenance, commit rules and webhooks, without samples.
+fn no_metrics() -> [String; 3] {
+    [metrics::render(&[]), rules::render(&[]), webhooks::render(&[])]
 }
 
 /// The frontend in which the worker runs.

@@ -1,0 +1,103 @@
+//! Deliveries, with a cluster whose answers are fixed.
+
+use anyhow::{Result, ensure};
+use futures_util::FutureExt;
+use parking_lot::Mutex;
+use quorate_wire::Column;
+
+use super::*;
+use crate::Place;
+use crate::statements::Statements;
+
+/// Plays a cluster with the events `a`, `b` and `c`, and a receiver that takes `delay` for each.
+#[derive(Default)]
+struct World {
+    refused: &'static str,
+    delay: Duration,
+    is_copy: bool,
+    seen: Mutex<Vec<String>>,
+}
+
+fn table(text: &str) -> Rows {
+    let mut lines = text.split(';').map(|line| line.split(','));
+    let columns = lines.next().into_iter().flatten().map(Column::text).collect();
+    let value = |text: &str| if text.is_empty() { Value::Null } else { text.into() };
+    Rows { columns, rows: lines.map(|line| line.map(value).collect()).collect() }
+}
+
+impl Statements for World {
+    fn run<'a>(&'a self, sql: &'a str, _: Reading) -> BoxFuture<'a, Result<Rows>> {
+        let mut seen = self.seen.lock();
+        let answer = match sql.split(' ').next() {
+            _ if sql == LIST => "Name,Receiver,Owner,NextMs,Warehouse;w,r,'ann'@'%',0,file:///lake",
+            Some("SELECT") => {
+                "FROM_ROLE,TO_ROLE,TO_USER,Total;x,,'ann'@'%',4;y,x,,4;root,,'Ann'@'%',4;z,other,,4"
+            }
+            Some("CLAIM") if seen.is_empty() => "Lease;7",
+            Some("CLAIM") => "Lease",
+            _ => {
+                seen.push(sql.replace(" WEBHOOK 'w' LEASE 7", ""));
+                "At,Gap,Id,Event;1,1,a,{};2,0,b,{};3,0,c,{};9,0,,"
+            }
+        };
+        async move { Ok(table(answer)) }.boxed()
+    }
+}
+
+impl Cluster for World {
+    fn position(&self) -> Option<u64> {
+        None
+    }
+
+    fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, Result<Option<String>>> {
+        async { Ok(self.is_copy.then(String::new)) }.boxed()
+    }
+
+    fn store_time_us<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, Result<i64>> {
+        async { Ok(0) }.boxed()
+    }
+
+    fn wall_clock_us(&self) -> i64 {
+        0
+    }
+}
+
+impl Receivers for World {
+    fn names(&self) -> Vec<String> {
+        vec!["r".to_owned()]
+    }
+
+    fn admit(&self, _: &str, user: &str) -> Result<()> {
+        ensure!(user != self.refused, "no");
+        Ok(())
+    }
+
+    fn post<'a>(&'a self, _: &'a str, id: &'a str, _: &'a str) -> BoxFuture<'a, Result<()>> {
+        self.seen.lock().push(id.to_owned());
+        sleep(self.delay).map(move |()| self.admit("r", id)).boxed()
+    }
+}
+
+async fn play(world: World) -> Vec<String> {
+    let sender = Sender::new(&world, &world, "worker");
+    let _ = timeout(Duration::from_secs(60), sender.run(|_| {}, |_, _| {})).await;
+    world.seen.into_inner()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_cursor_passes_only_accepted_events() {
+    let read = "READ ROLES 'public', 'x', 'y'";
+    let seen = play(World::default()).await;
+    assert_eq!(seen, [read, "a", "b", "c", "FINISH AT 9 DELIVERED 3 GAPS 1"]);
+    let seen = play(World { refused: "b", ..World::default() }).await;
+    assert_eq!(seen, [read, "a", "b", "FINISH AT 1 DELIVERED 1 GAPS 1 FAILED 'no'"]);
+    let seen = play(World { delay: Duration::from_secs(6), ..World::default() }).await;
+    assert_eq!(seen, [read, "a", "b", "FINISH AT 2 DELIVERED 2 GAPS 1"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_of_the_cluster_and_an_unlisted_owner_send_nothing() {
+    assert_eq!(play(World { is_copy: true, ..World::default() }).await, [""; 0]);
+    let seen = play(World { refused: "ann", ..World::default() }).await;
+    assert_eq!(seen, ["FINISH AT 0 DELIVERED 0 GAPS 0 FAILED 'no'"]);
+}
