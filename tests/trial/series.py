@@ -25,6 +25,7 @@ from history import History
 from model import Finding
 from servers import Stuck, trino_server
 from stores import minio_server
+from webhooks import all_events_arrive, receiving
 
 SHOWN_STEPS = 25
 
@@ -60,7 +61,7 @@ def parse():
 def play(history, deadline):
     """Returns whether the history has ended well. Otherwise its folder stays."""
     try:
-        with history.running():
+        with receiving(history) as events, history.running(), all_events_arrive(history, events):
             history.play(steps.KINDS, deadline())
             garbage_goes(history)
     except Finding as finding:

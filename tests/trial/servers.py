@@ -64,6 +64,7 @@ class Cluster:
                 "ballast_bytes": 0,
                 "document_cache_bytes": self.random.choice(CACHE_BYTES),
                 "storage_keys_from_metadata": "false",
+                "lake_webhooks_file": self.folder / "webhooks.conf",
             }
             if frontend == 0:
                 keys["lake_engines_file"] = self.folder / "engines.conf"
