@@ -228,6 +228,20 @@ tests:
         exp_samples:
           - labels: '{alertname="QuorateLakeTasksFail",job="fe",catalog="lake",kind="merge"}'
             value: 1
+  - name: a webhook lags
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - series: 'quorate_lake_webhook_lag_seconds{job="fe",instance="a",webhook="away"}'
+        values: 0+60x60
+      - series: 'quorate_lake_webhook_lag_seconds{job="fe",instance="a",webhook="busy"}'
+        values: 5x60
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateWebhookLags",job="fe",webhook="away"}', value: 1}
   - name: a commit rule fails, and another one keeps refusing
     interval: 1m
     input_series:

@@ -203,6 +203,12 @@ groups:
         annotations:
           summary: Tasks of the kind {{ $labels.kind }} keep failing in {{ $labels.catalog }}
           action: SELECT * FROM quorate.maintenance WHERE Failures > 0 has the errors.
+      - alert: QuorateWebhookLags
+        expr: min by (cluster, namespace, job, webhook) (quorate_lake_webhook_lag_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: Events of the webhook {{ $labels.webhook }} have waited for 15 minutes
+          action: SHOW WEBHOOKS has the reason.
       - alert: QuorateRuleFails
         expr: >-
           max by (cluster, namespace, job, catalog, rule)

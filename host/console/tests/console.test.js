@@ -11,6 +11,7 @@ import { Cluster, eventually, python, setting } from "./cluster.js";
 import { showsHolds } from "./holds.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
 import { triesRules } from "./rules.js";
+import { showsWebhooks } from "./webhooks.js";
 
 const cluster = new Cluster();
 /** @type {import("playwright-core").Browser} */
@@ -224,6 +225,7 @@ step("a task runs, and Maintenance lists its result", async () => {
 });
 
 step("Maintenance and a table say why files are kept", () => showsHolds(cluster, tab));
+step("Changes says why a webhook waits", () => showsWebhooks(cluster, tab));
 
 step("a module is uploaded, checked, activated and rolled back", async () => {
   const active = async () =>

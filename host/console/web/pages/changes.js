@@ -8,6 +8,7 @@ import { Change } from "./changes/change.js";
 import { Compare } from "./changes/compare.js";
 import { Feed } from "./changes/feed.js";
 import { Bin, Tags } from "./changes/restore.js";
+import { Webhooks } from "./changes/webhooks.js";
 
 /** @param {{query: URLSearchParams}} props */
 function Activity({ query }) {
@@ -35,6 +36,7 @@ const SECTIONS = [
   ["compare", "Compare", Compare],
   ["tags", "Catalog tags", Tags],
   ["bin", "Recycle bin", Bin],
+  ["webhooks", "Webhooks", Webhooks],
 ];
 
 /** @param {import("../main.js").Place} place */
