@@ -16,7 +16,8 @@ pub const ACTIONS: &str = "append, overwrite, delete, replace, rollback, expire,
     drop view, create namespace, alter namespace, drop namespace, create catalog, alter catalog, \
     drop catalog, create tag, drop tag, create branch, drop branch, merge branch, restore table, \
     restore database, restore catalog, create commit rule, alter commit rule, drop commit rule, \
-    rule warning, own folders, share folders, hold warehouse, release warehouse";
+    rule warning, own folders, share folders, hold warehouse, release warehouse, \
+    unregister table, alter branch";
 const RESTORE_DATABASE: &str = "restore database";
 /// The actions on a catalog or database that also concern everything inside.
 const WIDE: [&str; 7] = [
