@@ -47,6 +47,8 @@ pub enum Part {
     Swap,
     /// Work on one table, searches and a restore, in lakes of many tables
     Large,
+    /// Commits with 100 open branches beside those without, and a merge of all tables
+    Branches,
 }
 
 /// Options of the measurement.
@@ -105,6 +107,7 @@ async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
         Part::Rustberg => many::run(&site(Store::Folder, two).await?, options).await,
         Part::History => many::history(&site(Store::Folder, alone).await?, options).await,
         Part::Rules => many::rules(&site(Store::Folder, alone).await?, options).await,
+        Part::Branches => many::branches::run(&site(Store::Folder, alone).await?, options).await,
         Part::Swap => swap::run(dir, &options.module, rounds).await,
         Part::Large => large::run(dir, &options.sizes, rounds).await,
     }

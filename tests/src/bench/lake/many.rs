@@ -1,6 +1,8 @@
 //! Commits to many tables and loads of them, beside rustberg. Commits to a catalog with history
 //! or rules, beside one without.
 
+pub mod branches;
+
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
@@ -113,16 +115,9 @@ async fn price(
     switch: &str,
     kept: usize,
 ) -> Result<()> {
-    let warehouse = site.dir.join(featured);
-    std::fs::create_dir_all(&warehouse)?;
-    site.cluster.frontends[0].mariadb().ok(&format!(
-        "CREATE EXTERNAL CATALOG {featured} PROPERTIES ('type' = 'iceberg', \
-         'iceberg.catalog.warehouse' = 'file://{}'); {switch}",
-        warehouse.display()
-    ));
-    let (addresses, prefix) = (addresses(&site.cluster), format!("/v1/{featured}"));
-    let client = |number| Client::with_prefix(&prefix, addresses.clone(), number);
-    create_namespace(&mut client(0), NAMESPACE).await?;
+    create(site, featured).await?;
+    site.cluster.frontends[0].mariadb().ok(switch);
+    let client = |number| client_of(site, featured, number);
     let [mut with, mut without] =
         names.map(|name| Catalog { name, site, server: Server::Quorate, workers: Vec::new() });
     let (none, sizes) = (json!({}), (FIRST_SNAPSHOTS, kept));
@@ -132,6 +127,24 @@ async fn price(
     let load = (Operation::Put, options.clients);
     options.rounds.compare("append", load, &[&with], &[&without]).await?;
     Ok(())
+}
+
+/// Creates another catalog with the namespace.
+async fn create(site: &Site, name: &str) -> Result<()> {
+    let warehouse = site.dir.join(name);
+    std::fs::create_dir_all(&warehouse)?;
+    site.cluster.frontends[0].mariadb().ok(&format!(
+        "CREATE EXTERNAL CATALOG {name} PROPERTIES ('type' = 'iceberg', \
+         'iceberg.catalog.warehouse' = 'file://{}')",
+        warehouse.display()
+    ));
+    create_namespace(&mut client_of(site, name, 0), NAMESPACE).await?;
+    Ok(())
+}
+
+/// Creates the client with this number for the catalog with this REST prefix.
+fn client_of(site: &Site, prefix: &str, number: usize) -> Client {
+    Client::with_prefix(&format!("/v1/{prefix}"), addresses(&site.cluster), number)
 }
 
 impl Catalog<'_> {
@@ -196,12 +209,18 @@ impl System for Catalog<'_> {
 
 impl load::Client for Turn {
     async fn request(&mut self, _: u64) -> Result<()> {
-        let mut worker = self.worker.lock().await;
-        let Worker { client, files, tables, next, kept } = &mut *worker;
+        self.worker.lock().await.send(self.operation).await
+    }
+}
+
+impl Worker {
+    /// Sends a request for the next table.
+    async fn send(&mut self, operation: Operation) -> Result<()> {
+        let Self { client, files, tables, next, kept } = self;
         let at = *next % tables.len();
         *next = at + 1;
         let table = &mut tables[at];
-        let (method, body) = match self.operation {
+        let (method, body) = match operation {
             Operation::Put => ("POST", table.prepare(files, 1, *kept).await?),
             Operation::Get | Operation::StaleGet => ("GET", Bytes::new()),
         };

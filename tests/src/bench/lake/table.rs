@@ -49,6 +49,19 @@ impl Table {
         Ok(table)
     }
 
+    /// Returns the table as the catalog of `client` has it now, for example a branch.
+    pub async fn load(&self, client: &mut Client, files: &mut Files) -> Result<Self> {
+        let loaded = self.send(client, "GET", Bytes::new()).await?;
+        let answer: Value = serde_json::from_slice(&loaded)?;
+        let metadata = &answer["metadata"];
+        let mut snapshots = metadata["snapshots"].as_array().into_iter().flatten();
+        let current = snapshots.find(|one| one["snapshot-id"] == metadata["current-snapshot-id"]);
+        let url = current.and_then(|snapshot| snapshot["manifest-list"].as_str());
+        let list = files.read(url.context("the table has no snapshot")?).await?.to_vec();
+        let (path, rows) = (self.path.clone(), Arc::clone(&self.rows));
+        Ok(Self { path, appends: Appends::after(&loaded)?, rows, list: Some(list) })
+    }
+
     /// Writes the list of the next snapshot, with this number of new manifests. Returns the commit,
     /// which removes the oldest snapshot if the table would have more than `kept`.
     pub async fn prepare(
