@@ -56,6 +56,11 @@ fn dbt_builds_and_updates_models() {
 }
 
 #[test]
+fn the_guide_publishes_three_dbt_models_with_one_merge() {
+    run("test_branch_guide", None);
+}
+
+#[test]
 fn polars_writes_and_reads_tables() {
     run("test_polars", None);
 }
