@@ -64,7 +64,7 @@ async function pairs(catalogs, signal) {
 }
 
 /** @param {{sides: Pair["sides"]}} props */
-function Definitions({ sides }) {
+export function Definitions({ sides }) {
   const state = useLoad("definitions", (signal) =>
     Promise.all(
       sides.map((one) => (one ? definition(one.names, signal, one.row.TABLE_TYPE === "VIEW") : "")),

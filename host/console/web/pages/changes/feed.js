@@ -60,7 +60,7 @@ function summary(change) {
     all["removed-snapshots"] && `removed ${counted(list("removed-snapshots"), "snapshot")}`,
     ...Object.entries(LISTS).map(([key, words]) => all[key] && `${words} ${list(key)}`),
     all["old-name"] && `was ${all["old-name"]}`,
-    all.moment && `to ${all.moment}`,
+    all.moment && `${change.Action.endsWith(" branch") ? "begun at" : "to"} ${all.moment}`,
     all["changed-properties"] &&
       !change.Action.startsWith("create") &&
       `set ${list("changed-properties")}`,

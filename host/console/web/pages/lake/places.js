@@ -131,13 +131,14 @@ export function Home() {
   });
 }
 
-/** @param {{names: string[]}} props */
-export function Catalog({ names }) {
+/** @param {{names: string[], isBranch: boolean}} props */
+export function Catalog({ names, isBranch }) {
   const [catalog] = names;
   const isIceberg = catalog !== INTERNAL;
   const state = useLoad(catalog, (signal) => databases(catalog, signal));
   const actions = [
-    pastActions(names),
+    isIceberg && html`<a class="button" href=${link(["changes", "branches"])}>Branches</a>`,
+    !isBranch && pastActions(names),
     may("CREATE DATABASE", names) && button("New database", () => createDatabase(catalog)),
   ];
   const list = (/** @type {string[]} */ all) =>
@@ -158,8 +159,8 @@ export function Catalog({ names }) {
   ];
 }
 
-/** @param {{names: string[]}} props */
-export function Database({ names }) {
+/** @param {{names: string[], isBranch: boolean}} props */
+export function Database({ names, isBranch }) {
   const [catalog, database] = names;
   const isIceberg = catalog !== INTERNAL;
   const state = useRows(
@@ -190,7 +191,7 @@ export function Database({ names }) {
       title: database,
       path,
       actions: [
-        pastActions(names),
+        !isBranch && pastActions(names),
         isIceberg && may("CREATE TABLE", names) && button("New table", () => newTable(names)),
       ],
     }),

@@ -165,8 +165,8 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
   ];
 }
 
-/** @param {{names: string[], tab?: string}} props */
-export function Table({ names, tab }) {
+/** @param {{names: string[], tab?: string, isBranch: boolean}} props */
+export function Table({ names, tab, isBranch }) {
   const [catalog, database, table] = names;
   const state = useLoad("table", (signal) => summary(names, signal), REFRESH_MS);
   const { row, isView, isIceberg } = state.data ?? {};
@@ -178,9 +178,9 @@ export function Table({ names, tab }) {
   ];
   const kind = isView ? "View" : isIceberg ? `Iceberg v${row?.VERSION}` : row?.ENGINE;
   const note = row && [badge(kind), " ", row.TABLE_COMMENT];
-  const actions = pastActions(names);
+  const actions = !isBranch && pastActions(names);
   const missing = momentOf(catalog).moment
-    ? "This moment has no such table, or you have no privilege on it."
+    ? `This ${isBranch ? "branch" : "moment"} has no such table, or you have no privilege on it.`
     : [
         "There is no such table, or you have no privilege on it. ",
         anchor("See the recycle bin", "#/changes/bin"),

@@ -83,7 +83,7 @@ export async function pickMoment(catalog, address) {
  * @param {string} catalog
  * @param {string} moment
  */
-const sameView = (catalog, moment) =>
+export const sameView = (catalog, moment) =>
   lakeLink(atMoment(catalog, moment), ...route.value.path.slice(2));
 
 /**

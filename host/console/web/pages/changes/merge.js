@@ -1,0 +1,170 @@
+// The differences between a branch and its lake, and the merge that publishes them.
+
+import { count, counted } from "../../core/format.js";
+import { useLoad } from "../../core/load.js";
+import { objects, read } from "../../core/server.js";
+import { name } from "../../core/sql.js";
+import { html } from "../../core/view.js";
+import { ask, inform, undoable, warnings } from "../../parts/ask.js";
+import { anchor, badge, button, card, loaded, muted, notice } from "../../parts/basics.js";
+import { grid } from "../../parts/grid.js";
+import { atMoment, lakeLink } from "../lake/names.js";
+import { Definitions } from "./compare.js";
+import { actionBadge } from "./feed.js";
+
+/** @import { Result, Row } from "../../core/server.js" */
+/** @import { Column } from "../../parts/grid.js" */
+
+/** @type {Record<string, import("../../parts/basics.js").Tone>} */
+const TONES = { passed: "good", warning: "warn", refused: "bad", conflict: "bad" };
+const [IF_ALLOWED, ALWAYS] = ["Replay them if the table allows it", "Replay them in all tables"];
+
+/**
+ * @param {string} catalog
+ * @param {string} branch
+ */
+const mergeOf = (catalog, branch) => `MERGE BRANCH ${name(branch)} INTO ${name(catalog)}`;
+
+/** @param {Row} row */
+const namesOf = (row) => (row.Name ? [row.Database, row.Name] : [row.Database]);
+
+/**
+ * Returns a key of `TONES` with its reason. The key is empty if the plan has not judged the row.
+ * @param {Row} row
+ */
+function verdictOf(row) {
+  const [kind, ...reason] = row.Conflict ? ["conflict", row.Conflict] : row.Rules.split(": ");
+  return { kind, reason: reason.join(": ") };
+}
+
+/** @param {Row} row */
+const stops = (row) => TONES[verdictOf(row).kind] === "bad";
+
+/**
+ * Returns the changes of the branch, beginning with those that stop the merge, and the changes
+ * that only the lake has.
+ * @param {Result} plan
+ */
+function sides(plan) {
+  const all = objects(plan).sort((a, b) => Number(stops(b)) - Number(stops(a)));
+  return {
+    ofBranch: all.filter((row) => row.Change !== "none"),
+    ofLake: all.filter((row) => row.Change === "none"),
+  };
+}
+
+/**
+ * @param {string} catalog
+ * @param {string} branch
+ * @returns {Record<string, Column<Row>>}
+ */
+function columns(catalog, branch) {
+  const rowsIn =
+    (/** @type {string} */ place, /** @type {string} */ key) => (/** @type {Row} */ row) =>
+      row[key] ? anchor(count(row[key]), lakeLink(place, ...namesOf(row), "rows")) : "–";
+  const verdict = (/** @type {Row} */ row) => {
+    const { kind } = verdictOf(row);
+    return badge(kind || "not judged", TONES[kind]);
+  };
+  return {
+    object: ["Object", (row) => html`<b>${namesOf(row).join(".")}</b>`, "name"],
+    change: ["Change", (row) => actionBadge(`${row.Change} ${row.Kind}`)],
+    inLake: ["Rows in lake", rowsIn(catalog, "RowsInLake"), "number"],
+    onBranch: ["On branch", rowsIn(atMoment(catalog, branch), "RowsOnBranch"), "number"],
+    verdict: ["Verdict", verdict],
+    details: ["Details", (row) => verdictOf(row).reason || muted(row.Details), "wide"],
+  };
+}
+
+/**
+ * @param {string} catalog
+ * @param {string} branch
+ */
+export function merge(catalog, branch) {
+  ask({
+    title: `Merge ${branch} into ${catalog}`,
+    text: "The lake gets all changes of the branch at once, also those that follow this plan.",
+    verb: "Merge",
+    fields: [
+      {
+        key: "appends",
+        label: "Appends to a table that the lake has changed too",
+        choices: [IF_ALLOWED, ALWAYS],
+      },
+    ],
+    statement: ({ appends }) =>
+      mergeOf(catalog, branch) + (appends === ALWAYS ? " WITH APPENDS" : ""),
+    plan: async (statement, signal) => {
+      const plan = await read(`EXPLAIN ${statement}`, signal);
+      const { ofBranch, ofLake } = sides(plan);
+      const behind = `The lake has changed ${counted(ofLake.length, "other object")} since the branch began.`;
+      const none = "The branch has no change that you may see. A merge brings it up to date.";
+      const view = [
+        warnings(plan),
+        grid(ofBranch, Object.values(columns(catalog, branch)), none),
+        ofLake.length > 0 && notice("info", behind),
+      ];
+      return { view, allows: !ofBranch.some(stops) };
+    },
+    done: "Merged",
+    result: (result) => {
+      const [{ Changed, Undo }] = objects(result);
+      return [
+        undoable(`${counted(Changed, "object")} changed.`, Undo),
+        Undo && html`<p class="muted">This restore also undoes later commits there.</p>`,
+      ];
+    },
+  });
+}
+
+/**
+ * Returns the button that compares the definitions of an object with one name on both sides.
+ * @param {string[]} catalogs the lake and the branch
+ * @param {Row} row
+ */
+function definitionButton(catalogs, row) {
+  if (row.Change === "rename" || row.Conflict) return null;
+  const [inLake, onBranch] = catalogs.map((catalog) => ({
+    names: [catalog, ...namesOf(row)],
+    row: { TABLE_TYPE: row.Kind.toUpperCase() },
+  }));
+  const both = [row.Change !== "create" && inLake, row.Change !== "drop" && onBranch];
+  const open = () => inform(namesOf(row).join("."), html`<${Definitions} sides=${both} />`);
+  return button("Definition", open, "small");
+}
+
+/** @param {{catalog: string, branch: string}} props */
+export function BranchDifferences({ catalog, branch }) {
+  const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
+  const state = useLoad(statement, (signal) => read(statement, signal));
+  const all = columns(catalog, branch);
+  const actions = [
+    html`<a class="button" href=${lakeLink(place)}>Browse</a>`,
+    button("Merge…", () => merge(catalog, branch), "primary"),
+  ];
+  return loaded(state, (plan) => {
+    const { ofBranch, ofLake } = sides(plan);
+    return [
+      warnings(plan),
+      card(
+        { title: `Changed on ${place}`, note: "A merge publishes these changes.", actions },
+        grid(
+          ofBranch,
+          [
+            ...Object.values(all),
+            ["", (row) => definitionButton([catalog, place], row), "actions"],
+          ],
+          "The branch has no change that you may see.",
+        ),
+      ),
+      ofLake.length > 0 &&
+        card(
+          {
+            title: `Changed only in ${catalog}`,
+            note: "The branch still reads the older state. A merge leaves these as they are.",
+          },
+          grid(ofLake, [all.object, all.inLake, all.onBranch, all.details]),
+        ),
+    ];
+  });
+}
