@@ -34,6 +34,7 @@ mod creators;
 mod folders;
 pub(crate) mod holds;
 mod maintenance;
+pub(crate) mod merge;
 mod moments;
 mod names;
 mod objects;

@@ -6,6 +6,7 @@ pub mod holds;
 pub mod http;
 pub mod inventory;
 pub mod maintenance;
+pub(crate) mod merge;
 pub mod moments;
 pub mod restore;
 pub mod rules;

@@ -33,6 +33,7 @@ mod foreign;
 pub(crate) mod graft;
 pub(crate) mod holds;
 mod load;
+pub(crate) mod merge;
 mod metadata;
 mod probe;
 mod register;

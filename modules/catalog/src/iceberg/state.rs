@@ -16,6 +16,7 @@ pub mod holds;
 pub mod keys;
 pub mod lifecycle;
 pub mod maintenance;
+pub(crate) mod merge;
 pub mod model;
 pub mod moments;
 pub mod outcome;

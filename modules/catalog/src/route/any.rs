@@ -12,6 +12,7 @@ use super::hints;
 use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
+use crate::iceberg::front::merge;
 use crate::iceberg::front::restore::large::{self, Way};
 use crate::iceberg::front::rules::admission;
 use crate::iceberg::front::sql::rollback;
@@ -20,6 +21,7 @@ use crate::iceberg::front::{branches, http, sql};
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::holds::{Care, Observed};
+use crate::iceberg::state::merge::Whole;
 use crate::iceberg::state::restore::large::LargeStep;
 use crate::iceberg::state::rules::counts::Refused;
 use crate::iceberg::state::webhooks::WebhookCommand;
@@ -29,6 +31,8 @@ use crate::shared::sql::Scope;
 const CARE: u8 = 128;
 /// The tag before a command of a large restore.
 const RESTORE: u8 = 140;
+/// The tag before a small merge.
+const MERGE: u8 = 141;
 /// The tag before a command for a branch.
 const BRANCH: u8 = 150;
 /// The tag before a batch.
@@ -47,6 +51,7 @@ enum Family {
     Plain(Command),
     Care(Box<Care>),
     Restore(Box<LargeStep>),
+    Merge(Box<Whole>),
     Branch(BranchCommand),
     Batch(Batch),
     Webhook(Box<WebhookCommand>),
@@ -58,9 +63,11 @@ impl AnyCommand {
     pub fn into_plain(self) -> Option<Command> {
         match self.0 {
             Family::Plain(command) => Some(command),
-            Family::Restore(_) | Family::Branch(_) | Family::Refused(_) | Family::Webhook(_) => {
-                None
-            }
+            Family::Restore(_)
+            | Family::Merge(_)
+            | Family::Branch(_)
+            | Family::Refused(_)
+            | Family::Webhook(_) => None,
             Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
                 Care::Observed { command, .. } => Some(command.into()),
@@ -83,6 +90,10 @@ impl Codec for AnyCommand {
             Family::Care(care) => {
                 out.byte(CARE);
                 care.encode(out);
+            }
+            Family::Merge(whole) => {
+                out.byte(MERGE);
+                whole.encode(out);
             }
             Family::Branch(command) => {
                 out.byte(BRANCH);
@@ -111,6 +122,7 @@ impl Codec for AnyCommand {
         match input.rest().first() {
             Some(&CARE) => input.byte().and_then(|_| Codec::decode(input)).map(of_care),
             Some(&RESTORE) => input.byte().and_then(|_| Codec::decode(input)).map(of_restore),
+            Some(&MERGE) => input.byte().and_then(|_| Codec::decode(input)).map(of_merge),
             Some(&BRANCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_branch),
             Some(&WEBHOOK) => input.byte().and_then(|_| Codec::decode(input)).map(of_webhook),
             Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
@@ -122,6 +134,10 @@ impl Codec for AnyCommand {
 
 fn of_care(care: Care) -> AnyCommand {
     AnyCommand(Family::Care(Box::new(care)))
+}
+
+fn of_merge(whole: Whole) -> AnyCommand {
+    AnyCommand(Family::Merge(Box::new(whole)))
 }
 
 fn of_branch(command: BranchCommand) -> AnyCommand {
@@ -154,6 +170,7 @@ pub fn statements() -> Vec<StatementKind> {
         .into_iter()
         .chain(of_rules)
         .chain(of_holds)
+        .chain(merge::forms())
         .chain(branches::statements::FORMS.map(StatementKind::writes))
         .chain(webhooks::statements::forms())
         .chain(of_workers)
@@ -195,6 +212,12 @@ pub fn evaluate(
         }
         if let Some(refused) = Refused::parse(scope.context, text)? {
             return Ok(Evaluation::Command(of_refused(refused)));
+        }
+        if let Some(way) = merge::evaluate(scope, text)? {
+            return Ok(match way {
+                merge::Way::Small(evaluation) => converted(*evaluation, of_merge),
+                merge::Way::Large(evaluation) => converted(*evaluation, of_restore),
+            });
         }
         if let Some(way) = large::evaluate(scope, text)? {
             return Ok(match way {
@@ -277,6 +300,9 @@ pub fn apply(
         Family::Refused(refused) => {
             refused.apply(context, store);
             Ok(Reply::done())
+        }
+        Family::Merge(whole) => {
+            iceberg::apply::merge::run(context, store, *whole).0.map_err(iceberg::apply::conflict)
         }
         // After a conflict, the next evaluation finds the reason and gives the restore up.
         Family::Restore(step) => iceberg::apply::restore::large::run(context, store, *step)

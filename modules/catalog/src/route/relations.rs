@@ -12,6 +12,7 @@ use crate::iceberg;
 use crate::iceberg::front::branches::relation as branches;
 use crate::iceberg::front::holds::relations as holds;
 use crate::iceberg::front::inventory;
+use crate::iceberg::front::merge;
 use crate::iceberg::front::moments as history;
 use crate::iceberg::front::restore::{explain, relation as restores};
 use crate::iceberg::front::sql::table_names;
@@ -70,6 +71,9 @@ pub fn scan(
     }
     if let Some(wanted) = name.name.strip_prefix(explain::LIST).filter(|_| name.schema == SHOW) {
         return explain::scan(access, wanted, cursor);
+    }
+    if let Some(id) = name.name.strip_prefix(merge::explain::LIST).filter(|_| name.schema == SHOW) {
+        return merge::explain::scan(access, id, cursor);
     }
     match (name.schema == SHOW).then(|| catalog_statement(&name.name)) {
         Some(Ok(CatalogStatement::Show(Show::RecycleBin(filter)))) => {

@@ -41,6 +41,11 @@ impl<'a> Draft<'a> {
         (self.notices, self.event_bytes)
     }
 
+    /// Returns the size of each written value; 0 for a removed one.
+    pub fn sizes(&self) -> impl Iterator<Item = usize> {
+        self.writes.values().map(|value| value.as_ref().map_or(0, Vec::len))
+    }
+
     /// Returns the new values by key; `None` for a removed one.
     pub fn into_writes(mut self) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
         for (key, _) in self.gone.iter().flat_map(|(low, high)| store::range(self.base, low, high))
@@ -64,6 +69,11 @@ impl ReadStore for Draft<'_> {
         settings: &[(String, String)],
     ) -> quorate_guest::rules::Verdict {
         self.base.native_judge(rule, change, settings)
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    fn native_round(&self) -> &quorate_guest::testing::Round<'_> {
+        self.base.native_round()
     }
 
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {

@@ -59,3 +59,14 @@ pub fn relocate(store: &mut dyn WriteStore, from: Securable, to: Securable) {
         GRANTS.put(store, &(to, grantee), &grant);
     }
 }
+
+/// Gives the privileges on a table or view to another one too, as far as its kind has them.
+pub(crate) fn copy(store: &mut dyn WriteStore, from: Securable, to: Securable) {
+    let fit = |all: Privileges| all.without(all.without(to.object_type.privileges()));
+    for ((_, grantee), old) in Vec::from_iter(GRANTS.scan_prefix(store, &from)) {
+        let grant = Grant { privileges: fit(old.privileges), grantable: fit(old.grantable) };
+        if !grant.privileges.is_empty() {
+            GRANTS.put(store, &(to, grantee), &grant);
+        }
+    }
+}

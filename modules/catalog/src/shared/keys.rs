@@ -89,6 +89,7 @@ pub mod tag {
     pub const BINDING_RULES: u8 = 62;
     pub const GUARDS: u8 = 63;
     pub const OBJECTIONS: u8 = 64;
+    pub const BEQUESTS: u8 = 65;
     pub const STRUCTURES: u8 = 68;
 
     // The tables in `iceberg/state/restore/model.rs`.
@@ -100,6 +101,9 @@ pub mod tag {
     pub const PUBLICATIONS: u8 = 141;
     pub const BATCHES: u8 = 142;
     pub const LAYERS: u8 = 143;
+
+    // The table in `iceberg/state/merge.rs`.
+    pub const MERGES: u8 = 144;
 
     // The tables of `iceberg/state/branches.rs`.
     pub const LAKE_BRANCHES: u8 = 150;

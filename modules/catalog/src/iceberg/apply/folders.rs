@@ -43,6 +43,21 @@ pub(super) struct Claimant<'a> {
     pub is_empty: bool,
 }
 
+impl Claimant<'_> {
+    /// Fails if the table would have too many folders.
+    pub(super) fn check_count(&self, owner: &Owner) -> Result<(), Refusal> {
+        if owner.folders.len() > FOLDERS_MAX {
+            let message = format!(
+                "Invalid location: {} has files in {FOLDERS_MAX} folders, more are not possible. \
+                 Choose one of them, or copy the rows into a new table",
+                self.name
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        Ok(())
+    }
+}
+
 impl Change<'_> {
     /// Gives a table or view its location and its paths. Returns its earlier locations.
     pub(super) fn hold(
@@ -80,14 +95,7 @@ impl Change<'_> {
         if let Some(old) = old.as_ref().filter(|_| who.kind == Kind::Table) {
             tenure::fit_keys(who, old, &mut owner)?;
         }
-        if owner.folders.len() > FOLDERS_MAX {
-            let message = format!(
-                "Invalid location: {} has files in {FOLDERS_MAX} folders, more are not possible. \
-                 Choose one of them, or copy the rows into a new table",
-                who.name
-            );
-            return Err(Refusal::new(Reason::Argument, message));
-        }
+        who.check_count(&owner)?;
         assert_eq!(owner.location(), location, "a table owns the folder of its files");
         if old.as_ref() != Some(&owner) {
             owners::save(self.store, who.id, Some(&owner));
@@ -413,7 +421,7 @@ impl Change<'_> {
             let is_live = |id: &u64| {
                 owners::find(self.store, *id).is_some_and(|other| other.holder == Holder::Live)
             };
-            if let Some(other) = others.find(is_live) {
+            if let Some(other) = others.find(|other| *other != id && is_live(other)) {
                 return Err(self.taken(url, other));
             }
         }

@@ -9,6 +9,7 @@ use super::rules::WARNINGS_MAX;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::DROPPED_PLACES;
+use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::owners::migration;
 use crate::iceberg::state::publication::layer::{
@@ -99,19 +100,16 @@ impl Change<'_> {
         let pending = Stamp { lsn: PENDING_LSN + lock.number, ..self.stamp };
         let recorder = &mut Recorder::new(&mut draft, pending);
         let mut change = Change::new(&context, recorder, self.seen);
+        change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
         change.edit(lock.warehouse, edits.clone(), Mode::Trial)?;
         let warnings = change.hearing.take().warnings;
 
         let next_id = NEXT_ID.get(&draft, &ID_COUNTER).unwrap_or(FIRST_ID);
-        let ((notices, event_bytes), writes) = (draft.notices(), draft.into_writes());
-        let sizes = writes.values().map(|value| value.as_ref().map_or(0, Vec::len));
-        let work = sizes.map(|bytes| CALL_WORK + bytes * BYTE_WORK);
-        let work = work.fold(layered.work(), usize::saturating_add);
-        let is_costly = work > WORK_MAX && edits.len() > OBJECT_EDITS_MAX;
-        if is_costly || notices > NOTICES_MAX || event_bytes > EVENT_BYTES_MAX {
+        if is_too_large(&layered, &draft, &edits) {
             let message = format!("{}: the change is too large for one step", edits[0].heading);
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        let writes = draft.into_writes();
         writes.into_iter().try_for_each(|row| layer::write(self.store, lock.number, row))?;
         Ok(Batch { edits, first_id: self.swap_next_id(next_id), warnings })
     }
@@ -159,6 +157,7 @@ impl Change<'_> {
             changes::listed_at(self.store, self.stamp, |store| {
                 let recorder = &mut Recorder::new(store, at);
                 let mut change = Change::new(&context, recorder, self.seen);
+                change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
                 change.edit(lock.warehouse, edits, Mode::Tried)?;
                 change.hearing.get_mut().warnings = warnings;
                 Ok::<_, Refusal>(change.warned(Reply::done(), false))
@@ -193,6 +192,15 @@ impl Change<'_> {
         PUBLICATIONS.put(self.store, &number, publication);
         plan(self.store, number, due_us, Vec::new());
     }
+}
+
+/// Returns whether edits must be split. They have run on `draft`, which reads from `store`.
+pub(crate) fn is_too_large(store: &Layered<'_>, draft: &Draft<'_>, edits: &[Edit]) -> bool {
+    let work = draft.sizes().map(|bytes| CALL_WORK + bytes * BYTE_WORK);
+    let work = work.fold(store.work(), usize::saturating_add);
+    let (notices, event_bytes) = draft.notices();
+    let is_costly = work > WORK_MAX && edits.len() > OBJECT_EDITS_MAX;
+    is_costly || notices > NOTICES_MAX || event_bytes > EVENT_BYTES_MAX
 }
 
 /// Returns the refusal of a publication that has ended for a reason outside of its changes.
@@ -241,6 +249,9 @@ fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us)
     match next {
         Some(next) => plan(store, number, now_us, next),
         None if now_us < end_us => plan(store, number, end_us, prefix_end(&LAYERS.prefix(&number))),
-        None => PUBLICATIONS.delete(store, &number),
+        None => {
+            PUBLICATIONS.delete(store, &number);
+            MERGES.delete(store, &number);
+        }
     }
 }

@@ -128,7 +128,7 @@ impl Change<'_> {
     }
 
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.
-    fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
+    pub(super) fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
         let Stamp { lsn: now, time_us } = self.stamp;
         let (lsn, ending) = (now - 1, Ending::Undo { warehouse, lsn: now - 1 });
         if self.retains_undo(warehouse) {
@@ -170,7 +170,8 @@ impl Change<'_> {
 
     /// Creates the tag of a restore, whatever tags the catalog has. Returns its name.
     fn put_own_tag(&mut self, warehouse: u64, of: &Ending, at: Stamp) -> Result<String, Refusal> {
-        let name = of.free_tag(self.store, warehouse);
+        let noun = if self.hearing.get_mut().is_merge { "merge" } else { "restore" };
+        let name = of.free_tag(self.store, warehouse, noun);
         let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;
         parts::end(self.store, first);

@@ -42,6 +42,8 @@ pub(super) struct Hearing {
     pub refused: Option<Refused>,
     /// True while the changes are those of a restore.
     pub is_restore: bool,
+    /// True if the command belongs to a merge, whose changes count as those of a client.
+    pub is_merge: bool,
     /// True while they are those of maintenance, which no rule judges, or were judged before.
     pub is_exempt: bool,
 }
@@ -71,8 +73,11 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
-                // A restore then goes on in smaller commands.
-                if hearing.is_restore && objection.has_failed && hearing.judge.is_exhausted() {
+                // A restore or merge then goes on in smaller commands.
+                if (hearing.is_restore || hearing.is_merge)
+                    && objection.has_failed
+                    && hearing.judge.is_exhausted()
+                {
                     return Err(Refusal::new(Reason::TooLarge, message));
                 }
                 let (rule, has_failed) = (objection.rule, objection.has_failed);

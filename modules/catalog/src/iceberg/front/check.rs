@@ -84,13 +84,13 @@ impl<'a> Check<'a> {
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
+            tag::LOCKS..=tag::MERGES => self.row_of_publications(tag, key, value),
             tag::LAKE_BRANCHES..=tag::BRANCH_LAYERS => self.row_of_branches(tag, stored, value),
-            tag::LOCKS..=tag::LAYERS => self.row_of_publications(tag, key, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {
                 self.row_of_tasks(tag, stored, value)
             }
-            tag::BINDINGS..=tag::OBJECTIONS => self.row_of_rules(tag, stored, value),
+            tag::BINDINGS..=tag::BEQUESTS => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),

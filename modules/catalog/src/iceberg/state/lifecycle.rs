@@ -20,7 +20,7 @@ use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Objec
 use super::owners::{self, Holder, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
 use super::rules::structures::{self, STRUCTURES};
-use super::rules::{bindings, guards};
+use super::rules::{bequests, bindings, guards};
 use super::{history, moments};
 use crate::iceberg::format::metadata::Effects;
 use crate::iceberg::format::refusal::Refusal;
@@ -231,6 +231,7 @@ pub fn recovered(
     DROPPED.delete(store, key);
     removal::cancel(store, old.id);
     arrive(store, to, new, definition);
+    bequests::take_back(store, to.warehouse.id, old.id);
     grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
 }
 
@@ -290,6 +291,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
     RECENT.delete(store, &object.id);
+    bequests::BEQUESTS.delete(store, &object.id);
     COUNTS.delete(store, &object.id);
     bindings::forget(store, warehouse, object.id);
     grants::removal::begin(store, &object.securable(warehouse).content());

@@ -17,6 +17,7 @@
 use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
 use super::command::{Action, Named, Swap};
+use super::merge::Merged;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::shared::keys::tag;
@@ -106,12 +107,15 @@ pub enum Deed {
     Vacate(Named),
     /// Renames or recovers an object into the namespace that has these levels by then.
     Enter { levels: Vec<String>, action: Action },
+    /// Commits a document with the content of a branch, to the version that the swap names.
+    Merge(Box<Merged>),
 }
 codec!(enum Deed {
     0 = Run(action),
     1 = Commit(swap),
     2 = Vacate(object),
     3 = Enter { levels, action },
+    4 = Merge(merged),
 });
 
 impl Lock {
@@ -146,8 +150,8 @@ impl Lock {
     /// Returns the refusal for a change that must wait.
     pub fn refusal(&self) -> Refusal {
         let message = format!(
-            "Restore {} is changing this catalog, so nothing was changed. Try again when it has \
-             ended: see quorate.restores",
+            "Restore or merge {} is changing this catalog, so nothing was changed. Try again when \
+             it has ended: see quorate.restores",
             self.number
         );
         Refusal::new(Reason::Busy, message)

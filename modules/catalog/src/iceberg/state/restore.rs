@@ -59,8 +59,8 @@ pub(crate) fn running(
 
 pub(crate) fn unknown(number: u64) -> Refusal {
     let message = format!(
-        "You have no restore {number}: it has ended, or it was given up and has changed nothing. \
-         quorate.changes lists the restores that have ended"
+        "You have no restore {number}, and no such merge: it has ended, or it was given up and has \
+         changed nothing. quorate.changes lists those that have ended"
     );
     Refusal::new(Reason::Argument, message)
 }

@@ -21,6 +21,7 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 
 mod append_only;
+pub(crate) mod bequests;
 pub mod bindings;
 mod columns;
 pub(crate) mod counts;

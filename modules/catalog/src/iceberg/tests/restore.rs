@@ -4,6 +4,7 @@ mod content;
 mod format;
 mod large;
 mod later;
+mod merge;
 mod names;
 mod random;
 mod steps;

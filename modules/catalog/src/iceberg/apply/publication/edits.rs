@@ -29,7 +29,7 @@ impl Change<'_> {
         mode: Mode,
     ) -> Result<(), Refusal> {
         let hearing = self.hearing.get_mut();
-        (hearing.is_restore, hearing.is_exempt) = (true, mode == Mode::Tried);
+        (hearing.is_restore, hearing.is_exempt) = (!hearing.is_merge, mode == Mode::Tried);
         let first = parts::begin(self.store);
         edits.into_iter().try_for_each(|Edit { heading, deed }| {
             self.run_deed(warehouse, deed, mode)
@@ -42,6 +42,7 @@ impl Change<'_> {
     fn run_deed(&mut self, warehouse: u64, deed: Deed, mode: Mode) -> Result<(), Refusal> {
         let action = match deed {
             Deed::Run(action) => action,
+            Deed::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
             Deed::Commit(mut swap) => {
                 if let Target::Existing { id, version } | Target::Replaced { id, version } =
                     &mut swap.target

@@ -15,6 +15,7 @@ use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::iceberg::state::maintenance::model::Step;
+use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::publication::{Lock, layer};
 use crate::iceberg::state::restore::model::RESTORES;
 use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
@@ -58,6 +59,7 @@ pub fn granted(
             Change::new(context, store, &Observed::default()).give_up(lock, why)?;
         } else if layer::prepared(store, lock, on.object)
             .is_some_and(|new| lock.visible.is_some() || new.namespace != on.database)
+            || MERGES.contains(store, &lock.number) && layer::has_changed(store, lock, on.object)
         {
             return Err(lock.refusal());
         }

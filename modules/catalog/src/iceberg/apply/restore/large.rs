@@ -1,4 +1,4 @@
-//! The commands of a restore that is a publication, and the cancelling of any restore.
+//! The commands of a restore or merge that is a publication, and the cancelling of any restore.
 
 use quorate_guest::{Codec, Context, WriteStore};
 use quorate_sql::ObjectPrivilege;
@@ -8,6 +8,7 @@ use crate::iceberg::apply::{Change, Event};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys;
+use crate::iceberg::state::merge::{MERGES, noun};
 use crate::iceberg::state::moments::Past;
 use crate::iceberg::state::publication::{Lock, Publication};
 use crate::iceberg::state::restore::ending::Ending;
@@ -30,6 +31,7 @@ pub fn run(
     let mut change = Change::new(context, store, &nothing);
     match stage {
         Stage::Begin(restore) => change.begin_large(number, restore),
+        Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels),
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
             large.cursor = to;
@@ -43,7 +45,11 @@ pub fn run(
 }
 
 impl Change<'_> {
-    fn begin_large(&mut self, number: u64, first: Option<Restore>) -> Result<(), Refusal> {
+    pub(in crate::iceberg::apply) fn begin_large(
+        &mut self,
+        number: u64,
+        first: Option<Restore>,
+    ) -> Result<(), Refusal> {
         let restore = match first {
             Some(restore) => self.check_room(number).map(|()| restore)?,
             None => running(self.context, self.store, number)?,
@@ -64,6 +70,10 @@ impl Change<'_> {
             let message = "Access denied; a restore of so many objects stops other writers, so you \
                            need ALTER on the catalog or the restored database. Ask an \
                            administrator, or restore databases or tables one by one";
+            let of_merge = "Access denied; a merge of so many objects stops other writers, so you \
+                            need ALTER on the catalog, or on a database with all of them. Ask an \
+                            administrator, or merge more often";
+            let message = if self.hearing.get_mut().is_merge { of_merge } else { message };
             return Err(Refusal::new(Reason::Denied, message));
         }
         let ending = Ending::Restore { number };
@@ -97,7 +107,9 @@ impl Change<'_> {
     fn publish_large(&mut self, number: u64, generation: u64) -> Result<(), Refusal> {
         let end = Cursor { pass: Pass::End, after: None };
         let (lock, publication, mut large) = self.large_at(number, end)?;
-        if publication.tried > 0 {
+        if let Some(merge) = MERGES.get(self.store, &number) {
+            large.before = self.publish_merge(&merge, generation, publication.tried > 0)?;
+        } else if publication.tried > 0 {
             let (warehouse, levels) = (self.warehouse(lock.warehouse)?, &lock.levels);
             let tag = self.keep_before(warehouse.id)?;
             let [moment, before] =
@@ -122,8 +134,9 @@ impl Change<'_> {
         let Some(lock) = lock else { return self.forget_restore(number) };
         if lock.visible.is_some() {
             let message = format!(
-                "Restore {number} is visible already. Wait for its end, and undo it: \
-                 quorate.restores has the position before it"
+                "The {} {number} is visible already. Wait for its end, and undo it: \
+                 quorate.restores has the position before it",
+                noun(self.store, number)
             );
             return Err(Refusal::new(Reason::Argument, message));
         }

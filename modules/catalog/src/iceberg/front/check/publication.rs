@@ -2,6 +2,7 @@
 
 use super::Check;
 use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::merge::Merge;
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::iceberg::state::publication::layer::{LAYERS, is_layered};
 use crate::iceberg::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
@@ -17,6 +18,9 @@ impl Check<'_> {
             tag::PUBLICATIONS => {
                 decoded_key::<u64>(key)?;
                 decoded::<Large>(&decoded::<Publication>(value)?.work).map(drop)
+            }
+            tag::MERGES => {
+                decoded::<Merge>(value).and(self.publication(decoded_key(key)?)).map(drop)
             }
             tag::BATCHES => {
                 let ((number, index), _): ((u64, u64), Batch) =

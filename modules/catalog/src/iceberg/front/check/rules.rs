@@ -21,6 +21,12 @@ impl Check<'_> {
             tag::BINDINGS => self.binding(&decoded_key(&stored[1..])?, &decoded(value)?),
             tag::BINDING_PLACES => self.audit.index_key(&BY_PLACE, &BINDINGS, stored),
             tag::BINDING_RULES => self.audit.index_key(&BY_RULE, &BINDINGS, stored),
+            tag::BEQUESTS => {
+                let (id, _): (u64, Vec<String>) = (decoded_key(&stored[1..])?, decoded(value)?);
+                ensure(self.properties(id)?.is_some(), || {
+                    format!("the unknown id {id} has an heir")
+                })
+            }
             tag::OBJECTIONS => {
                 let (name, _): (String, Objections) = (decoded_key(&stored[1..])?, decoded(value)?);
                 let binding: Option<Binding> = self.audit.read(&BINDINGS.stored_key(&name))?;

@@ -11,6 +11,7 @@ use crate::iceberg::prepare::Scope;
 use crate::iceberg::prepare::restore::large::{next, tried};
 use crate::iceberg::state::command::Command;
 use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::publication::{Lock, PUBLICATIONS};
 use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own, step_size};
@@ -75,6 +76,7 @@ fn choose(
         // A client that has lost its connection knows no number, and sends its statement again.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
         return match is_first
+            && !MERGES.contains(scope.store, &lock.number)
             && (user, reach, at.lsn) == (restore.user, restore.reach, restore.at.lsn)
         {
             true => resume(scope, lock.number).map(Box::new).map(Way::Large),
@@ -95,9 +97,23 @@ fn choose(
     Ok(Way::Large(Evaluation::Write(writing).into()))
 }
 
-/// Takes the next step, or answers with the result. A refused step first gives the restore up, so
-/// that writers go on.
+/// Resumes any row of `quorate.restores`, also a merge.
 fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refusal> {
+    if let Some(merge) = MERGES.get(scope.store, &number) {
+        return crate::iceberg::front::merge::resume(scope, number, &merge, false);
+    }
+    let follow_up = RestoreStatement::Resume(number).to_string();
+    proceed(scope, number, &follow_up, |warehouse, large| next(scope, warehouse, number, large))
+}
+
+/// Takes the next step of a restore or merge, or answers with the result. `next` prepares a step.
+/// A refused step first gives the publication up, so that writers go on.
+pub(crate) fn proceed(
+    scope: &Scope<'_>,
+    number: u64,
+    follow_up: &str,
+    next: impl FnOnce(&Warehouse, &Large) -> Result<Evaluation<LargeStep>, Refusal>,
+) -> Result<Evaluation<LargeStep>, Refusal> {
     let publication = own(scope.context, scope.store, number)?;
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
@@ -105,12 +121,15 @@ fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refus
         None => {
             publication.refusal.map_or(Ok(()), Err)?;
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
-            let reply = answer::of_large(&warehouse.name, large);
+            let Large { restore, tally, before, .. } = large;
+            let (place, warnings) =
+                ((&*warehouse.name, &restore.reach), (tally.warnings, tally.left_out));
+            let reply = answer::ended(place, tally.changed, before, warnings);
             return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));
         }
         Some(Some(_)) => Evaluation::Command(LargeStep { number, stage: Stage::Settle }),
-        Some(None) => match next(scope, &warehouse, number, &large) {
-            Ok(unread @ Evaluation::Read(_)) => return Ok(unread),
+        Some(None) => match next(&warehouse, &large) {
+            Ok(other @ (Evaluation::Read(_) | Evaluation::Reply(_))) => return Ok(other),
             Ok(evaluation) => evaluation,
             Err(why) => {
                 let stage = Stage::Cancel(Some(why));
@@ -118,6 +137,6 @@ fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refus
             }
         },
     };
-    continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
+    continue_with(scope.store, follow_up);
     Ok(evaluation)
 }

@@ -1,9 +1,10 @@
-//! The relation `quorate.restores`: the progress and the results of large restores.
+//! The relation `quorate.restores`: the progress and the results of large restores and merges.
 
 use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
 
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::keys::WAREHOUSES;
+use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::publication::{Lock, PUBLICATIONS, Publication};
 use crate::iceberg::state::restore::large::Large;
 use crate::iceberg::state::restore::plan::parts::Pass;
@@ -30,6 +31,7 @@ pub fn describe() -> Relation {
         ("Before", ColumnType::Text),
         ("StartTime", ColumnType::Timestamp),
         ("Message", ColumnType::Text),
+        ("Branch", ColumnType::Text),
     ];
     let columns = columns.map(|(name, kind)| RelationColumn::new(name, kind)).into();
     Relation { name: RelationName::new(DATABASE, NAME), columns }
@@ -70,5 +72,6 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
         before.map(|(position, _)| position).into(),
         timestamp_text(publication.began_us).into(),
         publication.refusal.filter(|_| is_told).map(|refusal| refusal.message).into(),
+        MERGES.get(access.store, &number).map(|merge| merge.name).into(),
     ])
 }

@@ -17,7 +17,7 @@ use crate::iceberg::state::restore::plan::Item;
 /// The number of reads for the objects in a batch. The host makes no more for a request.
 const READS_MAX: usize = 256;
 /// The number of snapshots in their documents. Each has about 1 KB.
-const SNAPSHOTS_MAX: u64 = 16_000;
+pub(crate) const SNAPSHOTS_MAX: u64 = 16_000;
 /// The size of their drafts, in bytes. A command must hold them.
 const BYTES_MAX: usize = 600_000;
 

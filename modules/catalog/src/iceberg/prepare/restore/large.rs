@@ -20,7 +20,7 @@ use crate::iceberg::state::restore::{CHANGED_MAX, answer, edits};
 use crate::shared::draft::Draft;
 
 /// The number of objects that one step changes.
-const STEP_OBJECTS_MAX: usize = 128;
+pub const STEP_OBJECTS_MAX: usize = 128;
 
 /// Tries a command on a draft, and returns it without documents. The cluster must own `warehouse`.
 ///
@@ -34,8 +34,7 @@ pub fn tried(
     let mut draft = Draft::new(scope.store);
     run(scope.context, &mut draft, step.clone())?;
     if step.pack().len().max(draft.largest()) > COMMAND_BYTES_MAX {
-        let message =
-            format!("Cannot restore: an object takes more than {COMMAND_BYTES_MAX} bytes");
+        let message = format!("The change of one object takes more than {COMMAND_BYTES_MAX} bytes");
         return Err(Refusal::new(Reason::TooLarge, message));
     }
     let owned = warehouse.iter().map(|warehouse| warehouse.location.clone()).collect();

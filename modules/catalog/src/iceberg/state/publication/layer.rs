@@ -35,6 +35,7 @@ pub fn is_layered(key: &[u8]) -> bool {
             | tag::HELD
             | tag::SWITCHES
             | tag::BINDINGS..=tag::GUARDS
+            | tag::BEQUESTS
             | tag::STRUCTURES
             | tag::TENURES..=tag::BRANCHES
     )
@@ -57,6 +58,11 @@ pub fn position(store: &dyn ReadStore, lsn: u64) -> u64 {
 pub fn prepared(store: &dyn ReadStore, lock: &Lock, id: u64) -> Option<Object> {
     let record = LAYERS.get(store, &(lock.number, Tail(OBJECTS.stored_key(&id))))??;
     Some(Object::unpack(&record).expect("stored values decode"))
+}
+
+/// Returns whether a publication has prepared any change of a table or view, also its drop.
+pub fn has_changed(store: &dyn ReadStore, lock: &Lock, id: u64) -> bool {
+    LAYERS.contains(store, &(lock.number, Tail(OBJECTS.stored_key(&id))))
 }
 
 /// Adds a written or deleted row to a layer, if that has such rows.

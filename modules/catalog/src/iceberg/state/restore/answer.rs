@@ -3,7 +3,6 @@
 use quorate_guest::{Reply, Value, errors};
 use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
 
-use super::large::Large;
 use super::model::Reach;
 use super::plan::{Item, Placed, Plan};
 use crate::iceberg::format::names::dotted;
@@ -29,10 +28,15 @@ pub fn restored(
     with_warnings(reply(plan.len() as u64, texts), warnings)
 }
 
-/// Returns the answer to a large restore that has ended.
-pub(crate) fn of_large(catalog: &str, Large { restore, tally, before, .. }: Large) -> Reply {
-    let texts = before.map(|before| way_back(targets(catalog, &restore.reach, &[]), before));
-    warned(reply(tally.changed, texts.unwrap_or_default()), tally.warnings, tally.left_out)
+/// Returns the answer to a merge or a large restore. `left_out` counts further warnings.
+pub(crate) fn ended(
+    (catalog, reach): (&str, &Reach),
+    changed: u64,
+    before: Option<(String, Option<String>)>,
+    (warnings, left_out): (Vec<String>, u64),
+) -> Reply {
+    let texts = before.map(|before| way_back(targets(catalog, reach, &[]), before));
+    warned(reply(changed, texts.unwrap_or_default()), warnings, left_out)
 }
 
 /// Returns the position before a restore, its tag, and the statements that lead there.

@@ -51,9 +51,13 @@ impl Ending {
 
     /// Returns the name of the tag. It gets a suffix if a user has taken this one.
     pub fn tag(&self) -> String {
+        self.tag_of("restore")
+    }
+
+    fn tag_of(&self, noun: &str) -> String {
         match self {
-            Self::Restore { number } => format!("running_restore_{number}"),
-            Self::Undo { lsn, .. } => format!("before_restore_{lsn}"),
+            Self::Restore { number } => format!("running_{noun}_{number}"),
+            Self::Undo { lsn, .. } => format!("before_{noun}_{lsn}"),
         }
     }
 
@@ -62,10 +66,10 @@ impl Ending {
         self.find_tag(store, warehouse, lsn).is_some()
     }
 
-    /// Returns a name for the tag that no other one has.
-    pub(crate) fn free_tag(&self, store: &dyn ReadStore, warehouse: u64) -> String {
-        let others = (2_u64..).map(|number| format!("{}-{number}", self.tag()));
-        let mut names = std::iter::once(self.tag()).chain(others);
+    /// Returns a name for the tag of a restore or merge that no other one has.
+    pub(crate) fn free_tag(&self, store: &dyn ReadStore, warehouse: u64, noun: &str) -> String {
+        let others = (2_u64..).map(|number| format!("{}-{number}", self.tag_of(noun)));
+        let mut names = std::iter::once(self.tag_of(noun)).chain(others);
         let free = names.find(|name| !TAGS.contains(store, &(warehouse, name.clone())));
         free.expect("the number of tags has a limit")
     }
@@ -77,14 +81,15 @@ impl Ending {
         warehouse: u64,
         lsn: u64,
     ) -> Option<String> {
-        let (plain, suffixed) = (self.tag(), format!("{}-", self.tag()));
+        let (plain, stems) = (self.tag(), [self.tag(), self.tag_of("merge")]);
+        let has_stem = |name: &str| stems.iter().any(|it| name.split('-').next() == Some(it));
         let is_of_restore = |name: &String| {
             let user = TAGS.get(store, &(warehouse, name.clone())).map(|tag| tag.user);
             user.is_some_and(|user| RESTORE_TAGS.contains(store, &(warehouse, user, name.clone())))
         };
         let names = TAG_ORDER.scan_prefix(store, &(warehouse, lsn)).map(|((.., name), _)| name);
         // The tags of earlier releases have the plain name, and no row in `RESTORE_TAGS`.
-        names.filter(|it| *it == plain || it.starts_with(&suffixed) && is_of_restore(it)).max()
+        names.filter(|it| *it == plain || has_stem(it) && is_of_restore(it)).max()
     }
 
     /// Removes the rows. Returns the warehouse in which the caller must drop the tag.

@@ -1,4 +1,4 @@
-//! The record and the commands of a restore that is a publication.
+//! The record and the commands of a restore that is a publication. A large merge has them too.
 
 use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
 
@@ -6,6 +6,7 @@ use super::model::{Reach, Restore};
 use super::plan::parts::Cursor;
 use super::unknown;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::merge::{Merge, noun};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::publication::{Edit, PUBLICATIONS, Publication};
 use crate::shared::grants::Securable;
@@ -63,6 +64,8 @@ pub enum Stage {
     Settle,
     /// Gives the restore up, because of a refused step or else on request.
     Cancel(Option<Refusal>),
+    /// Locks a database or catalog for a merge.
+    BeginMerge { merge: Merge, levels: Vec<String> },
 }
 codec!(enum Stage {
     0 = Begin(restore),
@@ -70,6 +73,7 @@ codec!(enum Stage {
     2 = Publish { generation },
     3 = Settle,
     4 = Cancel(refusal),
+    5 = BeginMerge { merge, levels },
 });
 
 impl Large {
@@ -114,9 +118,11 @@ pub fn own(context: &Context, store: &dyn ReadStore, number: u64) -> Result<Publ
     if publication.caller().roles.iter().all(|role| context.caller.roles.contains(role)) {
         return Ok(publication);
     }
+    let noun = noun(store, number);
     let message = format!(
-        "Access denied; restore {number} has begun with a role that is not active. Activate it \
-         with SET ROLE, or run CANCEL RESTORE {number}"
+        "Access denied; {noun} {number} has begun with a role that is not active. Activate it \
+         with SET ROLE, or run CANCEL {} {number}",
+        noun.to_uppercase()
     );
     Err(Refusal::new(Reason::Denied, message))
 }

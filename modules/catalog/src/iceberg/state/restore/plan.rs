@@ -83,7 +83,7 @@ impl Placed {
         dotted(&self.levels, Some(&self.object.name))
     }
 
-    fn live(store: &dyn ReadStore, warehouse: u64, id: u64) -> Option<Self> {
+    pub(crate) fn live(store: &dyn ReadStore, warehouse: u64, id: u64) -> Option<Self> {
         let object = OBJECTS.get(store, &id)?;
         let namespace = NAMESPACES.get(store, &object.namespace)?;
         let is_live = namespace.warehouse == warehouse && keys::is_attached(store, &namespace);
@@ -95,7 +95,7 @@ impl Placed {
         DEFINITIONS.contains(store, &id).then_some(Self { object: dropped.object, levels })
     }
 
-    fn is_at(&self, other: &Self) -> bool {
+    pub(crate) fn is_at(&self, other: &Self) -> bool {
         self.levels == other.levels && self.object.name == other.object.name
     }
 }

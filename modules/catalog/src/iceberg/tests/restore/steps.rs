@@ -227,6 +227,16 @@ impl WriteStore for Metered {
     }
 }
 
+impl Client {
+    /// Returns the fuel that the host would take for the calls of a command.
+    pub(super) fn fuel_of(&self, command: Logged) -> u64 {
+        let mut store = Metered(self.harness.store.clone(), Cell::new(0));
+        let context = Context { lsn: self.harness.lsn + 1, ..self.context() };
+        WholeCatalog::apply(&context, &mut store, command).unwrap();
+        store.1.get() as u64
+    }
+}
+
 /// Each table is brought back and gets other rows, which takes the most events, jobs and fuel.
 #[test]
 fn the_largest_small_restore_and_each_step_of_a_larger_one_fit_into_a_command() {

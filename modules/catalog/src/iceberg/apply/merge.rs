@@ -1,0 +1,198 @@
+//! The commands of a merge.
+
+use quorate_guest::{Context, Reply, WriteStore};
+
+use super::folders::Claimant;
+use super::publication::edits::Mode;
+use super::publication::gate;
+use super::{Change, Event, tenure};
+use crate::iceberg::format::metadata::Effects;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::{BRANCHES, Branch};
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::holds::sharing::Sharing;
+use crate::iceberg::state::keys::{self, OBJECTS, OWNERS};
+use crate::iceberg::state::merge::plan::Plan;
+use crate::iceberg::state::merge::{MERGES, Merge, Merged, Whole, check_right};
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::moments::Recorder;
+use crate::iceberg::state::owners::{self, Folder, Role};
+use crate::iceberg::state::publication::Edit;
+use crate::iceberg::state::restore;
+use crate::iceberg::state::restore::model::{Reach, Restore};
+use crate::iceberg::state::rules::counts::Refused;
+use crate::iceberg::state::rules::{bequests, bindings};
+use crate::shared::draft::Draft;
+use crate::shared::grants::{self, Securable};
+use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
+use crate::shared::model::Stamp;
+
+/// Runs a small merge. Also returns the commit rule that has refused the merge.
+pub fn run(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    whole: Whole,
+) -> (Result<Reply, Refusal>, Option<Refused>) {
+    let (store, nothing) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
+    let mut change = Change::new(context, store, &nothing);
+    (change.merge(whole), change.hearing.take().refused)
+}
+
+/// Runs edits on a draft, and returns the warnings of the rules. The draft also gets edits that
+/// privileges or rules refuse, so that later edits have verdicts of their own.
+///
+/// # Errors
+/// Fails if the merge would refuse the edits.
+pub fn rehearse(
+    context: &Context,
+    draft: &mut Draft<'_>,
+    warehouse: u64,
+    edits: &[Edit],
+) -> Result<Vec<String>, Refusal> {
+    let mut attempt = |mode| -> Result<Vec<String>, Refusal> {
+        let (mut own, nothing) = (Draft::new(draft), Observed::default());
+        let mut change = Change::new(context, &mut own, &nothing);
+        change.hearing.get_mut().is_merge = true;
+        change.edit(warehouse, edits.to_vec(), mode)?;
+        let warnings = change.hearing.take().warnings;
+        for (key, value) in own.into_writes() {
+            match value {
+                Some(value) => draft.put(&key, &value),
+                None => draft.delete(&key),
+            }
+        }
+        Ok(warnings.into_iter().map(|warning| warning.message).collect())
+    };
+    attempt(Mode::Trial).inspect_err(|_| drop(attempt(Mode::Tried)))
+}
+
+impl Change<'_> {
+    fn merge(&mut self, whole: Whole) -> Result<Reply, Refusal> {
+        let Whole { merge, plan, edits, changed, warnings, generation } = whole;
+        gate::check_unlocked(self.store, merge.warehouse)?;
+        let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
+        check_right(&self.access(), &branch)?;
+        let Some(mut plan) = Plan::whole(self.store, &branch).filter(|it| it.digest() == plan)
+        else {
+            let message = "Cannot merge: writers in the lake keep changing tables that the branch \
+                           has changed. Nothing was merged; try again";
+            return Err(Refusal::new(Reason::Conflict, message));
+        };
+        plan.check(&self.access(), &branch)?;
+        let mut before = None;
+        if !edits.is_empty() {
+            self.hearing.get_mut().is_merge = true;
+            let tag = self.keep_before(warehouse.id)?;
+            self.edit(warehouse.id, edits, Mode::Whole)?;
+            before = Some((self.tell_merge(&branch, generation)?, tag));
+        }
+        self.renew_branch(&branch, self.stamp);
+        let reach = Reach::Below(plan.reach().unwrap_or_default());
+        let reply = restore::answer::ended((&warehouse.name, &reach), changed, before, warnings);
+        Ok(self.warned(reply, true))
+    }
+
+    /// Begins a large merge, which locks the database with these levels and freezes the branch.
+    pub(super) fn begin_merge(
+        &mut self,
+        number: u64,
+        merge: &Merge,
+        levels: Vec<String>,
+    ) -> Result<(), Refusal> {
+        let branch @ Branch { warehouse, at, .. } = merge.branch(self.store)?;
+        check_right(&self.access(), &branch)?;
+        self.hearing.get_mut().is_merge = true;
+        let (reach, user) = (Reach::Below(levels), self.context.caller.id);
+        self.begin_large(number, Some(Restore { warehouse, reach, at, user, repeats: 0 }))?;
+        MERGES.put(self.store, &number, merge);
+        BRANCHES.put(self.store, &branch.key(), &Branch { merging: Some(number), ..branch });
+        Ok(())
+    }
+
+    /// Renews the branch of a large merge that becomes visible. The branch stays frozen until the
+    /// batches are settled. Returns the position before the merge, and its tag.
+    pub(super) fn publish_merge(
+        &mut self,
+        merge: &Merge,
+        generation: u64,
+        has_changes: bool,
+    ) -> Result<Option<(String, Option<String>)>, Refusal> {
+        let (branch, mut before) = (merge.branch(self.store)?, None);
+        check_right(&self.access(), &branch)?;
+        if has_changes {
+            self.hearing.get_mut().is_merge = true;
+            let tag = self.keep_before(branch.warehouse)?;
+            before = Some((self.tell_merge(&branch, generation)?, tag));
+        }
+        let renewed = Branch { merging: branch.merging, ..self.renew_branch(&branch, self.stamp) };
+        BRANCHES.put(self.store, &renewed.key(), &renewed);
+        Ok(before)
+    }
+
+    /// Tells of a merge as a whole. Returns the position before the merge.
+    fn tell_merge(&mut self, branch: &Branch, generation: u64) -> Result<String, Refusal> {
+        let mut warehouse = self.warehouse(branch.warehouse)?;
+        warehouse.name = format!("{}@{}", warehouse.name, branch.name);
+        let [base, before] =
+            [branch.at.lsn, self.stamp.lsn - 1].map(|it| format!("{generation}:{it}"));
+        let restored = Some([&*base, &*before]);
+        let event = Event { action: "merge branch", restored, ..Event::default() };
+        self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);
+        Ok(before)
+    }
+
+    /// Commits a document with the content of a branch.
+    pub(super) fn commit_merged(
+        &mut self,
+        warehouse: u64,
+        Merged { mut swap, levels, folders, predecessor }: Merged,
+        mode: Mode,
+    ) -> Result<(), Refusal> {
+        if let Target::New { namespace, .. } = &mut swap.target {
+            let found = keys::namespace_id(self.store, warehouse, &levels);
+            *namespace = found.ok_or_else(|| Refusal::no_namespace(&levels))?;
+        }
+        if mode != Mode::Tried {
+            self.check_privileges(&Action::Commit(Box::new(swap.clone())))?;
+        }
+        let object = match predecessor.and_then(|id| bindings::locate(self.store, warehouse, id)) {
+            Some(predecessor) => self.commit_heir(swap, predecessor.on)?,
+            None => self.commit_for_caller(swap)?,
+        };
+        self.adopt_folders(object, folders)
+    }
+
+    /// Creates a table or view with the grants and bindings of another one. The bindings already
+    /// judge the creation.
+    fn commit_heir(&mut self, swap: Swap, from: Securable) -> Result<Object, Refusal> {
+        let id = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
+        bequests::pass_on(self.store, from.catalog, from.object, id);
+        let object = self.commit(swap)?;
+        assert_eq!(object.id, id, "a new object gets the next id");
+        grants::copy(self.store, from, object.securable(from.catalog));
+        Ok(object)
+    }
+
+    /// Makes folders of a branch earlier locations of a table. No other table can have chosen them.
+    fn adopt_folders(&mut self, mut object: Object, mut urls: Vec<String>) -> Result<(), Refusal> {
+        let old = OWNERS.get(self.store, &object.id).expect("a commit stores the owner");
+        urls.retain(|url| !old.contains(url));
+        if urls.is_empty() {
+            return Ok(());
+        }
+        let earlier = |url| Folder { url, role: Role::Earlier, is_checked: true, chosen_us: None };
+        let mut owner = old.clone();
+        owner.folders.splice(0..0, urls.iter().cloned().map(earlier));
+        object.left.splice(0..0, urls.iter().cloned());
+        let (place, effects) = (&self.place(object.namespace)?, &Effects::default());
+        let Object { id, kind, ref name, ref uuid, .. } = object;
+        let who = Claimant { id, kind, place, name, uuid, effects, is_empty: false };
+        tenure::fit_keys(&who, &old, &mut owner)?;
+        who.check_count(&owner)?;
+        owners::save(self.store, id, Some(&owner));
+        self.save_sharing(id, &owner, urls.into_iter().map(|url| (url, Sharing::Own)).collect());
+        OBJECTS.put(self.store, &id, &object);
+        Ok(())
+    }
+}

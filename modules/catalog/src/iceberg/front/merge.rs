@@ -1,0 +1,129 @@
+//! The statements of a merge. Chooses between one command and a publication.
+
+use quorate_guest::requests::continue_with;
+use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
+
+use super::restore::large;
+use super::sql::Lake;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::merge::Merger;
+use crate::iceberg::prepare::restore::large::tried;
+use crate::iceberg::state::branches;
+use crate::iceberg::state::merge::plan::Plan;
+use crate::iceberg::state::merge::{MERGES, Merge, Whole, check_right};
+use crate::iceberg::state::publication::Lock;
+use crate::iceberg::state::restore::large::{LargeStep, Stage};
+use crate::shared::grants::Securable;
+use crate::shared::sql;
+
+pub mod explain;
+
+/// The evaluation of a statement.
+pub enum Way {
+    Small(Box<Evaluation<Whole>>),
+    Large(Box<Evaluation<LargeStep>>),
+}
+
+/// Returns the forms of the statements, for the description of the module.
+pub fn forms() -> [StatementKind; 4] {
+    [
+        StatementKind::writes("MERGE BRANCH .."),
+        StatementKind::reads("EXPLAIN MERGE BRANCH .."),
+        StatementKind::writes("RESUME MERGE .."),
+        StatementKind::writes("CANCEL MERGE number"),
+    ]
+}
+
+/// Evaluates a statement about a merge. Returns `None` for any other text.
+///
+/// # Errors
+/// Fails if a name is unknown, or if a part of the merge is impossible.
+pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failure> {
+    let (scope, mut tokens) = (&Scope::of(statement), Tokens::new(text));
+    let resumes = tokens.accept("RESUME MERGE");
+    if resumes || tokens.accept("CANCEL MERGE") {
+        let (number, is_alone) = (tokens.number()?, resumes && tokens.accept("ALONE"));
+        tokens.end()?;
+        let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
+        let cancel = LargeStep { number, stage: Stage::Cancel(None) };
+        return Ok(Some(Way::Large(Box::new(match resumes {
+            true => resume(scope, number, &merge, is_alone)?,
+            false => Evaluation::Write(tried(scope, None, cancel)?),
+        }))));
+    }
+    let explains = tokens.accept("EXPLAIN MERGE BRANCH");
+    if !explains && !tokens.accept("MERGE BRANCH") {
+        return Ok(None);
+    }
+    let name = tokens.name()?;
+    tokens.expect("INTO")?;
+    let (catalog, with_appends) = (tokens.name()?, tokens.accept("WITH APPENDS"));
+    tokens.end()?;
+    let warehouse = &Lake::open(statement, &catalog)?.warehouse;
+    scope.access().check_seen(Securable::catalog(warehouse.id), &catalog)?;
+    let branch = &branches::find(scope.store, warehouse.id, &name)
+        .ok_or_else(|| branches::unknown(&catalog, &name))?;
+    let merger = Merger { scope, warehouse, branch, with_appends };
+    Ok(Some(match explains {
+        true => Way::Small(explain::evaluate(&merger)?.into()),
+        false => choose(&merger)?,
+    }))
+}
+
+fn unknown(number: u64) -> Refusal {
+    let message = format!("There is no merge {number}. quorate.restores lists the large merges");
+    Refusal::new(Reason::Argument, message)
+}
+
+/// Merges with one command, or begins a publication if the merge is too large for that.
+fn choose(merger: &Merger<'_>) -> Result<Way, Refusal> {
+    let Merger { scope, warehouse, branch, with_appends } = *merger;
+    check_right(&scope.access(), branch)?;
+    if let Some(lock) = Lock::within(scope.store, warehouse.id) {
+        // A client that has lost its connection knows no number, and sends its statement again.
+        let is_own = lock.publication(scope.store).caller().id == scope.context.caller.id;
+        let same = MERGES.get(scope.store, &lock.number).filter(|running| {
+            is_own && running.name == branch.name && running.with_appends == with_appends
+        });
+        let merge = same.ok_or_else(|| lock.refusal())?;
+        return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
+    }
+    let mut levels = Vec::new();
+    if let Some(mut plan) = Plan::whole(scope.store, branch) {
+        plan.check(&scope.access(), branch)?;
+        match merger.whole(&plan) {
+            Err(why) if why.reason == Reason::TooLarge => levels = plan.reach().unwrap_or_default(),
+            result => return result.map(Box::new).map(Way::Small),
+        }
+    }
+    let number = scope.context.lsn;
+    let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends), levels };
+    let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
+    continue_with(scope.store, &follow_up(number));
+    Ok(Way::Large(Evaluation::Write(writing).into()))
+}
+
+fn follow_up(number: u64) -> String {
+    format!("RESUME MERGE {number}")
+}
+
+/// Takes the next step of a large merge, or answers with the result.
+pub(super) fn resume(
+    scope: &Scope<'_>,
+    number: u64,
+    merge: &Merge,
+    is_alone: bool,
+) -> Result<Evaluation<LargeStep>, Refusal> {
+    large::proceed(scope, number, &follow_up(number), |warehouse, large| {
+        let (branch, with_appends) = (&merge.branch(scope.store)?, merge.with_appends);
+        match (Merger { scope, warehouse, branch, with_appends }).next(number, large, is_alone) {
+            // The files of other tables may have taken the room that the first table needs.
+            Err(why) if !is_alone && matches!(why.reason, Reason::TooLarge | Reason::Busy) => {
+                continue_with(scope.store, &format!("{} ALONE", follow_up(number)));
+                Ok(Evaluation::Reply(Reply::done()))
+            }
+            result => result,
+        }
+    })
+}

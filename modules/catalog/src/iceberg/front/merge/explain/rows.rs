@@ -1,0 +1,175 @@
+//! The rows of `EXPLAIN MERGE BRANCH`.
+
+use quorate_guest::{Column, ReadStore, Value};
+use quorate_sql::ObjectPrivilege;
+
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::branches::{Branch, Branched};
+use crate::iceberg::state::history::rows::Totals;
+use crate::iceberg::state::merge::plan::{Item, Step, Subject, is_only_maintained};
+use crate::iceberg::state::restore::model::{Reach, Restore};
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::iceberg::state::restore::plan::{self, Placed};
+use crate::shared::grants::Access;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::page::Row;
+use crate::shared::sql::table_rows::number;
+
+/// The results of trying the steps of one object.
+#[derive(Default)]
+pub struct Findings {
+    pub conflict: Option<String>,
+    /// True if privileges and rules have judged all steps.
+    pub is_judged: bool,
+    pub refusal: Option<String>,
+    pub warnings: Vec<String>,
+    pub has_edits: bool,
+    pub parts: Vec<&'static str>,
+}
+
+/// A branch as a caller sees the branch.
+pub struct Rows<'a> {
+    access: &'a Access<'a>,
+    branch: &'a Branch,
+    fork: Branched<'a>,
+}
+
+pub fn columns() -> Vec<Column> {
+    let names = [
+        "Database",
+        "Name",
+        "Kind",
+        "Change",
+        "RowsInLake",
+        "RowsOnBranch",
+        "Conflict",
+        "Rules",
+        "Details",
+    ];
+    Columns::new(names).integers(&["RowsInLake", "RowsOnBranch"]).0
+}
+
+impl Findings {
+    fn verdict(&self) -> Option<String> {
+        match &self.refusal {
+            Some(why) => Some(format!("refused: {why}")),
+            None if !self.is_judged || self.conflict.is_some() => None,
+            None if self.warnings.is_empty() => Some("passed".to_owned()),
+            None => Some(format!("warning: {}", self.warnings.join("; "))),
+        }
+    }
+}
+
+impl<'a> Rows<'a> {
+    pub fn new(access: &'a Access<'a>, branch: &'a Branch) -> Self {
+        Self {
+            access,
+            branch,
+            fork: Branched::new(access.store, branch).for_caller(access.context),
+        }
+    }
+
+    /// Returns the row for the last step of an object, unless the object stays as it is.
+    pub fn of_step(&self, step: &Step, found: &Findings) -> Option<Row> {
+        if found.is_judged
+            && !found.has_edits
+            && found.conflict.is_none()
+            && found.refusal.is_none()
+        {
+            return None;
+        }
+        let database = match &step.subject {
+            Subject::Object(item) => return Some(self.of_item(item, found)),
+            Subject::Database(database) => database,
+        };
+        let (change, details) = match (&database.now, &database.wanted) {
+            (None, _) => ("create", ""),
+            (_, None) => ("drop", ""),
+            _ => ("change", "properties"),
+        };
+        let mut row = vec![step.name().into(), Value::Null, "database".into(), change.into()];
+        row.extend([None, None, found.conflict.clone(), found.verdict()].map(Value::from));
+        row.push(details.into());
+        Some(row)
+    }
+
+    fn of_item(&self, item: &Item, found: &Findings) -> Row {
+        let change = match (&item.base, &item.fork) {
+            (None, _) if item.replaces => "replace",
+            (None, _) => "create",
+            (_, None) => "drop",
+            _ if item.arrives => "rename",
+            _ => "change",
+        };
+        let mut details = Vec::from_iter((!found.parts.is_empty()).then(|| found.parts.join(", ")));
+        if let Some((base, lake)) = item.base.as_ref().zip(item.lake.as_ref()) {
+            details.extend(item.arrives.then(|| format!("is {} in the lake", lake.name())));
+            details.extend(self.in_lake(base, lake));
+        }
+        let lake = item.lake.as_ref().or(item.predecessor.as_ref().filter(|_| item.replaces));
+        self.row((item.placed(), change), [lake, item.fork.as_ref()], found, details)
+    }
+
+    /// Says how the lake has changed an object since the base, apart from maintenance.
+    fn in_lake(&self, base: &Placed, lake: &Placed) -> Vec<String> {
+        let renamed =
+            (!lake.is_at(base)).then(|| format!("renamed from {} in the lake", base.name()));
+        let is_same = is_only_maintained(&self.fork.past, &base.object, &lake.object);
+        renamed.into_iter().chain((!is_same).then(|| "changed in the lake".to_owned())).collect()
+    }
+
+    /// Adds rows for tables and views that only the lake has changed. Returns the next cursor.
+    pub fn of_lake(&self, from: Cursor, size: usize, rows: &mut Vec<Row>) -> Option<Cursor> {
+        let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
+        let back =
+            Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
+        let (mut plan, next) = plan::Plan::part(self.access.store, &back, from, size);
+        plan.hide(self.access);
+        for plan::Item { now, is_dropped, then, .. } in &plan.items {
+            let fork = Placed::live(&self.fork, warehouse, now.object.id);
+            let details = match (then, &fork) {
+                (None, _) => vec!["created in the lake".to_owned()],
+                (Some(base), Some(fork))
+                    if fork.is_at(base) && !self.branch.has_written(&fork.object) =>
+                {
+                    match is_dropped {
+                        true => vec!["dropped in the lake".to_owned()],
+                        false => self.in_lake(base, now),
+                    }
+                }
+                _ => continue,
+            };
+            if !details.is_empty() {
+                let sides = [Some(now).filter(|_| !is_dropped), fork.as_ref()];
+                rows.push(self.row((now, "none"), sides, &Findings::default(), details));
+            }
+        }
+        (next.pass == Pass::Survey).then_some(next)
+    }
+
+    fn row(
+        &self,
+        (Placed { object, levels }, change): (&Placed, &str),
+        [lake, fork]: [Option<&Placed>; 2],
+        found: &Findings,
+        mut details: Vec<String>,
+    ) -> Row {
+        let totals = [self.totals(self.access.store, lake), self.totals(&self.fork, fork)];
+        if totals.iter().any(|one| one.is_exact == Some(false)) {
+            details.push("row counts are estimates".to_owned());
+        }
+        let names =
+            [&dotted(levels, None), &object.name, object.kind.name(), change].map(Value::from);
+        let texts = [found.conflict.clone(), found.verdict(), Some(details.join("; "))];
+        let counts = totals.map(|one| number(one.rows));
+        names.into_iter().chain(counts).chain(texts.map(Value::from)).collect()
+    }
+
+    fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> Totals {
+        let access = Access::new(self.access.context, store);
+        let readable = at.map(|at| &at.object).filter(|object| {
+            access.may(ObjectPrivilege::Select, object.securable(self.branch.warehouse))
+        });
+        readable.map(|object| Totals::of(store, object)).unwrap_or_default()
+    }
+}

@@ -1,0 +1,155 @@
+//! Prepares the commands of a merge.
+
+use quorate_guest::requests::generation;
+use quorate_guest::{Codec, Evaluation, Then, Writing};
+
+use self::batch::{Batch, Ready};
+use super::appends::take_turn;
+use super::restore::large::{STEP_OBJECTS_MAX, tried};
+use super::{COMMAND_BYTES_MAX, Documents, Scope};
+use crate::iceberg::apply;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::Branch;
+use crate::iceberg::state::merge::plan::{Plan, Step};
+use crate::iceberg::state::merge::{Merge, Whole};
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::publication::Edit;
+use crate::iceberg::state::publication::layer::Layered;
+use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
+use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::iceberg::state::restore::{CHANGED_MAX, answer};
+use crate::shared::draft::Draft;
+
+pub mod batch;
+
+/// A merge during one evaluation.
+pub struct Merger<'a> {
+    pub scope: &'a Scope<'a>,
+    pub warehouse: &'a Warehouse,
+    pub branch: &'a Branch,
+    pub with_appends: bool,
+}
+
+impl Merger<'_> {
+    /// Prepares the one command for a whole plan.
+    ///
+    /// # Errors
+    /// Fails if the merge is impossible; with [`Reason::TooLarge`] if the merge needs steps.
+    pub fn whole(&self, plan: &Plan) -> Result<Evaluation<Whole>, Refusal> {
+        let (&Scope { context, store, .. }, steps) = (self.scope, &plan.steps);
+        let too_large = || Refusal::new(Reason::TooLarge, "The merge is too large for one command");
+        if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
+            return Err(too_large());
+        }
+        self.take_turn(plan)?;
+        let made = match self.batch(store, steps) {
+            Batch::Read { reached, .. } if reached < steps.len() => return Err(too_large()),
+            Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
+            Batch::Made(made) => all_ready(steps, made)?,
+        };
+        if made.len() < steps.len() {
+            return Err(too_large());
+        }
+        let (edits, Tally { changed, warnings, left_out, .. }) = sum(steps, &made);
+        let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
+        let (plan, warnings) = (plan.digest(), (warnings, left_out));
+        let whole = Whole { merge, plan, edits, changed, warnings, generation };
+        let counted = Layered::new(store, Vec::new());
+        let mut draft = Draft::new(&counted);
+        let (reply, refused) = apply::merge::run(context, &mut draft, whole.clone());
+        reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(store)))?;
+        if whole.pack().len().max(draft.largest()) >= COMMAND_BYTES_MAX
+            || apply::publication::is_too_large(&counted, &draft, &whole.edits)
+        {
+            return Err(too_large());
+        }
+        let (owned, documents) = (vec![self.warehouse.location.clone()], self.documents(made));
+        let then = Then::Command(whole);
+        Ok(Evaluation::Write(Writing { claims: Vec::new(), owned, documents, then }))
+    }
+
+    /// Prepares the next command of a large merge. With `is_alone`, the command has one object.
+    ///
+    /// # Errors
+    /// Fails if the merge is impossible.
+    pub fn next(
+        &self,
+        number: u64,
+        &Large { ref restore, cursor: from, .. }: &Large,
+        is_alone: bool,
+    ) -> Result<Evaluation<LargeStep>, Refusal> {
+        let store = self.scope.store;
+        let attempt = |stage| tried(self.scope, Some(self.warehouse), LargeStep { number, stage });
+        let size = match from.pass {
+            Pass::End => {
+                let generation = generation(store);
+                return attempt(Stage::Publish { generation }).map(Evaluation::Write);
+            }
+            Pass::Survey => CHANGED_MAX,
+            _ if is_alone => 1,
+            _ => self.step_size(),
+        };
+        let mut plan = Plan::part(store, self.branch, from, size);
+        plan.check(&self.scope.access(), self.branch)?;
+        if plan.reach().is_some_and(|levels| !levels.starts_with(restore.reach.levels())) {
+            let message = "Cannot merge: the lake has changed names meanwhile. Try again";
+            return Err(Refusal::new(Reason::Conflict, message));
+        }
+        let mut made = match self.batch(&Layered::new(store, vec![number]), &plan.steps) {
+            Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
+            Batch::Made(made) => all_ready(&plan.steps, made)?,
+        };
+        let writing = loop {
+            plan.shorten(made.len());
+            let (edits, tally) = sum(&plan.steps, &made);
+            match attempt(Stage::Prepare { from, to: plan.next, edits, tally }) {
+                Err(why) if why.reason == Reason::TooLarge && made.len() > 1 => {
+                    made.truncate(made.len() / 2);
+                }
+                result => break result?,
+            }
+        };
+        Ok(Evaluation::Write(Writing { documents: self.documents(made), ..writing }))
+    }
+
+    fn step_size(&self) -> usize {
+        step_size(self.warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX)
+    }
+
+    /// Queues with the writers of the merged table that has had the most commits in the lake.
+    fn take_turn(&self, plan: &Plan) -> Result<(), Refusal> {
+        let commits = plan.steps.iter().filter_map(|step| {
+            let (base, lake) = step.item().and_then(|it| it.base.as_ref().zip(it.lake.as_ref()))?;
+            let count = lake.object.version.saturating_sub(base.object.version);
+            // With the magnitude alone, equally busy tables do not take the lead in turns.
+            Some((count.checked_ilog2()?, &lake.object))
+        });
+        let busiest = commits.max_by_key(|(magnitude, _)| *magnitude);
+        busiest.map_or(Ok(()), |(_, table)| take_turn(self.scope, table))
+    }
+
+    fn documents(&self, made: Vec<Ready>) -> Documents {
+        let mut documents: Documents = made.into_iter().flat_map(|it| it.documents).collect();
+        self.scope.hand_over(&mut documents);
+        documents
+    }
+}
+
+fn all_ready(steps: &[Step], made: Vec<Result<Ready, Refusal>>) -> Result<Vec<Ready>, Refusal> {
+    let all = steps.iter().zip(made);
+    all.map(|(step, made)| made.map_err(|why| step.refusal(why.reason, &why.message))).collect()
+}
+
+/// Returns the edits and the findings of steps.
+fn sum(steps: &[Step], made: &[Ready]) -> (Vec<Edit>, Tally) {
+    let mut tally = Tally::default();
+    for (step, ready) in steps.iter().zip(made) {
+        let count =
+            if step.at.pass == Pass::Survey { &mut tally.found } else { &mut tally.prepared };
+        *count += u64::from(step.is_last() && step.item().is_some());
+        tally.changed += u64::from(step.is_last() && !ready.edits.is_empty());
+        tally.warnings.extend(ready.warnings.iter().map(|text| format!("{}: {text}", step.name())));
+    }
+    tally.left_out = answer::cut(&mut tally.warnings);
+    (made.iter().flat_map(|ready| ready.edits.clone()).collect(), tally)
+}

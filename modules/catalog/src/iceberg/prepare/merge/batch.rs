@@ -1,0 +1,134 @@
+//! Prepares as many steps of a merge as one request can read and write.
+
+use std::collections::BTreeSet;
+
+use crate::iceberg::prepare::appends::DOCUMENTS_MAX;
+use quorate_guest::ReadStore;
+
+use super::Merger;
+use crate::iceberg::apply::merge::rehearse;
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::graft::{Graft, Grafted, Onto, Scion};
+use crate::iceberg::prepare::restore::batch::SNAPSHOTS_MAX;
+use crate::iceberg::prepare::{Documents, Scope};
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::merge::edits;
+use crate::iceberg::state::merge::plan::{Item, Step, Subject};
+use crate::iceberg::state::publication::Edit;
+use crate::shared::draft::Draft;
+
+/// The result for one step.
+#[derive(Default)]
+pub struct Ready {
+    pub edits: Vec<Edit>,
+    pub documents: Documents,
+    /// The names of the parts of a document that change.
+    pub parts: Vec<&'static str>,
+    pub warnings: Vec<String>,
+}
+
+/// The results for the first steps, or the need to read files.
+pub enum Batch {
+    /// The host must read these files. The batch will have at most `reached` steps.
+    Read { locations: Vec<String>, reached: usize },
+    /// The results, in the order of the steps.
+    Made(Vec<Result<Ready, Refusal>>),
+}
+
+/// The share of a request that the tables of a batch have taken.
+#[derive(Default)]
+struct Load {
+    tables: usize,
+    snapshots: u64,
+    /// The estimated number of reads, and the number of writes.
+    reads: usize,
+    writes: usize,
+    unread: BTreeSet<String>,
+}
+
+impl Merger<'_> {
+    /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
+    pub fn batch(&self, store: &dyn ReadStore, steps: &[Step]) -> Batch {
+        let (mut draft, mut random) = (Draft::new(store), self.scope.random());
+        let (mut load, mut made) = (Load::default(), Vec::new());
+        for step in steps {
+            let plain = || Ready { edits: edits::of(step, None), ..Ready::default() };
+            let result = if let Some(why) = &step.conflict {
+                Err(Refusal::new(Reason::Conflict, why))
+            } else if let Subject::Database(database) = &step.subject {
+                let ready = Ready { warnings: database.warnings.clone(), ..plain() };
+                if database.now.is_none() {
+                    // New tables need the folder and the rules. The command judges the creation.
+                    _ = rehearse(self.scope.context, &mut draft, self.warehouse.id, &ready.edits);
+                }
+                Ok(ready)
+            } else if let Some(item) = step.grafted() {
+                let scope = Scope { store: &draft, ..*self.scope };
+                self.graft(&scope, (step, item), &mut load, &mut random)
+            } else {
+                Ok(plain())
+            };
+            let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
+            if load.tables > 1 && result.as_ref().is_err_and(lacks_room) {
+                break;
+            }
+            made.push(result);
+        }
+        match load.unread.is_empty() {
+            true => Batch::Made(made),
+            false => Batch::Read { locations: Vec::from_iter(load.unread), reached: made.len() },
+        }
+    }
+
+    /// Prepares the document of a table or view. The result is empty while files are unread.
+    fn graft(
+        &self,
+        scope: &Scope<'_>,
+        (step, item): (&Step, &Item),
+        load: &mut Load,
+        random: &mut Random,
+    ) -> Result<Ready, Refusal> {
+        let Self { warehouse, branch, with_appends, .. } = *self;
+        let fork = item.fork.as_ref().expect("a written object exists on the branch");
+        let place;
+        let onto = match &item.lake {
+            Some(lake) => Onto::Existing(&lake.object),
+            None => {
+                place = scope.place(&warehouse.name, &fork.levels)?;
+                Onto::New {
+                    place: &place,
+                    replaced: item.predecessor.as_ref().map(|it| &it.object),
+                }
+            }
+        };
+        let graft = Graft { warehouse, branch, fork: &fork.object, onto, with_appends };
+        let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
+        load.tables += 1;
+        load.snapshots += in_lake + item.snapshots;
+        load.reads += graft.reads(scope.store);
+        fits(load.tables == 1 || load.snapshots <= SNAPSHOTS_MAX && load.reads <= DOCUMENTS_MAX)?;
+        match scope.graft(&graft, random)? {
+            Grafted::Conflict(why) => {
+                let message = format!("{why}. You can repeat the work on a new branch");
+                Err(Refusal::new(Reason::Conflict, message))
+            }
+            Grafted::Read(wanted) => {
+                fits(scope.documents.len() + load.unread.len() + wanted.len() <= DOCUMENTS_MAX)?;
+                load.unread.extend(wanted);
+                Ok(Ready::default())
+            }
+            Grafted::Ready(scion) => {
+                let Scion { swap, documents, parts, warnings } = *scion;
+                load.writes += documents.len();
+                fits(load.writes <= DOCUMENTS_MAX)?;
+                Ok(Ready { edits: edits::of(step, swap), documents, parts, warnings })
+            }
+        }
+    }
+}
+
+fn fits(has_room: bool) -> Result<(), Refusal> {
+    let why = "it has more manifests than one request reads or writes. Rewrite them on the branch";
+    has_room.then_some(()).ok_or_else(|| Refusal::new(Reason::TooLarge, why))
+}

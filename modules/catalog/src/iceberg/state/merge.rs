@@ -1,0 +1,110 @@
+//! `MERGE BRANCH`: gives the lake all changes of a branch at one position of the log.
+//!
+//! 1. [`plan`] compares the branch and the lake with their common base, in the state alone.
+//! 2. `prepare` writes a document for each table or view that the branch has written.
+//! 3. The [`edits`] run as the commands that a client would send one by one, and the branch begins
+//!    again at the merged state.
+//!
+//! A small merge is the one command [`Whole`]. A large merge has the record and the commands of a
+//! [large restore](super::restore::large), and a row in [`MERGES`].
+
+use quorate_guest::{ReadStore, Table, codec, versioned};
+use quorate_sql::ObjectPrivilege;
+
+use super::branches::{self, Branch};
+use super::command::Swap;
+use super::publication::Edit;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::shared::grants::{Access, Securable};
+use crate::shared::keys::tag;
+
+pub mod edits;
+pub mod plan;
+
+/// The publications that are merges, by number.
+pub const MERGES: Table<u64, Merge> = Table::new(tag::MERGES);
+
+/// The branch of a merge, as the statement has found the branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Merge {
+    pub warehouse: u64,
+    pub name: String,
+    /// The number of the branch's life, and the version within that life.
+    pub state: (u64, u64),
+    /// True if appends are replayed also where the table does not allow that.
+    pub with_appends: bool,
+}
+versioned!(struct Merge { 1 = { warehouse, name, state, with_appends } });
+
+/// The command of a small merge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Whole {
+    pub merge: Merge,
+    /// The digest of the plan. Any change of a merged object in the lake gives another digest.
+    pub plan: [u8; 16],
+    pub edits: Vec<Edit>,
+    /// The number of changed tables, views and databases.
+    pub changed: u64,
+    /// The first warnings, and the number of the others.
+    pub warnings: (Vec<String>, u64),
+    /// The generation of the cluster, for the positions.
+    pub generation: u64,
+}
+versioned!(struct Whole { 1 = { merge, plan, edits, changed, warnings, generation } });
+
+/// The commit of a document with the content of a branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Merged {
+    pub swap: Swap,
+    /// The levels of the namespace, for a new object.
+    pub levels: Vec<String>,
+    /// The folders of the branch in which the table has files.
+    pub folders: Vec<String>,
+    /// The object whose name, grants and bindings a new object takes.
+    pub predecessor: Option<u64>,
+}
+codec!(struct Merged { swap, levels, folders, predecessor });
+
+impl Merge {
+    /// Returns the merge of a branch in its present state.
+    pub fn of(branch: &Branch, with_appends: bool) -> Self {
+        let (name, state) = (branch.name.clone(), (branch.number, branch.version));
+        Self { warehouse: branch.warehouse, name, state, with_appends }
+    }
+
+    /// Returns the branch.
+    ///
+    /// # Errors
+    /// Fails if the branch has changed, because its renewal would lose that change.
+    pub fn branch(&self, store: &dyn ReadStore) -> Result<Branch, Refusal> {
+        let found = branches::find(store, self.warehouse, &self.name);
+        found.filter(|branch| (branch.number, branch.version) == self.state).ok_or_else(|| {
+            let message = format!(
+                "Cannot merge: branch {} has changed meanwhile. Stop its writers and try again",
+                self.name
+            );
+            Refusal::new(Reason::Conflict, message)
+        })
+    }
+}
+
+/// Returns the word for a publication in messages.
+pub fn noun(store: &dyn ReadStore, number: u64) -> &'static str {
+    if MERGES.contains(store, &number) { "merge" } else { "restore" }
+}
+
+/// Checks that the caller may end the life of a branch by a merge.
+///
+/// # Errors
+/// Fails if the caller has neither the right on the branch nor `ALTER` on the catalog.
+pub fn check_right(access: &Access<'_>, branch: &Branch) -> Result<(), Refusal> {
+    let on = Securable::catalog(branch.warehouse);
+    if branch.is_open_to(access) || access.may(ObjectPrivilege::Alter, on) {
+        return Ok(());
+    }
+    let message = format!(
+        "Access denied; to merge branch {}, you need USAGE on the branch or ALTER on its catalog",
+        branch.name
+    );
+    Err(Refusal::new(Reason::Denied, message))
+}

@@ -1,0 +1,224 @@
+//! Compares a branch and the lake with their base, part by part. Reads no document.
+//!
+//! As in a restore, [`objects`] are matched by their ids and [`databases`] by their names, and the
+//! passes have the order of the changes.
+
+use quorate_guest::{Codec, Context, ReadStore};
+use quorate_sql::ObjectPrivilege;
+
+pub use self::objects::{Item, is_only_maintained};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::branches::{self, Branch, Branched};
+use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::iceberg::state::restore::plan::{Database, Placed};
+use crate::shared::digest::digest;
+use crate::shared::grants::Access;
+
+mod databases;
+mod objects;
+
+/// The number of ids that one part looks at.
+const VISITED_MAX: usize = 2048;
+
+/// The changes of a merge, or a part of them.
+pub struct Plan {
+    pub steps: Vec<Step>,
+    /// The beginning of the next part.
+    pub next: Cursor,
+}
+
+/// The work for one database, table or view in one pass.
+pub struct Step {
+    /// The cursor after the step.
+    pub at: Cursor,
+    pub subject: Subject,
+    /// The reason why the subject cannot be merged.
+    pub conflict: Option<String>,
+}
+
+/// The thing that a step changes.
+pub enum Subject {
+    Database(Box<Database>),
+    Object(Box<Item>),
+}
+
+/// The three states that a merge compares.
+struct Sides<'a> {
+    lake: &'a dyn ReadStore,
+    base: &'a dyn ReadStore,
+    fork: &'a Branched<'a>,
+    branch: &'a Branch,
+}
+
+impl Plan {
+    /// Returns all changes, unless they are too many for one call.
+    pub fn whole(store: &dyn ReadStore, branch: &Branch) -> Option<Self> {
+        let plan = Self::part(store, branch, Cursor::default().next_pass(), usize::MAX);
+        (plan.next.pass == Pass::End).then_some(plan)
+    }
+
+    /// Returns at most `size` steps. A part of the survey has steps of no other pass.
+    pub fn part(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
+        let fork = &Branched::new(store, branch);
+        let sides = Sides { lake: store, base: &fork.past, fork, branch };
+        let (mut plan, mut visits) = (Self { steps: Vec::new(), next: from }, 0..VISITED_MAX);
+        while plan.next.pass != Pass::End {
+            for id in sides.ids(plan.next) {
+                if plan.steps.len() == size || visits.next().is_none() {
+                    return plan;
+                }
+                plan.next.after = Some(id);
+                plan.steps.extend(sides.step(plan.next, id));
+            }
+            plan.next = plan.next.next_pass();
+            if from.pass == Pass::Survey {
+                break;
+            }
+        }
+        plan
+    }
+
+    /// Keeps the first `size` steps, which must be at least one.
+    pub fn shorten(&mut self, size: usize) {
+        if size < self.steps.len() {
+            self.steps.truncate(size);
+            self.next = self.steps[size - 1].at;
+        }
+    }
+
+    /// Returns the levels of the innermost database around all changes, if there are changes.
+    pub fn reach(&self) -> Option<Vec<String>> {
+        let all = self.steps.iter().flat_map(|step| match &step.subject {
+            Subject::Database(database) => vec![&database.levels[..]],
+            Subject::Object(item) => {
+                item.lake.iter().chain([item.placed()]).map(|at| &at.levels[..]).collect()
+            }
+        });
+        let common = all.reduce(|one, other| {
+            &one[..one.iter().zip(other).take_while(|(left, right)| left == right).count()]
+        });
+        common.map(<[String]>::to_vec)
+    }
+
+    /// Returns a digest that changes with each change of the compared objects in the lake.
+    pub fn digest(&self) -> [u8; 16] {
+        let version = |at: &Option<Placed>| at.as_ref().map(|at| (at.object.id, at.object.version));
+        let facts = self.steps.iter().map(|Step { at, subject, conflict }| {
+            let state = match subject {
+                Subject::Database(database) => database.now.pack(),
+                Subject::Object(item) => (version(&item.lake), version(&item.predecessor)).pack(),
+            };
+            [at.pack(), conflict.is_some().pack(), state].concat()
+        });
+        digest(&facts.collect::<Vec<_>>().concat())
+    }
+
+    /// Removes what the caller may not see. Returns whether there was any.
+    ///
+    /// The caller may become the owner of a new table, and so must be one of its readers.
+    pub fn hide(&mut self, context: &Context, store: &dyn ReadStore, branch: &Branch) -> bool {
+        let fork = Branched::new(store, branch).for_caller(context);
+        let (in_lake, on_branch) = (Access::new(context, store), Access::new(context, &fork));
+        let on = |at: &Placed| at.object.securable(branch.warehouse);
+        let count = self.steps.len();
+        self.steps.retain(|step| match &step.subject {
+            Subject::Database(database) => {
+                in_lake.sees(database.on) || database.now.is_none() && on_branch.sees(database.on)
+            }
+            Subject::Object(item) => match item.lake.as_ref().or(item.base.as_ref()) {
+                Some(known) => in_lake.sees(on(known)),
+                None => {
+                    let reads = |at| in_lake.may(ObjectPrivilege::Select, on(at));
+                    on_branch.may(ObjectPrivilege::Select, on(item.placed()))
+                        || item.predecessor.iter().chain(&item.fork).any(reads)
+                }
+            },
+        });
+        self.steps.len() < count
+    }
+
+    /// Checks that the caller sees all changes, and that none has a conflict. Afterwards the plan
+    /// has only what the caller sees.
+    ///
+    /// # Errors
+    /// Fails with the first conflict.
+    pub fn check(&mut self, access: &Access<'_>, branch: &Branch) -> Result<(), Refusal> {
+        if self.hide(access.context, access.store, branch) {
+            let message = "Access denied; the branch has changed objects on which you have no \
+                           privilege, or has new ones that you cannot read. Ask an administrator";
+            return Err(Refusal::new(Reason::Denied, message));
+        }
+        let found = self.steps.iter().find_map(|step| Some((step, step.conflict.as_ref()?)));
+        found.map_or(Ok(()), |(step, why)| Err(step.refusal(Reason::Conflict, why)))
+    }
+}
+
+impl Step {
+    /// Returns the table or view.
+    pub fn item(&self) -> Option<&Item> {
+        match &self.subject {
+            Subject::Database(_) => None,
+            Subject::Object(item) => Some(item),
+        }
+    }
+
+    /// Returns the table or view, if this step commits its document.
+    pub fn grafted(&self) -> Option<&Item> {
+        let pass = |item: &Item| if item.base.is_some() { Pass::InPlace } else { Pass::Arrivals };
+        self.item().filter(|item| item.is_written && self.at.pass == pass(item))
+    }
+
+    /// Returns whether no later step has the same subject. A replaced object counts as its heir.
+    pub fn is_last(&self) -> bool {
+        self.item().is_none_or(|item| {
+            item.heir.is_none() && (self.at.pass != Pass::InPlace || !item.arrives)
+        })
+    }
+
+    /// Returns the name with the levels of the namespace.
+    pub fn name(&self) -> String {
+        match &self.subject {
+            Subject::Database(database) => dotted(&database.levels, None),
+            Subject::Object(item) => item.placed().name(),
+        }
+    }
+
+    /// Returns the words before the reason in a refusal.
+    pub fn heading(&self) -> String {
+        let kind = self.item().map_or("database", |item| item.placed().object.kind.name());
+        format!("Cannot merge {kind} {}", self.name())
+    }
+
+    /// Returns the refusal of the whole merge because of this step.
+    pub fn refusal(&self, reason: Reason, why: &str) -> Refusal {
+        Refusal::new(reason, format!("{}: {why}", self.heading()))
+    }
+}
+
+impl Sides<'_> {
+    /// Returns the ids that a pass still has to visit.
+    fn ids(&self, Cursor { pass, after }: Cursor) -> Box<dyn Iterator<Item = u64> + '_> {
+        let from = after.map_or(0, |id| id.saturating_add(1));
+        match pass {
+            Pass::Databases => Box::new(branches::changed_namespaces(self.lake, self.branch, from)),
+            Pass::Drops => {
+                let all = branches::changed_namespaces(self.lake, self.branch, 0);
+                let left: Vec<_> = all.take_while(|id| after.is_none_or(|end| *id < end)).collect();
+                Box::new(left.into_iter().rev())
+            }
+            _ => Box::new(branches::changed_objects(self.lake, self.branch, from)),
+        }
+    }
+
+    fn step(&self, at: Cursor, id: u64) -> Option<Step> {
+        let (subject, conflict) = if matches!(at.pass, Pass::Databases | Pass::Drops) {
+            let (database, conflict) = self.database(at.pass, id)?;
+            (Subject::Database(Box::new(database)), conflict)
+        } else {
+            let (item, conflict) = self.object(at.pass, id)?;
+            (Subject::Object(Box::new(item)), conflict)
+        };
+        Some(Step { at, subject, conflict })
+    }
+}

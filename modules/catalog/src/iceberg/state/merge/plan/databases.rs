@@ -1,0 +1,116 @@
+//! Compares the three states of a database. A database that the branch has dropped and created
+//! again stays in the lake, with its grants and rules.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::ReadStore;
+
+use super::Sides;
+use crate::iceberg::format::metadata::properties::is_guard;
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::keys::{self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSES};
+use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
+use crate::iceberg::state::owners::databases::LOCATION;
+use crate::iceberg::state::restore::plan::Database;
+use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::iceberg::state::rules::{self, Switches};
+use crate::shared::grants::Securable;
+
+impl Sides<'_> {
+    /// Returns the change of a database and its conflict, if a pass has work for the database.
+    pub(super) fn database(&self, pass: Pass, id: u64) -> Option<(Database, Option<String>)> {
+        let side = if pass == Pass::Drops { self.base } else { self.fork };
+        let own = keys::live_namespace(side, id)?;
+        let (warehouse, levels) = (self.branch.warehouse, own.levels.clone());
+        let find = |store: &dyn ReadStore| keys::namespace(store, warehouse, &own.levels);
+        let now = find(self.lake);
+        let on = Securable::database(warehouse, now.as_ref().map_or(id, |now| now.id));
+        let mut database = Database { levels, now, wanted: None, on, warnings: Vec::new() };
+        if pass == Pass::Drops {
+            let now = database.now.as_ref().filter(|_| find(self.fork).is_none())?;
+            let why = "the branch has dropped it, and the lake has changed it or added to it. \
+                       Create it again on the branch";
+            let conflict = (*now != own || !self.is_emptied(now)).then(|| why.to_owned());
+            return Some((database, conflict));
+        }
+        let base = find(self.base).map(|base| base.properties);
+        if base.as_ref() == Some(&own.properties) {
+            return None;
+        }
+        let merged =
+            self.merge_properties(&mut database, &base.unwrap_or_default(), &own.properties);
+        let conflict = self.check_home(&database.levels).and(merged).err();
+        let matters = conflict.is_some() || database.differs() || !database.warnings.is_empty();
+        matters.then_some((database, conflict))
+    }
+
+    /// Fails if the lake has dropped a database of the base, or one around the database.
+    pub(super) fn check_home(&self, levels: &[String]) -> Result<(), String> {
+        let has =
+            |store, levels| keys::namespace_id(store, self.branch.warehouse, levels).is_some();
+        let mut around = (1..=levels.len()).map(|end| &levels[..end]);
+        around.find(|levels| !has(self.lake, levels) && has(self.base, levels)).map_or(
+            Ok(()),
+            |at| {
+                Err(format!(
+                    "the lake has dropped database {}. Create it there again",
+                    dotted(at, None)
+                ))
+            },
+        )
+    }
+
+    /// Returns the lake's switches for a database, which the lake may still lack.
+    pub(super) fn switches<'w>(&self, warehouse: &'w Warehouse, levels: &[String]) -> Switches<'w> {
+        let mut depths = (1..=levels.len()).rev();
+        let nearest =
+            depths.find_map(|end| keys::namespace(self.lake, warehouse.id, &levels[..end]));
+        Switches::of(self.lake, warehouse, nearest)
+    }
+
+    /// Returns whether the branch has dropped or moved all that a database has in the lake.
+    fn is_emptied(&self, Namespace { id, warehouse, .. }: &Namespace) -> bool {
+        let mut objects = OBJECT_NAMES.scan_prefix(self.lake, id);
+        let mut nested = NAMESPACE_NAMES.scan_prefix(self.lake, &(*warehouse, *id));
+        objects.all(|(_, entry)| self.outline(entry.id).is_some_and(|item| item.leaves()))
+            && nested.all(|(_, id)| NAMESPACES.contains(self.base, &id))
+    }
+
+    /// Gives a database the properties that the branch has changed, without the guarding ones.
+    fn merge_properties(
+        &self,
+        Database { levels, now, wanted, warnings, .. }: &mut Database,
+        base: &Properties,
+        fork: &Properties,
+    ) -> Result<(), String> {
+        let wanted = wanted.insert(now.clone().map(|now| now.properties).unwrap_or_default());
+        for name in BTreeSet::from_iter(base.keys().chain(fork.keys())) {
+            let (old, new) = (base.get(name), fork.get(name));
+            if new == old || new == wanted.get(name) || name == LOCATION {
+                continue;
+            }
+            if is_guard(name) && !(now.is_none() && self.tightens(levels, name, new)) {
+                warnings.push(format!("property {name} is not merged. Change it in the lake"));
+            } else if wanted.get(name) != old {
+                return Err(format!(
+                    "the lake and the branch have changed property {name}. Give it the same value \
+                     in both"
+                ));
+            } else if let Some(new) = new {
+                wanted.insert(name.clone(), new.clone());
+            } else {
+                wanted.remove(name);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a property of a new database is a rule that allows no more than the lake.
+    fn tightens(&self, levels: &[String], name: &str, value: Option<&String>) -> bool {
+        let warehouse = WAREHOUSES.get(self.lake, &self.branch.warehouse);
+        warehouse.filter(|_| name.starts_with(rules::PREFIX)).is_some_and(|warehouse| {
+            let (switches, none) = (self.switches(&warehouse, levels), Properties::new());
+            !rules::is_weaker(name, value.map(String::as_str), switches.value(&none, name))
+        })
+    }
+}

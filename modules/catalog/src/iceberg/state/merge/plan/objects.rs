@@ -1,0 +1,196 @@
+//! Compares the three states of a table or view.
+
+use quorate_guest::ReadStore;
+
+use super::Sides;
+use crate::iceberg::format::metadata::properties::is_guard;
+use crate::iceberg::state::history::notes::have_same_rows;
+use crate::iceberg::state::keys::{self, DEFINITIONS, OWNERS, RECENT, WAREHOUSES};
+use crate::iceberg::state::model::{Kind, Object, Properties};
+use crate::iceberg::state::moments::{Past, refs_at};
+use crate::iceberg::state::removal;
+use crate::iceberg::state::restore::plan::Placed;
+use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::iceberg::state::rules::{self, bindings};
+
+/// A table or view that the branch has changed.
+#[derive(Default)]
+pub struct Item {
+    /// The object at the base, in the lake now, and on the branch.
+    pub base: Option<Placed>,
+    pub lake: Option<Placed>,
+    pub fork: Option<Placed>,
+    /// True if the branch has its own document.
+    pub is_written: bool,
+    /// True if the object takes a name in the lake: the object is new or renamed.
+    pub arrives: bool,
+    /// The object that has this name in the lake now.
+    pub predecessor: Option<Placed>,
+    /// True if the object is new, and the branch has dropped the predecessor.
+    pub replaces: bool,
+    /// The new object that takes the name of this dropped one.
+    pub heir: Option<u64>,
+    /// True if the drop on the branch has asked to delete the files.
+    pub purge: bool,
+    /// The folders that the table must own in the lake.
+    pub folders: Vec<String>,
+    /// The number of snapshots on the branch.
+    pub snapshots: u64,
+}
+
+impl Item {
+    /// Returns the object under the name that it has after the merge, or else under its last name.
+    pub fn placed(&self) -> &Placed {
+        let moved = self.fork.as_ref().filter(|_| self.arrives);
+        moved.or(self.lake.as_ref()).or(self.base.as_ref()).expect("a new object arrives")
+    }
+
+    /// Returns whether the object gives up its name in the lake.
+    pub fn leaves(&self) -> bool {
+        self.arrives || self.fork.is_none()
+    }
+}
+
+/// Returns whether the lake has left the rows and the definition of an object as at the base.
+pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool {
+    let defined = |store| {
+        let mut definition = DEFINITIONS.get(store, &lake.id)?;
+        // The lake's guards judge a drop, and pass to an heir.
+        definition.properties.retain(|name, _| !is_guard(name));
+        Some((definition.columns, definition.properties))
+    };
+    base.metadata == lake.metadata
+        || base.history.0 == lake.history.0
+            && have_same_rows(past.present, lake.history.0, base.current, lake.current)
+            && refs_at(past, base).is_none()
+            && defined(past.present) == defined(past)
+}
+
+impl Sides<'_> {
+    /// Returns the change of an object's name and document, without regard to other objects.
+    pub(super) fn outline(&self, id: u64) -> Option<Item> {
+        let live = |store: &dyn ReadStore| Placed::live(store, self.branch.warehouse, id);
+        let (base, lake, fork) = (live(self.base), live(self.lake), live(self.fork));
+        if base.is_none() && lake.is_some() {
+            // The table was erased from the base, or the lake has created the table since.
+            return None;
+        }
+        let is_written = fork.as_ref().is_some_and(|at| self.branch.has_written(&at.object));
+        let is_new_name = |new: &Placed| base.iter().chain(&lake).all(|old| !old.is_at(new));
+        let arrives = fork.as_ref().is_some_and(is_new_name);
+        let is_changed = is_written || arrives || fork.is_none() && lake.is_some();
+        is_changed.then(|| Item { base, lake, fork, is_written, arrives, ..Item::default() })
+    }
+
+    /// Returns the change of an object and its conflict, if a pass has work for the object.
+    pub(super) fn object(&self, pass: Pass, id: u64) -> Option<(Item, Option<String>)> {
+        let mut item = self.outline(id).filter(|item| match pass {
+            Pass::InPlace => item.base.is_some(),
+            Pass::Arrivals => item.arrives,
+            _ => true,
+        })?;
+        let mut conflict = self.conflict(&item);
+        if item.fork.is_none() {
+            let holder = self.holder(self.fork, item.placed());
+            item.heir = holder.filter(|id| self.fork.origin(*id).is_none());
+            item.purge = removal::dropped(self.fork, id).is_some_and(|(_, it)| it.purge);
+        } else if item.arrives {
+            conflict = conflict.or(self.take_name(&mut item).err());
+        }
+        if item.is_written {
+            item.snapshots = RECENT.get(self.fork, &id).unwrap_or_default().snapshots;
+            item.folders = self.folders(&item);
+        }
+        Some((item, conflict))
+    }
+
+    fn holder(&self, store: &dyn ReadStore, at: &Placed) -> Option<u64> {
+        let namespace = keys::namespace_id(store, self.branch.warehouse, &at.levels)?;
+        keys::entry(store, namespace, &at.object.name).map(|entry| entry.id)
+    }
+
+    /// Returns the folders with the branch's files. An inherited table has one folder for all its
+    /// branches, so that merges add no further ones.
+    fn folders(&self, item: &Item) -> Vec<String> {
+        let table = item.fork.as_ref().map(|at| &at.object).filter(|it| it.kind == Kind::Table);
+        let Some(table) = table else { return Vec::new() };
+        if item.base.is_some() {
+            return Vec::from_iter(table.location.rsplit_once('/').map(|(all, _)| all.to_owned()));
+        }
+        let owned = OWNERS.get(self.fork, &table.id).into_iter().flat_map(|owner| owner.folders);
+        let others = owned.filter(|one| !one.is_path() && one.url != table.location);
+        others.map(|one| one.url).chain([table.location.clone()]).collect()
+    }
+
+    /// Returns the reason why the lake's change of an object excludes that of the branch.
+    fn conflict(&self, item: &Item) -> Option<String> {
+        let base = item.base.as_ref()?;
+        let Some(lake) = &item.lake else {
+            let why = "the branch has changed it, and the lake has dropped it. Drop it on the \
+                       branch, or recover it in the lake";
+            return Some(why.to_owned());
+        };
+        if item.leaves() && !lake.is_at(base) {
+            let (old, new) = (base.name(), lake.name());
+            let deed = if item.arrives { "given it another name" } else { "dropped it" };
+            return Some(format!(
+                "the lake has renamed {old} to {new}, and the branch has {deed}. Undo one of the \
+                 two"
+            ));
+        }
+        let why = if item.fork.is_none()
+            && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
+        {
+            "the branch has dropped or replaced it, and the lake has changed it. Repeat the work \
+             on a new branch"
+        } else if item.is_written && item.arrives && self.meets_rules(lake, item.placed()) {
+            "the branch has changed it, and moved it to a database with further commit rules. \
+             Merge the move and the change one after the other"
+        } else {
+            return None;
+        };
+        Some(why.to_owned())
+    }
+
+    /// Returns whether the database of `to` has rules that do not judge a commit in that of `from`.
+    fn meets_rules(&self, from: &Placed, to: &Placed) -> bool {
+        let Some(warehouse) = WAREHOUSES.get(self.lake, &self.branch.warehouse) else {
+            return false;
+        };
+        let [old, new] = [from, to].map(|at| self.switches(&warehouse, &at.levels));
+        let none = Properties::new();
+        let is_stricter =
+            |rule| rules::is_weaker(rule, old.value(&none, rule), new.value(&none, rule));
+        let further = new.ids().filter(|id| !old.ids().any(|known| known == *id));
+        rules::properties().any(is_stricter)
+            || !bindings::of(self.lake, warehouse.id, further).is_empty()
+    }
+
+    /// Finds the predecessor of an object that arrives. Fails if the object cannot have the name.
+    fn take_name(&self, item: &mut Item) -> Result<(), String> {
+        self.check_home(&item.placed().levels)?;
+        let Some(id) = self.holder(self.lake, item.placed()) else { return Ok(()) };
+        let taken =
+            "another table or view has this name in the lake. Rename or drop one of the two";
+        let holder = self.outline(id).filter(Item::leaves).ok_or(taken)?;
+        item.replaces = item.base.is_none() && holder.fork.is_none();
+        item.predecessor.clone_from(&holder.lake);
+        self.conflict(&holder).filter(|_| item.replaces).map_or(Ok(()), Err)?;
+        let properties = |id| DEFINITIONS.get(self.lake, &id).unwrap_or_default().properties;
+        let lacks_rule = |own: &Placed| {
+            let (own, other) = (properties(own.object.id), properties(id));
+            rules::properties().any(|rule| {
+                let [own, other] = [&own, &other].map(|all| all.get(rule).map(String::as_str));
+                rules::is_weaker(rule, own, other)
+            })
+        };
+        let is_bound =
+            || !bindings::of(self.lake, self.branch.warehouse, [id].into_iter()).is_empty();
+        if item.lake.as_ref().is_some_and(lacks_rule) || !item.replaces && is_bound() {
+            let why = "it would take the name of a table or view without taking its commit rules. \
+                       On the branch, drop that one and create a new one; or rename in the lake";
+            return Err(why.to_owned());
+        }
+        Ok(())
+    }
+}

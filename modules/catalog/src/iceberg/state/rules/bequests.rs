@@ -1,0 +1,38 @@
+//! Bindings that pass from a dropped table or view to the one that a merge puts in its place, and
+//! back if a restore undoes the merge.
+
+use quorate_guest::{Table, WriteStore};
+
+use super::bindings::{self, BINDINGS, BY_PLACE, Binding};
+use crate::shared::keys::tag;
+
+/// The names of the bindings that a dropped object has passed on, by the id of the object.
+pub const BEQUESTS: Table<u64, Vec<String>> = Table::new(tag::BEQUESTS);
+
+/// Moves the bindings of a dropped object to another object.
+pub fn pass_on(store: &mut dyn WriteStore, warehouse: u64, from: u64, to: u64) {
+    let names: Vec<_> = BY_PLACE.keys(store, &(warehouse, from)).collect();
+    for name in &names {
+        if let Some(binding) = BINDINGS.get(store, name) {
+            BINDINGS.put(store, name, &Binding { place: to, ..binding });
+        }
+    }
+    if !names.is_empty() {
+        BEQUESTS.put(store, &from, &names);
+    }
+}
+
+/// Gives a recovered object the bindings of its heir, if the heir was dropped under the same name.
+pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
+    let Some(names) = BEQUESTS.get(store, &id) else { return };
+    BEQUESTS.delete(store, &id);
+    let own = bindings::locate(store, warehouse, id).map(|at| (at.levels, at.name));
+    let bound = names.iter().filter_map(|name| BINDINGS.get(store, name));
+    let heir = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {
+        let found = bindings::locate(store, warehouse, *place);
+        found.is_some_and(|at| at.is_dropped && Some((at.levels, at.name)) == own)
+    });
+    if let Some(heir) = heir {
+        pass_on(store, warehouse, heir, id);
+    }
+}
