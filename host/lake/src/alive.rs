@@ -22,12 +22,14 @@
 //!   read and so could say that. Only `add_files` and its like put files of one table into the
 //!   folder of another. This reaches another catalog only if the store has failed.
 
+mod orphan_commits;
 mod unnamed;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use futures_util::future::join_all;
 
+pub use self::orphan_commits::LastLists;
 pub use self::unnamed::Sightings;
 use self::unnamed::Unnamed;
 use crate::metadata::{Metadata, is_document};
@@ -339,6 +341,7 @@ impl<'a> Alive<'a> {
             self.hold(&mut holds, (name, &tree), folders, &|_| true);
         }
         self.unnamed.known_documents = survey.known_documents;
+        self.unnamed.last_lists = survey.last_lists;
         holds.hold(survey.foreign, Kept::Foreign);
         self.holds[1] = self.resolved(holds).await?;
         self.other_formats = survey.other_formats;

@@ -245,6 +245,11 @@ impl Metadata {
         Some((newest.timestamp_ms.saturating_mul(1000), later == 0))
     }
 
+    /// Returns the path of the manifest list of the newest snapshot.
+    pub(crate) fn last_list(&self) -> Option<&str> {
+        self.snapshots().iter().max_by_key(|one| one.timestamp_ms)?.manifest_list.as_deref()
+    }
+
     /// Removes the snapshots for whose manifest lists a function returns true.
     pub(crate) fn remove_snapshots(&mut self, mut goes: impl FnMut(&str) -> bool) {
         let snapshots = self.snapshots.get_or_insert_default();

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use anyhow::Context;
 use futures_util::{StreamExt, stream};
 
+use crate::alive::LastLists;
 use crate::forks::LostCommits;
 use crate::holds::{Fork, HoldList};
 use crate::memory::strays::Strays;
@@ -84,6 +85,7 @@ pub struct Survey {
     pub unread: BTreeMap<Place, (Place, Fault)>,
     /// Documents that no known table names, but that have the UUID of one.
     pub known_documents: Digests,
+    pub last_lists: LastLists,
     pub lost: LostCommits,
     /// Documents that no known table names, by the folders and UUIDs of their tables.
     groups: BTreeMap<(Place, Option<String>), Group>,
@@ -249,7 +251,9 @@ impl Survey {
         let before = group.documents.len() + self.lost.tips.len();
         group.add(document, is_young);
         if let Some(forks) = uuid.as_ref().and_then(|uuid| heads.uuids.get(uuid)) {
-            self.known_documents.insert(place.as_str());
+            if self.last_lists.add(place, metadata) {
+                self.known_documents.insert(place.as_str());
+            }
             self.lost.add(forks, file, metadata);
         }
         if group.documents.len() + self.lost.tips.len() > before {

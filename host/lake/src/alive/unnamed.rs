@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use super::orphan_commits::{LastLists, OrphanLists};
 use super::{Alive, Holds, Kept, Tree};
 use crate::holds::{HoldList, OwnerHolds, Pending};
 use crate::metadata::is_document;
@@ -16,6 +17,8 @@ const DAY_US: i64 = 86_400_000_000;
 const PAUSE_US: i64 = 30 * DAY_US;
 /// The time by which the files of a checkpoint may be older than its manifest or snapshot.
 const CHECKPOINT_US: i64 = DAY_US;
+/// The beginning of the names of manifest lists.
+const MANIFEST_LIST: &str = "snap-";
 /// The ends of the names of statistics. A commit can call any file one.
 const STATISTICS: [&str; 2] = [".puffin", ".stats"];
 
@@ -26,6 +29,8 @@ pub(super) struct Unnamed {
     pub present: Digests,
     /// The listed documents with the UUID of a known table.
     pub known_documents: Digests,
+    pub last_lists: LastLists,
+    orphan_lists: OrphanLists,
     /// The documents that prove files dead, with true for those that can go after their files.
     pub proofs: HashMap<Place, bool>,
     dead: Digests,
@@ -41,16 +46,27 @@ pub struct Sightings<'l> {
     absent: HashSet<&'l Place>,
     /// The times of the first and last uncommitted manifest of Flink, by the folders of tables.
     checkpoints: BTreeMap<Place, (i64, i64)>,
+    orphan_lists: OrphanLists,
 }
 
 impl<'l> Sightings<'l> {
     pub fn new(list: &'l HoldList) -> Self {
         let retired = list.owners.values().flat_map(|owner| &owner.retired);
-        Self { absent: retired.map(|(place, _)| place).collect(), checkpoints: BTreeMap::new() }
+        Self {
+            absent: retired.map(|(place, _)| place).collect(),
+            checkpoints: BTreeMap::new(),
+            orphan_lists: OrphanLists::default(),
+        }
     }
 
     pub fn add(&mut self, alive: &Alive<'_>, Listed { place, created_us, .. }: &Listed) {
         self.absent.remove(place);
+        if place.name().starts_with(MANIFEST_LIST)
+            && !alive.contains(place)
+            && alive.owners.table_folder(place).is_some_and(|at| alive.owners.is_shared(at))
+        {
+            self.orphan_lists.add(place);
+        }
         if is_checkpoint(place.name())
             && !alive.contains(place)
             && let Some(folder) = alive.owners.table_folder(place)
@@ -110,6 +126,7 @@ impl Alive<'_> {
         before_us: i64,
     ) -> anyhow::Result<()> {
         self.await_unlisted(list, seen, before_us);
+        self.unnamed.orphan_lists = seen.orphan_lists.clone();
         let mut holds = std::mem::take(&mut self.holds[2]);
         for owner in list.owners.values() {
             let keeps_orphans = |folder: &Place| {
@@ -207,6 +224,7 @@ impl Alive<'_> {
                     && owners.table_folder(&file).is_some_and(|at| owner.folders.contains(at))
                 {
                     unnamed.dead.insert(file.as_str());
+                    unnamed.orphan_lists.remove(&file);
                 }
             }
             Found::Unread(path, fault @ Fault::Failed(_)) => {
@@ -222,7 +240,9 @@ impl Alive<'_> {
     /// Returns the reason to keep a file in the folder of a table, unless it is known to be dead.
     pub(super) fn keeps_orphan(&self, listed: &Listed, folder: &Place) -> Option<Kept> {
         let (Unnamed { dead, folders, known_documents, .. }, file) = (&self.unnamed, &listed.place);
-        let is_own_document = folders.contains(folder) && known_documents.contains(file.as_str());
+        let is_own_document = folders.contains(folder)
+            && known_documents.contains(file.as_str())
+            && !self.unnamed.last_lists.is_orphan(file, &self.unnamed.orphan_lists);
         if is_own_document || dead.contains(file.as_str()) {
             None
         } else if self.writers_of(listed).next().is_some() {

@@ -173,3 +173,20 @@ fn a_document_that_a_registration_has_displaced_is_not_called_newer() {
     assert_eq!(found(&[])[0].file, displaced.as_str());
     assert_eq!(found(&["DOCUMENT t/metadata/00005-t.metadata.json 0"]), []);
 }
+
+#[test]
+fn a_commit_of_another_catalog_in_a_shared_folder_keeps_its_document() {
+    let mut lake = Lake::new();
+    lake.write(("t", "t"), 1, &[("t/dead", 1)]);
+    let (ours, theirs) = ("t/metadata/00000-t.metadata.json", "t/metadata/00002-old.metadata.json");
+    lake.edit(&at(EARLIER), &at(ours), &json!({}));
+    lake.write(("t", "old"), 2, &[("t/late", 1)]);
+    lake.edit(&at(theirs), &at(theirs), &json!({ "table-uuid": "t" }));
+    lake.add("t", Live, &[]);
+    lake.inventory.chosen.push((at("t"), 0));
+    assert_eq!(deleted(&lake, &[&format!("RETIRED {EARLIER} 0"), "FOLDER t 0"]), ["t/dead"]);
+    assert_eq!([ours, EARLIER, theirs].map(|path| lake.has(path)), [false, false, true]);
+    lake.inventory.chosen.clear();
+    assert_eq!(deleted(&lake, &["FOLDER t 0"]), ["t/late"]);
+    assert!(!lake.has(theirs));
+}
