@@ -1,13 +1,20 @@
 //! Decides which tables of another catalog can be taken over. A trial run and the real one follow
 //! the same decisions.
 
+pub mod glue;
+pub mod hive;
+mod lineage;
+pub mod list;
+pub mod listing;
 #[cfg(test)]
 mod tests;
+mod thrift;
 
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+use self::lineage::{Lineage, trace};
 use crate::metadata::Metadata;
 use crate::reader::{Fault, PARALLEL, Reader};
 use crate::{Inventory, Place, State, Store};
@@ -135,25 +142,43 @@ async fn compare(
             return Decision::Skip(format!("its name is taken; cannot use {own}: {fault}"));
         }
     };
-    let names = |metadata: &Metadata, place: &Place| {
-        metadata.earlier().any(|path| Place::parse(path).is_ok_and(|earlier| earlier == *place))
-    };
     // The catalog gives a UUID to a table without one.
     let is_same = match old.uuid() {
         Some(uuid) => new.uuid() == Some(uuid),
         None => old.location().ok() == new.location().ok(),
     };
-    let (old_version, new_version) = (old.version(document), new.version(own));
-    let has_changed = names(old, own) || old_version.is_after(&new_version);
     if !is_same {
-        Decision::Skip("this catalog has another object with this name".to_owned())
-    } else if names(&new, document) || !has_changed {
-        Decision::Known
-    } else {
-        let reason = "the old catalog has changed it since it was taken over. Drop it here without \
-                      PURGE, and repeat the command";
-        Decision::Skip(reason.to_owned())
+        return Decision::Skip("this catalog has another object with this name".to_owned());
     }
+    let changed = "the old catalog has changed it since it was taken over";
+    Decision::Skip(match trace(reader, (document, old), (own.clone(), new)).await {
+        Ok(Lineage::Contained) => return Decision::Known,
+        Ok(Lineage::Ahead) => {
+            format!("{changed}. Drop it here without PURGE, and repeat the command")
+        }
+        Ok(Lineage::Forked) => format!(
+            "{changed}, and this catalog may have commits of its own. Do not drop it: switch its \
+             maintenance off, and copy the missing rows from {document} with an engine"
+        ),
+        Err(fault) => format!("cannot compare it with the table here: {fault}"),
+    })
+}
+
+/// Proposes warehouses for the tables with these documents: one in each bucket, or several where
+/// one would contain a warehouse that exists.
+pub fn folders_around(documents: impl IntoIterator<Item = Place>, taken: &[Place]) -> Vec<Place> {
+    let is_free = |folder: &Place| !taken.iter().any(|warehouse| warehouse.is_in(folder));
+    // For each widest free folder, the nearest one around its tables so far.
+    let mut found = BTreeMap::<Place, Place>::new();
+    for document in documents {
+        // A document usually lies at TABLE/metadata/NAME.
+        let around = std::iter::successors(Some(document), Place::parent).skip(3);
+        let around: Vec<_> = around.take_while(is_free).collect();
+        let Some(widest) = around.last() else { continue };
+        let covers = |one: &&Place| found.get(widest).is_none_or(|known| known.is_in(one));
+        found.insert(widest.clone(), around.iter().find(covers).unwrap_or(widest).clone());
+    }
+    found.into_values().collect()
 }
 
 /// Gives a folder to a table, unless it overlaps with one that is taken.
@@ -169,8 +194,8 @@ fn admit(
     let inside = near.find(|(other, _)| other.is_in(&folder)).map(|(_, name)| name);
     if let Some(other) = around.or(inside) {
         return Decision::Skip(format!(
-            "its folder {folder} overlaps with the folder of table {other}. Copy its rows into a \
-             new table"
+            "its folder {folder} overlaps with the folder of table {other}. Unless that is the \
+             same table under another name, copy its rows into a new table"
         ));
     }
     taken.insert(folder, name.to_owned());

@@ -81,3 +81,46 @@ fn without_keys_of_the_store_the_catalog_decides() {
     assert!(decisions.iter().all(|decision| matches!(decision, Decision::Try(..))));
     assert_eq!(lake.store.lock().reads.len(), PARALLEL);
 }
+
+/// Writes a commit of the old catalog on top of version 3 of `t`.
+fn rival(lake: &Lake, snapshots: &serde_json::Value) -> Place {
+    let rival = at("t/metadata/00004-old.metadata.json");
+    lake.edit(&lake.write(("t", "t"), 4, &[]), &rival, &json!({ "snapshots": snapshots }));
+    rival
+}
+
+#[test]
+fn a_commit_of_the_old_catalog_is_noticed_however_far_this_one_has_come() {
+    let lake = Lake::new();
+    let (base, old) = (lake.write(("t", "t"), 3, &[]), rival(&lake, &json!([])));
+    for number in 4..9 {
+        let own = lake.write(("t", "t"), number, &[]);
+        let decisions = decided(&lake, &[&base, &old].map(|one| (one.as_str(), Some(&own))));
+        assert_eq!(decisions[0], Decision::Known);
+        assert_skipped(&decisions[1], "may have commits of its own");
+    }
+}
+
+#[test]
+fn rows_of_the_old_catalog_are_noticed_after_a_clean_and_a_failing_store_hides_none() {
+    let lake = Lake::new();
+    let list = "/lake/t/metadata/snap-old.avro";
+    let (old, own) =
+        (rival(&lake, &json!([{ "manifest-list": list }])), lake.write(("t", "t"), 200, &[]));
+    let decision = || decided(&lake, &[(old.as_str(), Some(&own))]).remove(0);
+    assert_eq!(decision(), Decision::Known);
+    lake.put(list, "manifests");
+    assert_skipped(&decision(), "may have commits of its own");
+    lake.fail(list, 1);
+    assert_skipped(&decision(), "cannot compare");
+}
+
+#[test]
+fn each_bucket_gets_the_nearest_folder_around_its_tables() {
+    let documents =
+        ["s3a://a/w/x.db/t/metadata/1", "s3://a/w/y.db/t/metadata/1", "gs://b/t/metadata/1"];
+    let folders = folders_around(documents.map(at), &[]);
+    assert_eq!(folders, [at("gs://b"), at("s3://a/w")]);
+    let folders = folders_around(documents.map(at), &[at("s3://a/w/lake")]);
+    assert_eq!(folders, [at("gs://b"), at("s3://a/w/x.db"), at("s3://a/w/y.db")]);
+}

@@ -1,0 +1,35 @@
+//! Splits a line of CSV, or of a table that a client of SQL has drawn.
+
+/// The separators in the order in which they are tried. A blank stands for any run of blanks.
+pub const SEPARATORS: [char; 6] = ['\t', '|', '│', ';', ',', ' '];
+
+/// Returns the cells without their quotes and outer blanks, or `None` if a quote is not closed.
+pub fn split(line: &str, separator: char) -> Option<Vec<String>> {
+    let is_blank = |c: char| c.is_whitespace() || ['\u{200b}', '\u{feff}'].contains(&c);
+    let is_padding = |c: char| is_blank(c) && (c != separator || c == ' ');
+    let is_end = |c: char| c == separator || separator == ' ' && c.is_whitespace();
+    let mut rest = line.trim_matches(is_padding);
+    if ['|', '│'].contains(&separator) {
+        let framed = rest.strip_prefix(separator).and_then(|it| it.strip_suffix(separator));
+        rest = framed.unwrap_or(rest);
+    }
+    let mut cells = Vec::new();
+    loop {
+        rest = rest.trim_start_matches(is_padding);
+        let mut cell = String::new();
+        if let Some(quote) = rest.chars().next().filter(|first| ['"', '\''].contains(first)) {
+            // Two quotes in a row stand for one.
+            while let Some(inside) = rest.strip_prefix(quote) {
+                let (part, after) = inside.split_once(quote)?;
+                cell += part;
+                cell.extend(after.starts_with(quote).then_some(quote));
+                rest = after;
+            }
+        }
+        let next = rest.split_once(is_end);
+        cell += next.map_or(rest, |(part, _)| part);
+        cells.push(cell.trim_matches(is_blank).to_owned());
+        let Some((_, after)) = next else { return Some(cells) };
+        rest = after;
+    }
+}
