@@ -16,7 +16,7 @@ measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo 
 # third needs Trino, Spark and MinIO.
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
 defect_tests = test(a_defect_put_in_on_purpose)
-engine_tests = test(/^(spark|trino)::/)
+engine_tests = test(/^(spark|trino)::/) or test(/^lake_import::hive_/)
 # These need Flink, and run before a release.
 streaming_tests = test(/^flink::/)
 tests = not ($(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
@@ -99,7 +99,7 @@ ifeq ($(shell command -v micromamba),)
 	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
 else
 	@$(MAKE) --no-print-directory test-build
-	@xtask/setup.sh lake engines spark provider >/dev/null
+	@xtask/setup.sh lake engines spark hive provider >/dev/null
 	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
 endif
 

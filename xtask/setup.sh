@@ -39,6 +39,7 @@
 #   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
 #              folder
 #   flink      the libraries of tests/flink, and Java and Maven. Prints their folder
+#   hive       Hive Metastore 2.3 and 4, and Thrift for PyIceberg. Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
 #   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
@@ -580,6 +581,30 @@ setup_flink() {
     printf '%s\n' "$folder"
 }
 
+# Installs the libraries of two Hive Metastores into the folders `2` and `4`. Spark has release 2.3,
+# and Hadoop for both.
+setup_hive() {
+    local pins="$root/tests/hive/pom.xml" thrift=0.25.0 spark lake folder
+    spark=$(setup_spark) && lake=$(setup_lake) || exit
+    folder=${spark%/*}/hive-${spark##*/}-$thrift-$(sha256sum "$pins" | cut -c 1-12)
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        say "installing Hive Metastore"
+        cp "$pins" "$folder"
+        maven_dependency copy-dependencies --file "$folder/pom.xml" "-DoutputDirectory=$folder/4"
+        ln -sfn "$spark/pyspark/jars" "$folder/2"
+        ln -sf "$spark"/pyspark/jars/{hadoop-client,commons-cli}-*.jar "$folder/4"
+        "$lake/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-deps \
+            --upgrade --target "$folder/python" "thrift==$thrift" >&2 ||
+            die "pip could not install Thrift $thrift"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs SeaweedFS, which has an Iceberg catalog of its own.
 setup_seaweedfs() {
     local version=4.18
@@ -644,6 +669,7 @@ for part in "${parts[@]}"; do
     engines) setup_engines ;;
     spark) setup_spark ;;
     flink) setup_flink ;;
+    hive) setup_hive ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;

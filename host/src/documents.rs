@@ -9,6 +9,7 @@
 //! [`DocumentStore`] is the client of the stores: [`Stores`] for real ones, [`MemoryDocuments`] for
 //! tests and the simulation. [`EngineKeys`] are for clients that use the stores themselves.
 
+mod aws_calls;
 mod backups;
 mod buckets;
 mod calls;

@@ -46,6 +46,7 @@ mod lake_alter;
 mod lake_care;
 mod lake_faults;
 mod lake_guide;
+mod lake_import;
 mod lake_moments;
 mod lake_tools;
 mod lake_workers;

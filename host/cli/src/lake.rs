@@ -38,7 +38,7 @@ enum Verb {
     Clean(clean::Arguments),
     /// List the tables whose files are missing, or newer than the catalog
     Check(check::Arguments),
-    /// Take tables over from another Iceberg catalog
+    /// Take tables over from another catalog, a Hive Metastore, AWS Glue or a list
     Import(import::Arguments),
     /// Add a table whose metadata file exists
     Register(register::Arguments),

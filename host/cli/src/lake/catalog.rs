@@ -40,8 +40,9 @@ pub struct Source {
 }
 
 /// A connection to a frontend, for one catalog.
+#[derive(Clone)]
 pub struct Catalog {
-    name: String,
+    pub name: String,
     client: Client,
     connector: Connector,
     /// The address of the gRPC port.
@@ -49,8 +50,9 @@ pub struct Catalog {
     /// The folder of the catalog.
     pub warehouse: Place,
     pub files: Files,
+    pub stores: Stores,
     /// The warehouse as the frontends of this cluster see it.
-    documents: Documents,
+    documents: Arc<Documents>,
     /// True if each look at the tables also checks the owner of the warehouse.
     pub must_own: bool,
     /// True if the holds have told of a take-over on which nobody has decided.
@@ -67,7 +69,7 @@ impl Source {
         let (owner, recovery) = owner(&mut client).await?;
         let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES)
             .with_recovery(move || recovery);
-        let (address, files, must_own) = (address.to_owned(), Files::real(stores), false);
+        let (address, files, must_own) = (address.to_owned(), Files::real(stores.clone()), false);
         Ok(Catalog {
             name,
             client,
@@ -75,7 +77,8 @@ impl Source {
             address,
             warehouse,
             files,
-            documents,
+            stores,
+            documents: Arc::new(documents),
             must_own,
             is_undecided: false,
         })
@@ -122,6 +125,16 @@ impl quorate_lake::Catalog for Catalog {
 }
 
 impl Catalog {
+    /// Returns another catalog of the cluster, with the same login.
+    pub async fn other(&self, name: &str) -> anyhow::Result<Self> {
+        let (name, warehouse) = warehouse(&self.client, name).await?;
+        Ok(Self { name, warehouse, ..self.clone() })
+    }
+
+    pub fn statements(&self) -> Remote {
+        Remote(self.client.clone(), TIMEOUT)
+    }
+
     /// Checks that the warehouse belongs to this cluster and generation.
     pub async fn check_owner(&self) -> anyhow::Result<()> {
         let deadline = Instant::now() + OWNER_TIMEOUT;

@@ -3,12 +3,16 @@
 //! No file is copied or changed: this catalog gets the documents to which the other one points. The
 //! command can be interrupted and repeated.
 
+mod file;
+mod glue;
 mod old;
+mod shares;
 mod sqlite;
+mod upkeep;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
@@ -18,7 +22,7 @@ use quorate_lake::{Catalog as _, Place};
 use reqwest::StatusCode;
 
 use super::catalog::{Catalog, Source};
-use super::rest::{Kind, Loaded, Object, Refused, Rest, is};
+use super::rest::{Kind, Loaded, Namespace, Object, Refused, Rest, is};
 use crate::client::tls;
 use crate::login::Access;
 use crate::{Exit, table};
@@ -31,15 +35,23 @@ const PARALLEL: usize = 8;
 pub struct Arguments {
     #[command(flatten)]
     source: Source,
-    /// The old catalog: the URL of an Iceberg REST catalog, or the SQLite file of PyIceberg
+    /// The old catalog: the URL of an Iceberg REST catalog, thrift://HOST:PORT of a Hive Metastore,
+    /// glue://REGION, a SQLite file, an export of iceberg_tables, or a file with lines
+    /// NAMESPACE,NAME,METADATA_FILE
     #[arg(long, value_name = "URL|FILE")]
     from: String,
     /// File with the CA of the old catalog, if this machine does not trust it
     #[arg(long, value_name = "FILE")]
     from_ca_file: Option<std::path::PathBuf>,
-    /// Name of the warehouse or catalog there, if there are several
+    /// Name of the warehouse or catalog there, if there are several; for Glue, its id
     #[arg(long, default_value = "")]
     warehouse: String,
+    /// Take only this database of the old catalog; can be repeated
+    #[arg(long, value_name = "NAME")]
+    database: Vec<String>,
+    /// A further catalog here, which takes the tables in its folder; can be repeated
+    #[arg(long, value_name = "CATALOG")]
+    also: Vec<String>,
     /// Bearer token for the old catalog
     #[arg(long, env = "QUORATE_IMPORT_TOKEN", hide_env_values = true)]
     token: Option<String>,
@@ -58,31 +70,65 @@ pub struct Arguments {
 /// The result for one table or view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Outcome {
-    Taken,
+    /// This document was registered.
+    Taken(Place),
     /// It was taken over before.
     Known,
     /// It was left out for this reason.
     Skipped(String),
 }
 
+/// The work for one catalog of this cluster.
+struct Plan {
+    catalog: String,
+    rest: Rest,
+    share: Content,
+    decisions: BTreeMap<Object, Decision>,
+    /// The namespaces that are created with maintenance off.
+    spared: BTreeSet<Namespace>,
+}
+
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
-    let Arguments { source, from, from_ca_file, warehouse, token, credential, scope, yes } =
-        arguments;
-    let mut catalog = source.connect().await?;
-    let new = catalog.rest().await?;
+    let Arguments {
+        source,
+        from,
+        from_ca_file,
+        warehouse,
+        database,
+        also,
+        token,
+        credential,
+        scope,
+        yes,
+    } = arguments;
+    let mut catalogs = vec![source.connect().await?];
+    for name in &also {
+        catalogs.push(catalogs[0].other(name).await?);
+    }
     let tls = from_ca_file.map(|file| tls::config(Some(&file), None)).transpose()?;
     let access = Access { token, credential, scope, tls };
-    let old = Old::open(&from, &warehouse, &access).await?;
+    let old = Old::open(&from, warehouse, &access, &catalogs[0].stores).await?;
     let bar = table::progress_bar("{spinner} {human_pos} tables and views found");
-    let content = old.read(&bar).await?;
+    let content = old.read(&database, &bar).await?;
     bar.finish_and_clear();
     let (namespaces, objects) = (content.namespaces.len(), content.objects.len());
     table::print_error(&format!(
         "the old catalog has {namespaces} namespaces with {objects} tables and views"
     ));
-    let decisions = plan(&new, &mut catalog, &content).await?;
+    for (name, kind) in &content.others {
+        table::print(&format!("left out {name}: no Iceberg table ({kind})"))?;
+    }
+    let warehouses: Vec<_> = catalogs.iter().map(|catalog| catalog.warehouse.clone()).collect();
+    shares::advise(&content, &warehouses, &catalogs[0]).await?;
+    let mut plans = Vec::new();
+    for (mut catalog, share) in catalogs.into_iter().zip(shares::divide(&content, &warehouses)) {
+        let rest = catalog.rest().await?;
+        let decisions = plan(&rest, &mut catalog, &share).await?;
+        let spared = upkeep::namespaces_to_spare((&catalog, &rest), &share, &decisions).await?;
+        plans.push(Plan { catalog: catalog.name, rest, share, decisions, spared });
+    }
     if !yes {
-        foretell(&decisions)?;
+        foretell(&plans)?;
         table::print_error(
             "first stop everything that writes to these tables through the old catalog, and then use \
              only this one: later commits to the old catalog would be lost here, and each catalog \
@@ -92,14 +138,23 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     }
     let bar = table::progress_bar("{bar:40} {pos}/{len} tables and views {eta}");
     bar.set_length(objects as u64);
-    let outcomes = import(&new, &content, &decisions, &bar).await;
+    let outcomes = stream::iter(&plans).then(|plan| import(plan, &bar));
+    let outcomes = outcomes.try_collect::<Vec<_>>().await;
     bar.finish_and_clear();
-    let outcomes = outcomes
-        .map_err(|error| error.context("interrupted; repeat the command to take over the rest"))?;
-    tell(&outcomes)?;
-    check_unchanged(&content, &old.read(&ProgressBar::hidden()).await?)?;
-    let skipped = |outcome: &&Outcome| matches!(outcome, Outcome::Skipped(_));
-    match outcomes.values().filter(skipped).count() {
+    let outcomes = outcomes.context("interrupted; repeat the command to take over the rest")?;
+    let skipped = tell(&plans, &outcomes)?;
+    if matches!(old, Old::List(_)) {
+        table::print_error(
+            "a list does not show later commits of the old catalog: write it anew, and repeat the \
+             command",
+        );
+    } else {
+        let after = old.read(&database, &ProgressBar::hidden()).await;
+        let after =
+            after.context("cannot tell if the old catalog has changed; repeat the command")?;
+        check_unchanged(&content, &after)?;
+    }
+    match skipped {
         0 => Ok(()),
         some => Err(anyhow!("{some} tables and views were not taken over").into()),
     }
@@ -153,14 +208,17 @@ async fn offer(
 }
 
 /// Prints the result of a trial run.
-fn foretell(decisions: &BTreeMap<Object, Decision>) -> std::io::Result<()> {
+fn foretell(plans: &[Plan]) -> std::io::Result<()> {
     let (mut new, mut known, mut left, mut unread) = (0, 0, 0, Vec::new());
-    for (object, decision) in decisions {
+    let all = plans.iter().flat_map(|plan| plan.decisions.iter().map(|it| (&plan.catalog, it)));
+    for (catalog, (object, decision)) in all {
         match decision {
-            Decision::Take(_) => new += 1,
-            Decision::Try(_, reason) => {
+            Decision::Take(document) | Decision::Try(document, _) => {
                 new += 1;
-                unread.push(reason);
+                table::print(&format!("to take over: {catalog}.{object} from {document}"))?;
+                if let Decision::Try(_, reason) = decision {
+                    unread.push(reason);
+                }
             }
             Decision::Known => known += 1,
             Decision::Skip(reason) => {
@@ -183,28 +241,13 @@ fn foretell(decisions: &BTreeMap<Object, Decision>) -> std::io::Result<()> {
 ///
 /// # Errors
 /// If this catalog cannot be reached or does not work. Then some may be taken over.
-async fn import(
-    new: &Rest,
-    content: &Content,
-    decisions: &BTreeMap<Object, Decision>,
-    progress: &ProgressBar,
-) -> anyhow::Result<BTreeMap<Object, Outcome>> {
-    for (namespace, properties) in &content.namespaces {
-        let mut properties = properties.clone();
-        let mut created = new.create(namespace, &properties).await;
-        // The old catalog may place new tables in a folder that a namespace cannot have here.
-        if let Err(error) = &created
-            && is(error, StatusCode::BAD_REQUEST)
-            && properties.remove("location").is_some()
-        {
-            let note =
-                format!("{} gets another location for new tables: {error}", namespace.join("."));
-            progress.suspend(|| table::print_error(&note));
-            created = new.create(namespace, &properties).await;
-        }
-        if !created? {
-            new.add(namespace, &properties).await?;
-        }
+async fn import(plan: &Plan, progress: &ProgressBar) -> anyhow::Result<BTreeMap<Object, Outcome>> {
+    let Plan { rest: new, share, decisions, .. } = plan;
+    for namespace in share.namespaces.keys() {
+        let created = create(plan, namespace, progress).await;
+        created.with_context(|| {
+            format!("database {} (--database chooses others)", namespace.join("."))
+        })?;
     }
     let taken = decisions.iter().map(|(object, decision)| async move {
         let outcome = match decision {
@@ -220,14 +263,33 @@ async fn import(
     stream::iter(taken).buffer_unordered(PARALLEL).try_collect().await
 }
 
+/// Creates a namespace, or adds the properties that it lacks.
+async fn create(plan: &Plan, namespace: &Namespace, progress: &ProgressBar) -> anyhow::Result<()> {
+    let (new, mut properties) = (&plan.rest, plan.share.namespaces[namespace].clone());
+    if plan.spared.contains(namespace) {
+        properties.insert(upkeep::SWITCH.to_owned(), "off".to_owned());
+    }
+    let mut created = new.create(namespace, &properties).await;
+    // The old catalog may place new tables in a folder that a namespace cannot have here.
+    if let Err(error) = &created
+        && is(error, StatusCode::BAD_REQUEST)
+        && properties.remove("location").is_some()
+    {
+        let note = format!("{} gets another location for new tables: {error}", namespace.join("."));
+        progress.suspend(|| table::print_error(&note));
+        created = new.create(namespace, &properties).await;
+    }
+    if created? { Ok(()) } else { new.add(namespace, &properties).await }
+}
+
 async fn take(new: &Rest, object: &Object, document: &Place) -> anyhow::Result<Outcome> {
     let Err(error) = new.register(object, document.as_str(), false).await else {
-        return Ok(Outcome::Taken);
+        return Ok(Outcome::Taken(document.clone()));
     };
     // An attempt whose answer was lost may have registered it.
     let is_own = |own: Loaded| Place::parse(&own.document).is_ok_and(|own| own == *document);
     if is(&error, StatusCode::CONFLICT) && new.load(object).await.is_ok_and(is_own) {
-        return Ok(Outcome::Taken);
+        return Ok(Outcome::Taken(document.clone()));
     }
     refusal(error).map(Outcome::Skipped)
 }
@@ -244,11 +306,17 @@ fn skipped(object: &Object, reason: &str) -> std::io::Result<()> {
     table::print(&format!("skipped {object}: {reason}"))
 }
 
-fn tell(outcomes: &BTreeMap<Object, Outcome>) -> Result<(), Exit> {
+/// Prints the outcomes of each plan. Returns the number of skipped tables and views.
+fn tell(plans: &[Plan], outcomes: &[BTreeMap<Object, Outcome>]) -> std::io::Result<usize> {
     let (mut taken, mut known, mut left) = (0, 0, 0);
-    for (object, outcome) in outcomes {
+    let all =
+        plans.iter().zip(outcomes).flat_map(|(plan, own)| own.iter().map(|it| (&plan.catalog, it)));
+    for (catalog, (object, outcome)) in all {
         match outcome {
-            Outcome::Taken => taken += 1,
+            Outcome::Taken(document) => {
+                taken += 1;
+                table::print(&format!("taken over: {catalog}.{object} from {document}"))?;
+            }
             Outcome::Known => known += 1,
             Outcome::Skipped(reason) => {
                 left += 1;
@@ -257,24 +325,23 @@ fn tell(outcomes: &BTreeMap<Object, Outcome>) -> Result<(), Exit> {
         }
     }
     table::print(&format!("{taken} taken over, {known} taken over before, {left} skipped"))?;
-    Ok(())
+    Ok(left)
 }
 
 /// Fails if the old catalog has changed while it was read.
 fn check_unchanged(before: &Content, after: &Content) -> Result<(), Exit> {
-    let is_changed = |(object, loaded): &(&Object, &Result<Loaded, String>)| {
-        before.objects.get(*object) != Some(loaded)
-    };
-    let changed: Vec<_> = after.objects.iter().filter(is_changed).collect();
+    let is_changed = |object: &&Object| before.objects.get(*object) != after.objects.get(*object);
+    let all = before.objects.keys().chain(after.objects.keys());
+    let changed: BTreeSet<_> = all.filter(is_changed).collect();
     if changed.is_empty() {
         return Ok(());
     }
-    for (object, _) in &changed {
+    for object in &changed {
         table::print_error(&format!("{object} has changed in the old catalog"));
     }
     Err(anyhow!(
-        "somebody still writes to {} tables through the old catalog. Stop that, drop these tables here \
-         without PURGE, and repeat the command",
+        "somebody still writes to {} tables through the old catalog. Stop that, and repeat the \
+         command, which says what each table needs",
         changed.len()
     )
     .into())

@@ -145,7 +145,9 @@ fn name(written: &str) -> Result<Option<String>, String> {
     }
     let lower = name.to_ascii_lowercase();
     let is_known = match lower.split('_').next() {
-        Some("aws") => lower.parse::<AmazonS3ConfigKey>().is_ok(),
+        Some("aws") => {
+            lower.parse::<AmazonS3ConfigKey>().is_ok() || name == "AWS_ENDPOINT_URL_GLUE"
+        }
         Some("google") => lower.parse::<GoogleConfigKey>().is_ok(),
         Some("azure") => lower.parse::<AzureConfigKey>().is_ok(),
         _ => false,

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, bail};
 use rusqlite::{Connection, OpenFlags};
 
-use super::old::Content;
-use crate::lake::rest::{Kind, Loaded, Namespace, Object};
+use super::old::{Content, levels};
+use crate::lake::rest::{Kind, Loaded, Object};
 
 /// The property that marks a namespace without other properties.
 const EXISTS: &str = "exists";
@@ -64,11 +64,6 @@ fn catalog(database: &Connection, name: &str) -> anyhow::Result<String> {
         _ if names.iter().any(|known| known == name) => Ok(name.to_owned()),
         _ => bail!("choose one of its catalogs with --warehouse: {}", names.join(", ")),
     }
-}
-
-/// Splits a namespace. These catalogs do not support dots in names.
-fn levels(namespace: &str) -> Namespace {
-    namespace.split('.').map(str::to_owned).collect()
 }
 
 #[cfg(test)]
