@@ -1,8 +1,16 @@
 //! Branches of a whole catalog.
 
+use quorate_guest::testing::EvaluationStore;
+use quorate_guest::{Body, Context, Machine, Request};
 use serde_json::Value;
 
-use super::client::{Client, ORDERS, append};
+use super::client::{Client, DAY_US, ORDERS, TABLES, append, cell_texts, request};
+use crate::WholeCatalog;
+
+mod fence;
+mod random;
+mod rights;
+mod statements;
 
 pub(super) const CREATE: &str = "CREATE BRANCH dev ON CATALOG lake";
 pub(super) const DROP: &str = "DROP BRANCH dev ON CATALOG lake";
@@ -35,6 +43,14 @@ pub(super) fn snapshots(client: &mut Client, path: &str) -> Vec<i64> {
     all.as_array().unwrap().iter().map(|one| one["snapshot-id"].as_i64().unwrap()).collect()
 }
 
+/// Returns one column of the answer to a statement.
+fn column(client: &mut Client, statement: &str, at: usize) -> Vec<String> {
+    match client.harness.text(statement).expect(statement).body {
+        Body::Rows(rows) => rows.rows.iter().flat_map(|row| cell_texts(&row[at..=at])).collect(),
+        other => panic!("{other:?}"),
+    }
+}
+
 #[test]
 fn lake_and_branch_see_none_of_each_others_commits() {
     let (mut client, orders) = (with_branch(2), on_dev(ORDERS));
@@ -51,4 +67,55 @@ fn lake_and_branch_see_none_of_each_others_commits() {
     client.run_as_root(&[DROP]);
     client.pass(0);
     client.check();
+}
+
+#[test]
+fn rules_judge_nothing_on_a_branch() {
+    let mut client = with_branch(0);
+    client.run_as_root(&[
+        "ALTER CATALOG lake SET ('rule.rows' = 'id > 0', 'rule.unknown-rows' = 'refuse')",
+        "CREATE COMMIT RULE r ON CATALOG lake CHECK (name != 'orders')",
+    ]);
+    assert_eq!(client.refused("POST", ORDERS, &append(None, 1)).0, 403);
+    grow(&mut client, &on_dev(ORDERS), 1);
+    client.run_as_root(&["DROP DATABASE `lake@dev`.shop FORCE"]);
+}
+
+#[test]
+fn a_branch_from_any_step_of_a_large_restore_takes_commits() {
+    let (mut client, names) = (Client::with_table(), ["a", "b", "c"]);
+    names.iter().for_each(|name| _ = client.create(name));
+    client.run_as_root(&["CREATE TAG m ON CATALOG lake"]);
+    names.iter().for_each(|name| _ = client.append(name, None, 1));
+    let singly = "ALTER CATALOG lake SET ('restore.step-size' = '1')";
+    client.run_as_root(&[singly, "RESTORE CATALOG lake TO 'm'"]);
+    let mut forks = Vec::new();
+    while let Some(resume) = client.harness.follow_up() {
+        let head = metadata(&mut client, &format!("{TABLES}/c"))["refs"]["main"].take();
+        let path = format!("/v1/lake@b{}/namespaces/shop/tables/c", forks.len());
+        client.run_as_root(&[&format!("CREATE BRANCH b{} ON CATALOG lake", forks.len())]);
+        grow(&mut client, &path, 9);
+        forks.push((path, Vec::from_iter(head["snapshot-id"].as_i64().into_iter().chain([9]))));
+        client.run_as_root(&[&resume]);
+    }
+    assert_ne!(forks[0].1, forks.last().unwrap().1);
+    for (path, wanted) in forks {
+        assert_eq!(snapshots(&mut client, &path), wanted, "{path}");
+    }
+    client.check();
+}
+
+#[test]
+fn writers_on_a_branch_do_not_take_the_turn_of_the_lake() {
+    let mut client = with_branch(0);
+    client.run_as_root(&["ALTER CATALOG lake SET ('commit.merge-appends' = 'true')"]);
+    let Client { harness } = &client;
+    let context = Context { caller: harness.caller.clone(), ..Context::default() };
+    let [lake, branch] = [ORDERS, &on_dev(ORDERS)].map(|path| {
+        let store = EvaluationStore::new(&harness.store);
+        let commit = Request::Http(&request("POST", path, &append(None, 1), &[]));
+        WholeCatalog::evaluate(&harness.session, &context, &store, commit, &[]).unwrap();
+        store.asked().turn.unwrap()
+    });
+    assert_ne!(lake, branch);
 }

@@ -65,8 +65,9 @@ pub(super) fn resolve_by(
         }
         let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.to_owned())));
         let tag = tag.flatten().map(|tag| Moment { at: tag.at, tag: Some(text.to_owned()) });
-        return tag
-            .ok_or_else(|| missing(format!("there is no such tag. See SHOW TAGS FROM {name}")));
+        return tag.ok_or_else(|| {
+            missing(format!("there is no such tag or branch. See SHOW TAGS FROM {name}"))
+        });
     }
     let (now, retained) = (Stamp::of(context), retained(store, *id));
     let gone = || {
