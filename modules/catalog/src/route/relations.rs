@@ -89,7 +89,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),
-        (DATABASE, branches::NAME) => Ok(branches::scan(access, cursor)),
+        (DATABASE, branches::NAME) => branches::scan(access, constraints, cursor),
         (DATABASE, restores::NAME) => Ok(restores::scan(access, cursor)),
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),
         (DATABASE, table_names::NAME) => table_names::scan(access, constraints, cursor),

@@ -52,6 +52,7 @@ fn grow(client: &mut Client, numbers: std::ops::Range<usize>) {
             &format!("DROP TABLE lake.shop.{name}_gone"),
             &format!("ALTER CATALOG {name} SET ('history.retention' = '1d', 'maintenance' = 'on')"),
             &format!("CREATE COMMIT RULE {name} USING 'any@1' ON CATALOG {name}"),
+            &format!("CREATE BRANCH {name} ON CATALOG {name}"),
             &format!("CREATE TABLE shop.{name} (id INT)"),
         ]);
     }
@@ -78,6 +79,8 @@ fn lake() -> Client {
         "GRANT SELECT ON lake.shop.orders TO jack",
         "GRANT SELECT ON ALL TABLES IN DATABASE lake.`shop.eu` TO jack",
         "CREATE TAG early ON CATALOG lake",
+        "CREATE BRANCH dev ON CATALOG lake",
+        "ALTER TABLE `lake@dev`.shops.Orders RENAME ORDERS",
         "ALTER TABLE lake.shop.Orders EXECUTE rewrite_data_files()",
         "ALTER TABLE lake.`shop.eu`.Orders EXECUTE rewrite_data_files()",
         "CLAIM TASK PROPERTIES ('worker' = 'w', 'kinds' = 'merge')",
@@ -91,12 +94,12 @@ fn lake() -> Client {
     client
 }
 
-/// Returns the relations with names, those of information_schema also for the lake and a moment.
+/// Returns the relations with names, those of information_schema also for lake, moment and branch.
 fn relations(client: &Client) -> Vec<Relation> {
     let mut all = WholeCatalog::describe().relations;
     for mut relation in all.clone() {
         if ["schemata", "tables", "columns", "views"].contains(&&*relation.name.name) {
-            for catalog in ["lake", "lake@early"] {
+            for catalog in ["lake", "lake@early", "lake@dev"] {
                 relation.name.catalog = Some(catalog.to_owned());
                 all.push(relation.clone());
             }

@@ -2,16 +2,19 @@
 
 use quorate_guest::ColumnType::{self, Text, Timestamp};
 use quorate_guest::{
-    Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Reply, requests,
+    Constraint, Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Reply,
+    requests,
 };
 
 use super::statements::NEVER;
+use crate::iceberg::front::search::Search;
 use crate::iceberg::state::branches::{self, BRANCHES, Branch};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::duration;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::sql::answer::{Answer, Columns};
+use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
 
 /// The name of the relation.
@@ -32,17 +35,32 @@ const COLUMNS: [(&str, ColumnType); 8] = [
 
 /// Returns the description for the host.
 pub fn describe() -> Relation {
-    let columns = [("Catalog", Text)].into_iter().chain(COLUMNS);
-    let columns = columns.map(|(name, kind)| RelationColumn::new(name, kind)).collect();
+    let columns = COLUMNS.map(|(name, kind)| RelationColumn::new(name, kind));
+    let columns = [filter::column("Catalog", Text)].into_iter().chain(columns).collect();
     Relation { name: RelationName::new(DATABASE, NAME), columns }
 }
 
-/// Returns one page, with the branches of the catalogs that the caller sees.
-pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
-    let (store, page) = (access.store, BRANCHES.page(access.store, cursor, PAGE_ROWS));
-    let seen = page.entries.iter().filter(|((id, _), _)| access.sees(Securable::catalog(*id)));
-    let rows = seen.map(|(_, one)| [vec![one.lake(store).name.into()], row(store, one)].concat());
-    RelationPage { rows: rows.collect(), next: page.next }
+/// Returns one page, with the branches of the wanted catalogs that the caller sees.
+pub fn scan(
+    access: &Access<'_>,
+    constraints: &[Constraint],
+    cursor: Option<&[u8]>,
+) -> Result<RelationPage, Failure> {
+    let store = access.store;
+    let seen = |branch: &Branch| {
+        let is_seen = access.sees(Securable::catalog(branch.warehouse));
+        is_seen.then(|| [vec![branch.lake(store).name.into()], row(store, branch)].concat())
+    };
+    narrowed(
+        (Wanted::of(&describe(), constraints), cursor),
+        |wanted, budget| Search { store, wanted, budget }.catalogs(),
+        |id| Vec::from_iter(branches::all(store, *id).filter_map(|branch| seen(&branch))),
+        |cursor| {
+            let page = BRANCHES.page(store, cursor, PAGE_ROWS);
+            let rows = page.entries.iter().filter_map(|(_, branch)| seen(branch));
+            Ok(RelationPage { rows: rows.collect(), next: page.next })
+        },
+    )
 }
 
 /// Lists the branches of a warehouse.

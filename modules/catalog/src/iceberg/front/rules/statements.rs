@@ -7,6 +7,7 @@ use super::relation;
 use super::trial::{self, Trial};
 use crate::iceberg::front::sql::names;
 use crate::iceberg::prepare;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Properties;
@@ -173,6 +174,9 @@ pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64
         return Err(Failure::of(errors::UNSUPPORTED, message));
     };
     let store = access.store;
+    if branches::named(store, catalog).is_some() {
+        return Err(branches::only_in_lake(catalog).into());
+    }
     let warehouse = keys::warehouse_id(store, catalog);
     let warehouse = warehouse.ok_or_else(|| refusal::unknown_catalog(catalog))?;
     access.check_seen(Securable::catalog(warehouse), catalog)?;

@@ -81,7 +81,7 @@ pub fn write(
             }
             (Source::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
             (Source::Inherited | Source::Own, _) => {
-                // The caller seems to have a grant on everything, so the command indexes no new one.
+                // Each grant of the caller seems to exist, so the command indexes no new one.
                 if let Some(indexed) = index_of_grant(&key).filter(|_| value.is_some()) {
                     LAYERS.put(store, &(branch.number, Tail(indexed)), &Some(Vec::new()));
                 }
