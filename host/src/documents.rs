@@ -37,6 +37,7 @@ mod tentative;
 mod tests;
 mod upkeep;
 
+pub(crate) use self::engine_keys::unknown_delegation;
 pub use calls::Calls;
 pub use claims::Peers;
 pub use client::{Charge, Documents};

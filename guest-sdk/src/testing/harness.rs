@@ -6,8 +6,9 @@ use std::marker::PhantomData;
 
 use quorate_wire::roles::{ROOT_ROLE, ROOT_USER};
 use quorate_wire::{
-    Body, BodyPart, Codec, Constraint, Description, Failure, Finding, HttpAnswer, HttpRequest,
-    Listing, RelationName, Reply, SessionChange, Severity, Value, errors, pack_rows, unpack_rows,
+    Body, BodyPart, Codec, Constraint, Delegation, Description, Failure, Finding, HttpAnswer,
+    HttpRequest, Listing, RelationName, Reply, SessionChange, Severity, Value, errors, pack_rows,
+    unpack_rows,
 };
 
 use super::accounts::MemoryAccounts;
@@ -138,10 +139,7 @@ impl<M: Machine> Harness<M> {
                 let content = self.documents.get(location);
                 content.unwrap_or_else(|| panic!("there is no document '{location}'")).to_vec()
             }
-            BodyPart::Keys { folders, writes, .. } => {
-                let access = if *writes { "write" } else { "read" };
-                format!("\"key\":\"{access} {}\"", folders.join(" ")).into_bytes()
-            }
+            BodyPart::Keys { .. } => format!("\"key\":\"{}\"", access(part)).into_bytes(),
         };
         answer.body.iter().flat_map(part).collect()
     }
@@ -447,4 +445,19 @@ fn follow(
         }
     }
     panic!("the cursor does not end after {PAGES_MAX} pages");
+}
+
+/// Describes keys as `read a`, `write a` or `write a, read b`, and a signature as `sign a`.
+fn access(part: &BodyPart) -> String {
+    match Delegation::of(part) {
+        Some(Delegation::Keys(mut scope)) => {
+            scope.folders.retain(|folder| !scope.written.contains(folder));
+            let groups = [("write", scope.written), ("read", scope.folders)].into_iter();
+            let groups = groups.filter(|(_, folders)| !folders.is_empty());
+            let texts = groups.map(|(verb, folders)| format!("{verb} {}", folders.join(" ")));
+            texts.collect::<Vec<_>>().join(", ")
+        }
+        Some(signature) => format!("sign {}", signature.folders().join(" ")),
+        None => String::new(),
+    }
 }

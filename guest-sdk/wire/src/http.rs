@@ -54,7 +54,8 @@ pub enum BodyPart {
     /// The keys with which the client can use the files of one object, as the members of a JSON
     /// object: at least one, without the braces around them. The frontend that sends the answer
     /// takes them from its configuration, so they are in no module, log or state. The request fails
-    /// if there are none. The module decides who gets them.
+    /// if there are none. The module decides who gets them. [`Delegation`](crate::Delegation) makes
+    /// this part for narrower keys and for signatures.
     Keys {
         /// The URLs of the folders with the files, at least one.
         folders: Vec<String>,

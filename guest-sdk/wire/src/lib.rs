@@ -18,6 +18,7 @@
 
 pub mod calendar;
 mod codec;
+mod delegation;
 mod describe;
 pub mod errors;
 mod http;
@@ -32,6 +33,7 @@ pub mod store_url;
 mod value;
 
 pub use codec::Codec;
+pub use delegation::{Delegation, KeyScope, S3Request};
 pub use describe::{Description, Limits, Relation, RelationColumn, RelationName, StatementKind};
 pub use errors::ErrorCode;
 pub use http::{BodyPart, Header, HttpAnswer, HttpRequest, percent_decode, percent_encode};

@@ -6,10 +6,12 @@
 //! no state, and nothing here can be printed with `Debug`.
 //!
 //! A section of the file has the keys for a folder or bucket. If it also names a role, its keys
-//! stay here, and engines get [`temporary`] ones for the folders of one table.
+//! stay here, and engines get [`temporary`] ones for the folders of one table. The keys of a
+//! section `[sign URL]` stay here too, for the [`signer`].
 
 mod file;
 mod policy;
+mod signer;
 mod temporary;
 #[cfg(test)]
 mod tests;
@@ -21,7 +23,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate_wire::{Failure, errors};
+use quorate_wire::{Delegation, Failure, KeyScope, S3Request, errors};
 use tokio::time::Instant;
 
 use self::file::parse;
@@ -43,6 +45,8 @@ type Settings = BTreeMap<String, String>;
 struct Section {
     /// True if its keys may write.
     writes: bool,
+    /// True if its keys only sign requests, and no engine gets them.
+    signs: bool,
     /// The folder or bucket that its keys open.
     folder: Location,
     settings: Settings,
@@ -99,27 +103,58 @@ impl EngineKeys {
         renewal: &str,
         deadline: Instant,
     ) -> Result<Bytes, Failure> {
-        let folders = folders.iter().map(|folder| Location::parse(folder));
-        let folders = folders.collect::<Result<Vec<_>, _>>()?;
+        self.vend(&KeyScope::new(folders, writes, renewal), deadline).await
+    }
+
+    /// Returns the keys or the signature that a module has allowed, as members of a JSON object.
+    pub(crate) async fn delegate(
+        &self,
+        wanted: &Delegation,
+        deadline: Instant,
+    ) -> Result<Bytes, Failure> {
+        match wanted {
+            Delegation::Keys(scope) => self.vend(scope, deadline).await,
+            Delegation::Signature(request) => self.sign(request).await,
+            _ => Err(unknown_delegation()),
+        }
+    }
+
+    async fn sign(&self, request: &S3Request) -> Result<Bytes, Failure> {
+        let folders = locations(&request.folders)?;
         let sections = self.sections().await.map_err(unavailable)?;
-        let section = choose(&sections, &folders, writes);
-        let section = section.ok_or_else(|| unavailable(missing(&folders, writes)))?;
+        let fitting = sections.iter().filter(|section| section.signs && section.opens(&folders));
+        let Some(section) = fitting.max_by_key(|section| section.folder.as_str().len()) else {
+            return Err(unavailable(format!(
+                "this frontend has no keys that sign for {}: add a section [sign URL] for the \
+                 folder or its bucket to the file that engine_keys_file in fe.conf names",
+                folders.first().map_or("", Location::as_str)
+            )));
+        };
+        Ok(without_braces(&signer::sign(section, request, jiff::Timestamp::now())?))
+    }
+
+    async fn vend(&self, scope: &KeyScope, deadline: Instant) -> Result<Bytes, Failure> {
+        let (folders, written) = (locations(&scope.folders)?, locations(&scope.written)?);
+        let sections = self.sections().await.map_err(unavailable)?;
+        let writes = !written.is_empty();
+        let writes_all = writes && !scope.is_confined;
+        let section = choose(&sections, &folders, writes, writes_all);
+        let section = section.ok_or_else(|| unavailable(missing(&folders, writes_all)))?;
         let settings = match section.is_temporary() {
             false => section.settings.clone(),
             true => {
                 let wanted = Wanted {
-                    writes: writes && section.writes,
+                    written: if section.writes { written } else { Vec::new() },
+                    is_brief: scope.is_brief,
                     folders,
                     settings: section.settings.clone(),
                 };
                 let mut settings = self.issuer.keys(wanted, limit(deadline)).await?;
-                settings.insert(RENEWAL.to_owned(), renewal.to_owned());
+                settings.insert(RENEWAL.to_owned(), scope.renewal.clone());
                 settings
             }
         };
-        let object = serde_json::to_vec(&settings).expect("texts can be written as JSON");
-        let braces = 1..object.len() - 1;
-        Ok(Bytes::from(object).slice(braces))
+        Ok(without_braces(&settings))
     }
 
     /// Returns the sections of the file. Reads the file only if it has changed.
@@ -141,6 +176,21 @@ impl EngineKeys {
     }
 }
 
+/// Returns the failure for a part of an answer that is no [`Delegation`] of this release.
+pub(crate) fn unknown_delegation() -> Failure {
+    unavailable("the module asks for keys in an unknown form: upgrade this frontend".to_owned())
+}
+
+fn locations(folders: &[String]) -> Result<Vec<Location>, Failure> {
+    folders.iter().map(|folder| Location::parse(folder)).collect()
+}
+
+fn without_braces(object: &impl serde::Serialize) -> Bytes {
+    let object = serde_json::to_vec(object).expect("texts can be written as JSON");
+    let members = 1..object.len() - 1;
+    Bytes::from(object).slice(members)
+}
+
 async fn version(file: &Path) -> Option<Version> {
     let found = tokio::fs::metadata(file).await.ok()?;
     Some((found.ino(), found.ctime(), found.ctime_nsec(), found.len()))
@@ -160,6 +210,10 @@ fn missing(folders: &[Location], writes: bool) -> String {
 }
 
 impl Section {
+    fn opens(&self, folders: &[Location]) -> bool {
+        !folders.is_empty() && folders.iter().all(|one| one.is_in(&self.folder))
+    }
+
     /// Returns whether engines get temporary keys instead of those in the section.
     fn is_temporary(&self) -> bool {
         self.settings.contains_key(ROLE)
@@ -167,12 +221,17 @@ impl Section {
 }
 
 /// Returns the section for these folders: one with the wanted access if possible, and the one with
-/// the longest name among these. Keys that can write are no substitute for those that can only
-/// read, except that temporary keys can be limited.
-fn choose<'a>(sections: &'a [Section], folders: &[Location], writes: bool) -> Option<&'a Section> {
+/// the longest name among these. Lasting keys cannot be limited, so those that write need
+/// `writes_all`.
+fn choose<'a>(
+    sections: &'a [Section],
+    folders: &[Location],
+    writes: bool,
+    writes_all: bool,
+) -> Option<&'a Section> {
     let fits = |section: &&Section| {
-        let opens = !folders.is_empty() && folders.iter().all(|one| one.is_in(&section.folder));
-        opens && (writes || !section.writes || section.is_temporary())
+        let opens = !section.signs && section.opens(folders);
+        opens && (writes_all || !section.writes || section.is_temporary())
     };
     let fitting = sections.iter().filter(fits);
     fitting.max_by_key(|section| (section.writes == writes, section.folder.as_str().len()))

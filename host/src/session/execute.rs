@@ -350,7 +350,9 @@ pub fn answer_bytes(reply: &Reply) -> usize {
             let part = |part: &BodyPart| match part {
                 BodyPart::Bytes(bytes) => bytes.len(),
                 BodyPart::Document(location) => location.len(),
-                BodyPart::Keys { folders, .. } => folders.iter().map(String::len).sum(),
+                BodyPart::Keys { folders, renewal, .. } => {
+                    folders.iter().chain([renewal]).map(String::len).sum()
+                }
             };
             answer.body.iter().map(part).sum()
         }

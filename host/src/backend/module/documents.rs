@@ -8,12 +8,13 @@ use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use futures_util::future::{join, try_join_all};
 use futures_util::{FutureExt, StreamExt, stream};
-use quorate_wire::{Body, BodyPart, Failure, HttpAnswer, Reply, errors};
+use quorate_wire::{Body, BodyPart, Delegation, Failure, HttpAnswer, Reply, errors};
 use tokio::time::Instant;
 
 use super::Services;
 use crate::backend::blocking;
 use crate::cluster::copies::COPY_TIME;
+use crate::documents::unknown_delegation;
 use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME, Tentative};
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
@@ -377,12 +378,13 @@ impl Services {
                         None => return Ok(Err(location.clone())),
                     }
                 }
-                BodyPart::Keys { folders, writes, renewal } => {
+                BodyPart::Keys { .. } => {
+                    let wanted = Delegation::of(part).ok_or_else(unknown_delegation)?;
                     // The warehouse may be older than this rule, or than a line in `fe.conf`.
-                    for folder in folders {
+                    for folder in wanted.folders() {
                         self.documents.refuse_backups(folder).await?;
                     }
-                    self.engine_keys.members(folders, *writes, renewal, context.deadline).await?
+                    self.engine_keys.delegate(&wanted, context.deadline).await?
                 }
             });
         }

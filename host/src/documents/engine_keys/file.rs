@@ -7,7 +7,7 @@ use crate::documents::Location;
 use crate::documents::buckets::is_url;
 use crate::documents::keys::{Parsed, taken};
 
-const ENDPOINT: &str = "s3.endpoint";
+pub(super) const ENDPOINT: &str = "s3.endpoint";
 
 /// The settings that decide which keys engines get, and who is asked for them.
 const PROTECTING: [&str; 9] =
@@ -36,7 +36,7 @@ const HALVES: [(&str, &str); 8] = [
     ("adls.client-secret", "adls.client-id"),
 ];
 
-/// Parses sections, which begin with `[read URL]` or `[write URL]`, and their lines `name = value`.
+/// Parses sections, which begin with a title such as `[read URL]`, and their lines `name = value`.
 pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
     let (mut sections, mut warnings) = (Vec::<Section>::new(), Vec::new());
     for (number, entry) in reader::entries(text) {
@@ -44,7 +44,8 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
             Entry::Section(title) => {
                 sections.push(section(&title).ok_or_else(|| {
                     format!(
-                        "line {number} is not [read URL] or [write URL] with a folder or bucket"
+                        "line {number} is not [read URL], [write URL] or [sign URL] with a folder \
+                         or bucket"
                     )
                 })?);
                 continue;
@@ -77,6 +78,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
             }
         }
     }
+    sections.iter().filter(|section| section.signs).try_for_each(super::signer::check)?;
     Ok((sections, warnings))
 }
 
@@ -113,13 +115,14 @@ fn name(written: &str, value: &str) -> Result<String, String> {
 /// Returns the section with this title.
 fn section(title: &str) -> Option<Section> {
     let (access, folder) = title.split_once(char::is_whitespace)?;
-    let writes = match access.to_ascii_lowercase().as_str() {
-        "read" => false,
-        "write" => true,
+    let (writes, signs) = match access.to_ascii_lowercase().as_str() {
+        "read" => (false, false),
+        "write" => (true, false),
+        "sign" => (true, true),
         _ => return None,
     };
     let folder = Location::parse(folder.trim().trim_matches(['"', '\''])).ok()?;
-    Some(Section { writes, folder, settings: Settings::new() })
+    Some(Section { writes, signs, folder, settings: Settings::new() })
 }
 
 #[cfg(test)]

@@ -16,8 +16,8 @@ pub struct Rights<'a> {
     pub partition: &'a str,
     /// The folders, all in one bucket of S3. The first is the current one of the table.
     pub folders: &'a [Location],
-    /// True if it may write.
-    pub writes: bool,
+    /// The folders among these in which it may write.
+    pub written: &'a [Location],
     /// The ARN of the key with which the bucket encrypts files, if it uses KMS.
     pub kms_key: Option<&'a str>,
 }
@@ -40,7 +40,8 @@ impl Rights<'_> {
     /// If no policy can name the folders. A repetition would fail too.
     pub fn policies(&self) -> Result<Vec<String>, Failure> {
         // In a policy, these characters stand for others.
-        if let Some(wide) = self.folders.iter().find(|one| one.as_str().contains(['*', '?', '$'])) {
+        let mut named = self.folders.iter().chain(self.written);
+        if let Some(wide) = named.find(|one| one.as_str().contains(['*', '?', '$'])) {
             let message = format!(
                 "no temporary keys can be limited to {wide}, because of a *, ? or $ in it: move \
                  the table, or give the engine keys of its own"
@@ -65,10 +66,10 @@ impl Rights<'_> {
     }
 
     /// Returns the folders that lie in no other one, each once. The first has the current one.
-    fn outermost(&self) -> Vec<&Location> {
+    fn outermost(folders: &[Location]) -> Vec<&Location> {
         let mut found = Vec::new();
-        for folder in self.folders {
-            let around = self.folders.iter().filter(|other| folder.is_in(other));
+        for folder in folders {
+            let around = folders.iter().filter(|other| folder.is_in(other));
             let outer = around.min_by_key(|other| other.as_str().len()).unwrap_or(folder);
             if !found.contains(&outer) {
                 found.push(outer);
@@ -78,26 +79,29 @@ impl Rights<'_> {
     }
 
     fn policy(&self, extent: Extent) -> String {
-        let folders = self.outermost();
+        let (folders, written) = (Self::outermost(self.folders), Self::outermost(self.written));
         let arn = |url: &str| url.replacen("s3://", &format!("arn:{}:s3:::", self.partition), 1);
         let bucket = arn(folders.first().map_or("", |first| first.bucket()));
-        let files: Vec<_> = folders.iter().map(|one| arn(one.as_str()) + "/*").collect();
+        let read: Vec<_> = folders.iter().copied().filter(|one| !written.contains(one)).collect();
         let actions =
             ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"];
-        let actions = if self.writes { &actions[..] } else { &actions[..1] };
+        let mut statements = Vec::new();
+        for (actions, folders) in [(&actions[..], &written), (&actions[..1], &read)] {
+            let files: Vec<_> = folders.iter().map(|one| arn(one.as_str()) + "/*").collect();
+            if !files.is_empty() {
+                statements.push(json!({ "Effect": "Allow", "Action": actions, "Resource": files }));
+            }
+        }
         let listed = if extent == Extent::CurrentList { 1 } else { folders.len() };
         // Without the slash, a listing would show the files of `orders2` to a reader of `orders`.
         let prefix = |one: &&Location| format!("{}/*", one.path())[1..].to_owned();
         let prefixes: Vec<_> = folders.iter().take(listed).map(prefix).collect();
-        let mut statements = vec![
-            json!({ "Effect": "Allow", "Action": actions, "Resource": files }),
-            json!({
-                "Effect": "Allow",
-                "Action": "s3:ListBucket",
-                "Resource": bucket,
-                "Condition": { "StringLike": { "s3:prefix": prefixes } },
-            }),
-        ];
+        statements.push(json!({
+            "Effect": "Allow",
+            "Action": "s3:ListBucket",
+            "Resource": bucket,
+            "Condition": { "StringLike": { "s3:prefix": prefixes } },
+        }));
         if extent == Extent::Probes {
             let names = folders.iter().map(|one| arn(one.as_str()));
             let places: Vec<_> = names.chain([bucket]).collect();
@@ -106,7 +110,7 @@ impl Rights<'_> {
         }
         if let Some(key) = self.kms_key {
             let uses = ["kms:Decrypt", "kms:GenerateDataKey"];
-            let uses = if self.writes { &uses[..] } else { &uses[..1] };
+            let uses = if written.is_empty() { &uses[..1] } else { &uses[..] };
             statements.push(json!({ "Effect": "Allow", "Action": uses, "Resource": key }));
         }
         ascii(&json!({ "Version": "2012-10-17", "Statement": statements }).to_string())
@@ -138,7 +142,22 @@ mod tests {
     fn policies(folders: &[impl AsRef<str>], writes: bool) -> Result<Vec<String>, Failure> {
         let folders: Vec<_> =
             folders.iter().map(|folder| Location::parse(folder.as_ref()).unwrap()).collect();
-        Rights { partition: "aws-cn", folders: &folders, writes, kms_key: Some(KEY) }.policies()
+        let written = if writes { &folders[..] } else { &[] };
+        Rights { partition: "aws-cn", folders: &folders, written, kms_key: Some(KEY) }.policies()
+    }
+
+    #[test]
+    fn a_folder_around_a_written_one_is_only_read() {
+        let folders = ["s3://b/all/dev", "s3://b/t", "s3://b/all"];
+        let folders = &folders.map(|url| Location::parse(url).unwrap());
+        let rights = Rights { partition: "aws", folders, written: &folders[..1], kms_key: None };
+        let policy = rights.policies().unwrap().remove(0);
+        assert_eq!(policy.matches("s3:DeleteObject").count(), 1);
+        let policy: Value = serde_json::from_str(&policy).unwrap();
+        let [write, read] = [0, 1].map(|at| &policy["Statement"][at]);
+        assert_eq!(write["Resource"], json!(["arn:aws:s3:::b/all/dev/*"]));
+        assert_eq!(read["Resource"], json!(["arn:aws:s3:::b/all/*", "arn:aws:s3:::b/t/*"]));
+        assert_eq!(read["Action"], json!(["s3:GetObject"]));
     }
 
     #[test]

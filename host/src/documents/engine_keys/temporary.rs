@@ -41,6 +41,9 @@ const EXPIRY: &str = "s3.session-token-expires-at-ms";
 const LIFETIME: Duration = Duration::from_secs(60 * 60);
 /// Time for which engines get the same keys. Each engine has at least the rest of [`LIFETIME`].
 const SHARED: Duration = Duration::from_secs(30 * 60);
+/// The same two times for brief keys. AWS and MinIO allow no shorter lifetime.
+const BRIEF_LIFETIME: Duration = Duration::from_secs(15 * 60);
+const BRIEF_SHARED: Duration = Duration::from_secs(2 * 60);
 /// Time limit for getting keys, including all attempts.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Maximum number of keys that are kept for other engines. Each takes about 4 KiB.
@@ -53,8 +56,10 @@ const TOO_LONG: &str = "PackedPolicyTooLarge";
 /// The keys that an engine needs.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Wanted {
-    /// True if they may write.
-    pub writes: bool,
+    /// The folders among `folders` in which they may write.
+    pub written: Vec<Location>,
+    /// True if they expire as early as the store allows.
+    pub is_brief: bool,
     /// The folders that they open, all in one bucket.
     pub folders: Vec<Location>,
     /// The settings of the section, with the keys of the user who may assume the role. Without
@@ -82,13 +87,14 @@ impl Issuer {
         Self { stores, calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
     }
 
-    /// Returns settings with temporary keys, which are valid for at least half an hour.
+    /// Returns settings with temporary keys, which are valid for at least half of their lifetime.
     ///
     /// # Errors
     /// The reason why there are none, without any key.
     pub async fn keys(&self, wanted: Wanted, deadline: Instant) -> Result<Settings, Failure> {
         let deadline = deadline.min(Instant::now() + PATIENCE);
-        self.issued.remove_if(&wanted, |issued| issued.at.elapsed() >= SHARED);
+        let shared = if wanted.is_brief { BRIEF_SHARED } else { SHARED };
+        self.issued.remove_if(&wanted, |issued| issued.at.elapsed() >= shared);
         // Only one of several concurrent requests asks the service.
         let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, deadline));
         let issued = timeout_at(deadline, issue).await;
@@ -180,7 +186,7 @@ impl Wanted {
         let named = self.setting("s3.sse.key").filter(is_usable);
         let named = named.filter(|_| self.setting("s3.endpoint").is_none_or(is_aws));
         let (folders, kms_key) = (&self.folders, self.setting(KMS_KEY).or(named));
-        Rights { partition: self.partition(), folders, writes: self.writes, kms_key }
+        Rights { partition: self.partition(), folders, written: &self.written, kms_key }
     }
 
     /// Returns the keys of the section, if it has any.
@@ -232,7 +238,8 @@ impl Wanted {
         }
         let url = Url::parse(&service).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
         let url = url.and_then(|url| url.as_str().parse().ok());
-        let lifetime = LIFETIME.as_secs().to_string();
+        let lifetime = if self.is_brief { BRIEF_LIFETIME } else { LIFETIME };
+        let lifetime = lifetime.as_secs().to_string();
         let fields = [
             ("Action", Some("AssumeRole")),
             ("Version", Some("2011-06-15")),
@@ -293,7 +300,8 @@ mod tests {
 
     fn wanted(writes: bool, folder: &str) -> Wanted {
         Wanted {
-            writes,
+            written: Vec::from_iter(writes.then(|| Location::parse(folder).unwrap())),
+            is_brief: false,
             folders: vec![Location::parse(folder).unwrap()],
             settings: [(ROLE, "arn:aws-cn:iam::1:role/x"), (KEY_ID, "id"), (SECRET, "secret")]
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))

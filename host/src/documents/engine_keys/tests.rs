@@ -119,3 +119,24 @@ async fn a_frontend_assumes_a_role_with_its_own_identity_and_shortens_a_refused_
     assert!(short.body.contains("ExternalId=tenant7") && short.body.contains("key7"));
     assert!(short.headers["authorization"].to_str().unwrap().contains("Credential=frontend/"));
 }
+
+#[tokio::test]
+async fn no_engine_gets_the_keys_that_sign() {
+    let file = "[sign s3://b]\ns3.access-key-id = id\ns3.secret-access-key = secret";
+    let refused = keys(file, "s3://b/t", true).await.unwrap_err();
+    assert!(refused.message.contains("no keys for engines"), "{refused}");
+}
+
+#[tokio::test]
+async fn a_confined_writer_gets_no_lasting_keys_that_write() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, FILE).unwrap();
+    let keys = EngineKeys::new(Some(file.path().to_owned()));
+    let mut scope = KeyScope::new(&["s3://bucket/lake/dev".to_owned()], true, "");
+    scope.folders.push("s3://bucket/lake/t".to_owned());
+    for (is_confined, wanted) in [(true, "reader"), (false, "writer")] {
+        scope.is_confined = is_confined;
+        let found = keys.vend(&scope, Instant::now() + Duration::from_secs(10)).await.unwrap();
+        assert_eq!(found, format!(r#""s3.access-key-id":"{wanted}""#));
+    }
+}
