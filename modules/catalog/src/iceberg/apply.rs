@@ -16,7 +16,7 @@ use crate::iceberg::state::answer;
 use crate::iceberg::state::appends::count_conflict;
 use crate::iceberg::state::changes::{self, Details, Event};
 use crate::iceberg::state::command::{Action, Client, Command, Named};
-use crate::iceberg::state::delegation::Keys;
+use crate::iceberg::state::delegation::{Keys, Ways};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
 use crate::iceberg::state::lifecycle::Upkeep;
@@ -200,6 +200,7 @@ impl<'a> Change<'a> {
     }
 
     fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {
+        let asked = self.seen.asked.unwrap_or(Ways::KEYS);
         match action {
             Action::CreateWarehouse { name, location, properties } => {
                 self.create_warehouse(name, location, properties)?;
@@ -224,13 +225,14 @@ impl<'a> Change<'a> {
             Action::ForceDropNamespace { namespace } => self.drop_namespace(namespace, true)?,
             Action::Commit(swap) => {
                 let object = self.commit_for_caller(*swap)?;
-                let keys = wants_keys.then(|| Keys::of(&self.access(), &object)).flatten();
+                let keys =
+                    wants_keys.then(|| Keys::of(&self.access(), &object)?.by(asked)).flatten();
                 let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
                 let answer = answer::loaded(&object, None);
                 return Ok(Done { answer, object: Some(object.id), with_keys });
             }
             Action::Stage { swap, metadata } => {
-                let keys = self.stage(&swap)?.filter(|_| wants_keys);
+                let keys = self.stage(&swap)?.filter(|_| wants_keys).and_then(|it| it.by(asked));
                 let keys = keys.map(|keys| keys.spelled(swap.metadata.spelling()));
                 let answer = |keys: Option<&Keys>| match &metadata {
                     Some(metadata) => answer::shown(None, metadata, None, keys),

@@ -10,3 +10,4 @@ pub mod names;
 pub mod random;
 pub mod refusal;
 pub(crate) mod rows;
+pub(crate) mod signing;

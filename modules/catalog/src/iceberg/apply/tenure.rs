@@ -7,7 +7,7 @@ use super::folders::Claimant;
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::Origin;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::delegation::{fits_policy, gives_keys};
+use crate::iceberg::state::delegation::{Ways, fits_policy};
 use crate::iceberg::state::holds::sharing::{self, Sharing, TENURES};
 use crate::iceberg::state::keys::WAREHOUSES;
 use crate::iceberg::state::owners::{self, Folder, Owner, Part, Role};
@@ -86,7 +86,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     };
     let is_left = |one: &Folder| matches!(one.role, Role::Earlier | Role::EarlierPath);
     while who.is_empty
-        && gives_keys(warehouse)
+        && Ways::offered(warehouse).keys
         && let Some(oldest) = new.folders.iter().position(is_left)
         && !fits(new)
     {
@@ -94,7 +94,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     }
     let is_added = |one: &Folder| old.folders.iter().all(|known| known.url != one.url);
     let has_grown = new.folders.iter().any(is_added) && new.folders.iter().any(is_left);
-    if !gives_keys(warehouse) || !has_grown || fits(new) {
+    if !Ways::offered(warehouse).keys || !has_grown || fits(new) {
         return Ok(());
     }
     let message = format!(

@@ -17,7 +17,7 @@ use crate::iceberg::prepare::Scope;
 use crate::iceberg::state::answer;
 use crate::iceberg::state::branches::Branched;
 use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::delegation::{self, Keys};
+use crate::iceberg::state::delegation::{Keys, is_wanted};
 use crate::iceberg::state::keys::{self, OBJECTS, live_namespace};
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::shown::Shown;
@@ -27,6 +27,7 @@ use crate::shared::grants::Securable;
 mod batch;
 pub(crate) mod branches;
 mod config;
+mod delegation;
 mod files;
 mod moments;
 mod namespaces;
@@ -68,11 +69,11 @@ pub fn evaluate(
 
 fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_>>) -> Evaluated {
     let operation = routes::find(request)?;
-    let key = Key::of(&scope, request)?;
+    let key = if operation == Operation::Sign { None } else { Key::of(&scope, request)? };
     let outcome = key.map(|key| key.outcome(&scope)).transpose()?.flatten();
     let key = key.map(|key| key.stored);
     let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
-    let client = match creates && delegation::is_wanted(request) {
+    let client = match creates && is_wanted(request) {
         true => Client::Engine { key },
         false => Client::Http { key },
     };
@@ -142,6 +143,7 @@ impl Call<'_> {
             Operation::CreateTable => self.create_table(),
             Operation::LoadTable => self.load(Table),
             Operation::LoadCredentials => self.load_credentials(),
+            Operation::Sign => self.sign(),
             Operation::FileAccess => self.file_access(),
             Operation::TableExists => self.exists(Table),
             Operation::CommitTable => self.commit(Table),

@@ -7,6 +7,7 @@ use quorate_guest::{ReadStore, Request, folders, turns};
 use crate::iceberg::format::metadata::{Origin, plain, streaming_writers};
 use crate::iceberg::prepare;
 use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::delegation::Ways;
 use crate::iceberg::state::holds::{Observed, sharing};
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::maintenance::settings::is_registered;
@@ -59,6 +60,11 @@ pub fn observe(
     }
     if !unread.is_empty() {
         return Err(unread);
+    }
+    if let Request::Http(request) = request
+        && swaps.iter().any(|swap| !matches!(swap.target, Target::Existing { .. }))
+    {
+        seen.asked = Some(Ways::asked(request)).filter(|ways| ways.signatures);
     }
     if let [swap] = swaps
         && is_registered(&swap.summary)

@@ -1,6 +1,6 @@
 //! The answers to HTTP requests, in the JSON of Iceberg's REST specification.
 
-use quorate_guest::{BodyPart, HttpAnswer};
+use quorate_guest::{BodyPart, Delegation, HttpAnswer, S3Request};
 
 use super::delegation::Keys;
 use super::model::{Namespace, Object};
@@ -68,7 +68,7 @@ pub(crate) fn of_moment(
     keys: Option<&Keys>,
 ) -> HttpAnswer {
     let mut answer = shown(Some(location), json, Some(etag), keys);
-    if keys.is_some() {
+    if keys.is_some_and(|keys| keys.signer().is_none()) {
         let end = answer.body.pop();
         assert_eq!(end, Some(BodyPart::Bytes(CREDENTIALS_END.to_vec())));
         let second = br#"}},{"prefix":"quorate-moment","config":{"quorate.moment":"true""#;
@@ -86,9 +86,10 @@ pub fn staged(document: &str, keys: Option<&Keys>) -> HttpAnswer {
 /// Ends an answer with the configuration of the client: the keys of the storage, if it gets any.
 /// They are there twice, because older clients look for them in `config` only.
 fn with_config(mut body: Vec<BodyPart>, etag: Option<String>, keys: Option<&Keys>) -> HttpAnswer {
-    match keys {
-        None => body.push(BodyPart::Bytes(b",\"config\":{}}".to_vec())),
-        Some(keys) => {
+    match (keys, keys.and_then(Keys::signer)) {
+        (_, Some(signer)) => body.push(signer_config(&signer)),
+        (None, None) => body.push(BodyPart::Bytes(b",\"config\":{}}".to_vec())),
+        (Some(keys), None) => {
             body.extend([BodyPart::Bytes(b",\"config\":{".to_vec()), keys.part()]);
             body.extend(credential("},", keys));
         }
@@ -100,6 +101,31 @@ fn with_config(mut body: Vec<BodyPart>, etag: Option<String>, keys: Option<&Keys
         (None, Some(etag)) => answer.with_header("etag", etag),
         (None, None) => answer,
     }
+}
+
+/// Returns the end of an answer that tells a client to have its requests signed at this path.
+fn signer_config(path: &str) -> BodyPart {
+    let mut out = Output::default();
+    out.open('{');
+    out.field("s3.remote-signing-enabled").string("true");
+    out.field("signer.endpoint").string(path);
+    // PyIceberg and older releases of Java's library know only this name.
+    out.field("s3.signer.endpoint").string(path);
+    out.field("s3.signer").string("S3V4RestSigner");
+    // The default files of PyIceberg ignore the signer.
+    out.field("py-io-impl").string("pyiceberg.io.fsspec.FsspecFileIO");
+    out.close('}');
+    BodyPart::Bytes(format!(",\"config\":{}}}", out.finish()).into_bytes())
+}
+
+/// Returns the signature of a request. Java's library uses a `private` one for 30 seconds, for all
+/// requests with the same method and URI.
+pub(crate) fn signature(request: S3Request) -> HttpAnswer {
+    let reuse = if ["GET", "HEAD"].contains(&&*request.method) { "private" } else { "no-store" };
+    let [open, close] = ["{", "}"].map(|brace| BodyPart::Bytes(brace.into()));
+    let body = vec![open, Delegation::Signature(request).part(), close];
+    let answer = HttpAnswer { body, ..HttpAnswer::new(200) };
+    answer.with_header("content-type", "application/json").with_header("cache-control", reuse)
 }
 
 /// Returns the keys of the storage for a table.

@@ -4,9 +4,14 @@
 //! the user may read the table. The catalog only names the folders and the access. The frontend
 //! that sends the answer inserts the keys from its own configuration, so they are in no log and no
 //! state.
+//!
+//! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
+//! both, so a signature allows what temporary keys would allow.
 
 use quorate_guest::store::prefix_end;
-use quorate_guest::{BodyPart, Codec as _, HttpRequest, percent_encode};
+use quorate_guest::{
+    BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, codec, percent_encode,
+};
 use quorate_sql::ObjectPrivilege;
 
 use super::creators;
@@ -19,10 +24,10 @@ use crate::shared::grants::{ALL, Access, Securable};
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
 pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";
+/// The property of a catalog that lets engines have their requests to S3 signed.
+pub(crate) const SIGNING: &str = "iceberg.catalog.remote-signing-enabled";
 /// The header with the ways in which an engine can use the storage, separated by commas.
 const HEADER: &str = "x-iceberg-access-delegation";
-/// The way that this catalog offers.
-const WAY: &str = "vended-credentials";
 /// The number of staged tables with one name and user whose folders the keys open.
 const STAGINGS_MAX: u32 = 3;
 /// The characters of a policy of temporary keys, at AWS and at MinIO.
@@ -36,21 +41,52 @@ const POLICY_FOLDER_CHARS: usize = 20;
 pub struct Keys {
     folders: Vec<String>,
     writes: bool,
-    renewal: String,
+    /// The path of the table in the REST protocol.
+    route: String,
     spelling: Spelling,
+    ways: Ways,
 }
 
-/// Returns whether a client asks for keys.
+/// The ways to use the storage that a client asks for, or that a catalog offers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Ways {
+    pub keys: bool,
+    pub signatures: bool,
+}
+codec!(struct Ways { keys, signatures });
+
+impl Ways {
+    pub const KEYS: Self = Self { keys: true, signatures: false };
+    pub const SIGNATURES: Self = Self { keys: false, signatures: true };
+
+    pub fn asked(request: &HttpRequest) -> Self {
+        let ways = request.header(HEADER).unwrap_or_default();
+        let has = |name: &str| ways.split(',').any(|way| way.trim().eq_ignore_ascii_case(name));
+        Self { keys: has("vended-credentials"), signatures: has("remote-signing") }
+    }
+
+    pub fn offered(Warehouse { properties, location, .. }: &Warehouse) -> Self {
+        let is_on =
+            |name: &str| properties.get(name).is_some_and(|it| it.eq_ignore_ascii_case("true"));
+        Self {
+            keys: is_on(PROPERTY) && !location.starts_with("file:"),
+            signatures: is_on(SIGNING) && location.starts_with("s3:"),
+        }
+    }
+
+    fn any(self) -> bool {
+        self.keys || self.signatures
+    }
+}
+
+/// Returns whether a client asks for keys or signatures.
 pub fn is_wanted(request: &HttpRequest) -> bool {
-    let ways = request.header(HEADER).unwrap_or_default();
-    ways.split(',').any(|way| way.trim().eq_ignore_ascii_case(WAY))
+    Ways::asked(request).any()
 }
 
-/// Returns whether engines can get keys for the tables of a warehouse. A folder on a disk has none.
+/// Returns whether engines can get keys or signatures for the tables of a warehouse.
 pub fn gives_keys(warehouse: &Warehouse) -> bool {
-    let is_enabled = warehouse.properties.get(PROPERTY);
-    is_enabled.is_some_and(|value| value.eq_ignore_ascii_case("true"))
-        && !warehouse.location.starts_with("file:")
+    Ways::offered(warehouse).any()
 }
 
 /// Returns whether a policy of temporary keys can name a folder.
@@ -72,7 +108,7 @@ pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
 impl Keys {
     /// Returns the keys for a table if the request asks for them and the caller gets any.
     pub fn wanted(request: &HttpRequest, access: &Access<'_>, object: &Object) -> Option<Self> {
-        is_wanted(request).then(|| Self::of(access, object)).flatten()
+        is_wanted(request).then(|| Self::of(access, object))??.by(Ways::asked(request))
     }
 
     /// Returns the keys for a table. They also open its earlier folders, where it still has files,
@@ -150,13 +186,19 @@ impl Keys {
         folders: Vec<String>,
         writes: bool,
     ) -> Self {
-        let renewal = format!(
-            "v1/{}/namespaces/{}/tables/{}/credentials",
+        let route = format!(
+            "v1/{}/namespaces/{}/tables/{}",
             percent_encode(warehouse.name.as_bytes()),
             encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
-        Self { folders, writes, renewal, spelling: Spelling::default() }
+        Self {
+            folders,
+            writes,
+            route,
+            spelling: Spelling::default(),
+            ways: Ways::offered(warehouse),
+        }
     }
 
     /// Returns the keys for a table at a moment, which only read. Another table may have got one of
@@ -181,6 +223,23 @@ impl Keys {
         (self.folder() == then.location).then_some(self)
     }
 
+    /// Returns the keys for a client that can use these ways, if the catalog offers one of them.
+    pub(crate) fn by(mut self, usable: Ways) -> Option<Self> {
+        self.ways.keys &= usable.keys;
+        self.ways.signatures &= usable.signatures;
+        self.ways.any().then_some(self)
+    }
+
+    /// Returns the path at which the client gets signatures, unless it gets keys, which cost less.
+    pub(crate) fn signer(&self) -> Option<String> {
+        (!self.ways.keys).then(|| format!("{}/sign", self.route))
+    }
+
+    /// Returns the folders that the client may read and write.
+    pub(crate) fn scope(&self) -> KeyScope {
+        KeyScope::new(&self.folders, self.writes, &format!("{}/credentials", self.route))
+    }
+
     /// Returns the folder of the table.
     pub fn folder(&self) -> &str {
         self.folders.first().map_or("", String::as_str)
@@ -198,7 +257,6 @@ impl Keys {
 
     /// Returns the part of an answer in whose place the client gets the keys.
     pub fn part(&self) -> BodyPart {
-        let Self { folders, writes, renewal, .. } = self;
-        BodyPart::Keys { folders: folders.clone(), writes: *writes, renewal: renewal.clone() }
+        Delegation::Keys(self.scope()).part()
     }
 }

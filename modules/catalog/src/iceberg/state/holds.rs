@@ -19,6 +19,7 @@ use self::ledger::{LEDGERS, Ledger};
 use self::retired::Retired;
 use self::sharing::{Sharing, TENURES};
 use super::command::Command;
+use super::delegation::Ways;
 use super::maintenance::model::Lease;
 use super::maintenance::offers::Offer;
 use super::maintenance::reach::Note;
@@ -99,8 +100,10 @@ pub struct Observed {
     pub empty: Vec<String>,
     /// The new snapshots of streaming writers, with the names of those.
     pub writers: Vec<(i64, String)>,
+    /// The ways to use the storage that the creator of a table asks for, unless it only wants keys.
+    pub(crate) asked: Option<Ways>,
 }
-versioned!(struct Observed { 1 = { empty, writers } });
+versioned!(struct Observed { 1 = { empty, writers, asked } });
 
 /// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
 pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {

@@ -7,7 +7,7 @@ use super::{Call, Evaluated, reply};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::state::answer;
-use crate::iceberg::state::delegation::{self, Keys};
+use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::shown::{Shown, fence, read_only};
 use crate::shared::digest;
@@ -68,8 +68,7 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let mark = digest::text(&digest::digest(&json));
-        let (etag, wants_keys) = (format!("\"{mark}\""), delegation::is_wanted(self.request));
-        let keys = wants_keys.then(|| self.keys(then)).flatten();
+        let (etag, keys) = (format!("\"{mark}\""), self.wanted_keys(then));
         if keys.is_none() && self.knows(&etag) {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }

@@ -9,12 +9,10 @@ use super::path::parameter;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::format::metadata::json::{Object as Json, request};
 use crate::iceberg::format::metadata::{Commit, Identifier, NewTable, NewView};
-use crate::iceberg::format::names::is_possible;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::appends::Company;
 use crate::iceberg::prepare::{Place, Prepared};
 use crate::iceberg::state::command::{Action, Named};
-use crate::iceberg::state::delegation::{self, Keys};
 use crate::iceberg::state::model::{Kind, Object};
 use crate::iceberg::state::{answer, keys};
 use crate::shared::grants::Securable;
@@ -58,7 +56,7 @@ impl Call<'_> {
         if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
             return self.load_at(shown, &object, is_partial);
         }
-        let keys = delegation::is_wanted(self.request).then(|| self.keys(&object)).flatten();
+        let keys = self.wanted_keys(&object);
         let etag = answer::etag(&object, is_partial);
         // The keys that the client knows may have expired, although the metadata is the same.
         if keys.is_none() && self.knows(&etag) {
@@ -79,36 +77,6 @@ impl Call<'_> {
             .any(|tag| tag == "*" || tag.trim_start_matches("W/") == etag)
     }
 
-    /// Answers with new keys of the storage for a table, or for one that the caller has staged.
-    pub(super) fn load_credentials(&self) -> Evaluated {
-        let access = self.scope.access();
-        let object = match self.object(Kind::Table) {
-            Ok(object) => object,
-            Err(why) if self.moment.is_some() => return Err(why),
-            Err(why) => {
-                let (name, user) = (self.name(), self.scope.context.caller.id);
-                let place =
-                    self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
-                let keys = place.and_then(|place| Keys::of_stagings(&access, &place, name, user));
-                return keys.map(|keys| reply(answer::credentials(&keys))).ok_or(why);
-            }
-        };
-        let on = object.securable(self.warehouse_id()?);
-        access.check(ObjectPrivilege::Select, on, &object.name)?;
-        match self.keys(&object) {
-            Some(keys) => Ok(reply(answer::credentials(&keys))),
-            None => {
-                let message = format!(
-                    "The catalog {} gives no keys of the storage to engines: its property '{}' is \
-                     not true, or its warehouse is a folder on a disk",
-                    self.warehouse(),
-                    delegation::PROPERTY
-                );
-                Err(Refusal::new(Reason::Unsupported, message))
-            }
-        }
-    }
-
     pub(super) fn exists(&self, kind: Kind) -> Evaluated {
         self.object(kind).map(|_| reply(HttpAnswer::new(204)))
     }
@@ -124,7 +92,7 @@ impl Call<'_> {
     }
 
     /// Returns the namespace in the path, if the caller may create a table or view there.
-    fn place_to_create(&self, kind: Kind) -> Result<Place, Refusal> {
+    pub(super) fn place_to_create(&self, kind: Kind) -> Result<Place, Refusal> {
         self.scope.place_for(Some(kind.creation()), self.warehouse(), &self.levels())
     }
 
@@ -213,7 +181,7 @@ impl Call<'_> {
     }
 
     /// Returns the table or view in the path.
-    fn object(&self, kind: Kind) -> Result<Object, Refusal> {
+    pub(super) fn object(&self, kind: Kind) -> Result<Object, Refusal> {
         self.scope.object(kind, self.warehouse(), &self.levels(), self.name())
     }
 

@@ -18,6 +18,7 @@ pub enum Operation {
     CreateTable,
     LoadTable,
     LoadCredentials,
+    Sign,
     /// A question of the host, which the specification does not have.
     FileAccess,
     TableExists,
@@ -43,7 +44,7 @@ impl Operation {
         let is_own = |(method, _, operation): &Route| {
             *operation == Some(self) && ["GET", "HEAD"].contains(method)
         };
-        self == Self::ReportMetrics || ROUTES.iter().any(is_own)
+        matches!(self, Self::ReportMetrics | Self::Sign) || ROUTES.iter().any(is_own)
     }
 }
 
@@ -94,7 +95,7 @@ const ROUTES: [Route; 37] = [
         "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",
         Some(Operation::LoadCredentials),
     ),
-    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", None),
+    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", Some(Operation::Sign)),
     ("POST", "/v1/{prefix}/aws/s3/sign", None),
     (
         "GET",

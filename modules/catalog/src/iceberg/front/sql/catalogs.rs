@@ -11,7 +11,7 @@ use crate::iceberg::format::metadata::properties::COMMENT;
 use crate::iceberg::prepare;
 use crate::iceberg::state::command::{Action, Client, Command};
 use crate::iceberg::state::creators;
-use crate::iceberg::state::delegation::PROPERTY;
+use crate::iceberg::state::delegation::{PROPERTY, SIGNING};
 use crate::iceberg::state::given::for_tables;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Properties, Warehouse};
@@ -103,7 +103,7 @@ pub(super) fn check_name(name: &str) -> Result<(), Failure> {
 fn check_properties(properties: &Properties) -> Result<(), Failure> {
     let is_flag =
         |value: &&String| ["true", "false"].iter().any(|flag| value.eq_ignore_ascii_case(flag));
-    for key in [PROPERTY, creators::PROPERTY] {
+    for key in [PROPERTY, SIGNING, creators::PROPERTY] {
         if let Some(value) = properties.get(key).filter(|value| !is_flag(value)) {
             return Err(refusal::invalid(format!("'{key}' = '{value}' is neither true nor false")));
         }

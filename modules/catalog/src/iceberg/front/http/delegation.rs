@@ -1,0 +1,98 @@
+//! Requests for keys and signatures. Neither reads a document or writes a log entry.
+
+use std::collections::BTreeSet;
+
+use quorate_guest::{KeyScope, S3Request};
+use quorate_sql::ObjectPrivilege;
+
+use super::{Call, Evaluated, reply};
+use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::names::is_possible;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::signing::{self, Touch};
+use crate::iceberg::state::answer;
+use crate::iceberg::state::delegation::{Keys, PROPERTY, SIGNING, Ways, is_wanted};
+use crate::iceberg::state::model::{Kind, Object};
+
+impl Call<'_> {
+    /// Returns the keys that come with a loaded table.
+    pub(super) fn wanted_keys(&self, object: &Object) -> Option<Keys> {
+        is_wanted(self.request).then(|| self.keys(object))??.by(Ways::asked(self.request))
+    }
+
+    /// Answers with new keys of the storage.
+    pub(super) fn load_credentials(&self) -> Evaluated {
+        let Some(keys) = self.keys_of_path()?.and_then(|keys| keys.by(Ways::KEYS)) else {
+            let message = format!(
+                "The catalog {} gives no keys of the storage to engines: its property \
+                 '{PROPERTY}' is not true, or its warehouse is a folder on a disk",
+                self.warehouse()
+            );
+            return Err(Refusal::new(Reason::Unsupported, message));
+        };
+        Ok(reply(answer::credentials(&keys)))
+    }
+
+    /// Answers with the signature of a request to S3.
+    pub(super) fn sign(&self) -> Evaluated {
+        let Some(keys) = self.keys_of_path()?.and_then(|keys| keys.by(Ways::SIGNATURES)) else {
+            let message = format!(
+                "The catalog {} signs no requests for this table: its property '{SIGNING}' is not \
+                 true, or its warehouse is not on S3",
+                self.warehouse()
+            );
+            return Err(Refusal::new(Reason::Unsupported, message));
+        };
+        let (scope, bucket) = (keys.scope(), keys.folder().split('/').nth(2).unwrap_or_default());
+        let mut request = signing::parse(&self.request.body)?;
+        request.is_virtual_hosted = signing::may_be_virtual_hosted(&request, bucket);
+        // The name of the store itself may begin as the bucket's. The frontend knows that name, and
+        // refuses the wrong reading.
+        request.folders = opened(&scope, &request, bucket).or_else(|refusal| {
+            request.is_virtual_hosted = false;
+            opened(&scope, &request, bucket).map_err(|_| refusal)
+        })?;
+        Ok(reply(answer::signature(request)))
+    }
+
+    /// Returns the keys for the table in the path, or for one that the caller has staged.
+    fn keys_of_path(&self) -> Result<Option<Keys>, Refusal> {
+        let access = self.scope.access();
+        let object = match self.object(Kind::Table) {
+            Ok(object) => object,
+            Err(why) if self.moment.is_some() => return Err(why),
+            Err(why) => {
+                let (name, user) = (self.name(), self.scope.context.caller.id);
+                let place =
+                    self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
+                let keys = place.and_then(|place| Keys::of_stagings(&access, &place, name, user));
+                return keys.map(Some).ok_or(why);
+            }
+        };
+        let on = object.securable(self.warehouse_id()?);
+        access.check(ObjectPrivilege::Select, on, &object.name)?;
+        Ok(self.keys(&object))
+    }
+}
+
+/// Returns the folders that a request touches, if the scope allows all that the request does.
+fn opened(scope: &KeyScope, request: &S3Request, bucket: &str) -> Result<Vec<String>, Refusal> {
+    let mut found = BTreeSet::new();
+    for Touch { url, writes } in signing::touches(request, bucket)? {
+        let is_around = |folder: &&String| is_in(&url, folder);
+        let Some(folder) = scope.folders.iter().find(is_around) else {
+            return Err(signing::denied(&format!(
+                "{url} is in no folder that the table has for itself. Ask for the table that owns \
+                 the file, and end the prefix of a list with /"
+            )));
+        };
+        if writes && !scope.written.iter().any(|folder| is_around(&folder)) {
+            return Err(signing::denied(&format!(
+                "you may only read {url}. Writing needs INSERT, UPDATE or DELETE on the table, \
+                 and is not possible at a moment or in the folder of another branch"
+            )));
+        }
+        found.insert(folder);
+    }
+    Ok(found.into_iter().cloned().collect())
+}
