@@ -30,6 +30,7 @@
 #   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed, under a minute). Prints their folder
+#   s3fs       the files of PyIceberg for remote signing. Prints their folder
 #   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
@@ -456,6 +457,24 @@ setup_lake_tools() {
     printf '%s\n' "$folder"
 }
 
+# Installs the packages of xtask/s3fs.txt into a folder of their own: they need an older botocore.
+setup_s3fs() {
+    local pins="$root/xtask/s3fs.txt" lake folder
+    lake=$(setup_lake) || exit
+    folder=${lake%/*}/s3fs-${lake##*/}-$(sha256sum "$pins" | cut -c 1-12)
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! "$folder/complete" -nt "$lake/complete" ]; then
+        rm -rf "$folder"
+        "$lake/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-deps \
+            --only-binary :all: --target "$folder" -r "$pins" >&2 ||
+            die "pip could not install xtask/s3fs.txt"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs the last version of Azurite that runs on Debian's Node.js, into a folder that all clones
 # share.
 setup_azurite() {
@@ -674,6 +693,7 @@ for part in "${parts[@]}"; do
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
+    s3fs) setup_s3fs ;;
     lake-tools) setup_lake_tools ;;
     azurite) setup_azurite ;;
     provider) setup_provider ;;

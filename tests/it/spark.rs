@@ -10,10 +10,13 @@ use crate::lake::run;
 /// Installs a part of `xtask/setup.sh`. Returns a Python for the cluster, with the folder of the
 /// part in a variable such as `SPARK_FOLDER`.
 pub fn python_with(part: &str, cluster: &Cluster) -> Python {
+    Python::of(cluster).with(lake::tools(cluster)).with(installed(part))
+}
+
+fn installed(part: &str) -> Vec<(String, String)> {
     let mut setup = Command::new(xtask::workspace().join("xtask/setup.sh"));
     let folder = Ended::of(setup.arg(part)).expect(0, &[]).trim().to_owned();
-    let variable = (format!("{}_FOLDER", part.to_uppercase()), folder);
-    Python::of(cluster).with(lake::tools(cluster)).with(vec![variable])
+    vec![(format!("{}_FOLDER", part.to_uppercase()), folder)]
 }
 
 #[test]
@@ -39,5 +42,16 @@ fn spark_shares_tables_on_minio_with_keys_from_the_catalog() {
     let (minio, cluster) = crate::trino::start_on_minio(dir.path());
     let python = python_with("spark", &cluster).with(minio.for_trino());
     run(&python, &["test_spark.Writes", "test_spark.Keys", "test_spark_moments.Moments"]);
+    cluster.assert_agreement(0);
+}
+
+#[test]
+fn spark_and_pyiceberg_use_minio_with_signatures_from_the_catalog() {
+    let dir = crate::folder();
+    let (minio, cluster) = crate::trino::start_on_minio(dir.path());
+    let enable = "ALTER CATALOG lake SET ('iceberg.catalog.remote-signing-enabled' = 'true')";
+    cluster.frontends[0].mariadb().ok(enable);
+    let python = python_with("spark", &cluster).with(installed("s3fs")).with(minio.for_trino());
+    run(&python, &["test_signing"]);
     cluster.assert_agreement(0);
 }

@@ -55,12 +55,8 @@ pub struct S3Request {
     pub parameters: BTreeMap<String, String>,
     /// The headers that the signature covers, by their names in lower case.
     pub headers: BTreeMap<String, String>,
-    /// The body, if the signature must fit no other one.
-    pub body: Option<String>,
 }
-codec!(struct S3Request {
-    folders, method, origin, is_virtual_hosted, path, parameters, headers, body
-});
+codec!(struct S3Request { folders, method, origin, is_virtual_hosted, path, parameters, headers });
 
 impl KeyScope {
     /// Returns the scope that reads some folders and, with `writes`, writes all of them.

@@ -112,13 +112,16 @@ impl Minio {
             .expect(0, &[]);
     }
 
-    /// Returns the content of an `engine_keys_file` by which engines get temporary keys.
+    /// Returns the content of an `engine_keys_file` by which engines get temporary keys and
+    /// signatures.
     pub fn engine_keys(&self) -> String {
         let url = &self.url;
         format!(
             "[write s3://{BUCKET}]\nassume-role = arn:aws:iam::123456789012:role/engines\n\
              s3.access-key-id = {KEY}\ns3.secret-access-key = {SECRET}\nclient.region = us-east-1\n\
-             s3.endpoint = {url}\nsts.endpoint = {url}\ns3.path-style-access = true\n"
+             s3.endpoint = {url}\nsts.endpoint = {url}\ns3.path-style-access = true\n\
+             [sign s3://{BUCKET}]\ns3.endpoint = {url}\n\
+             s3.access-key-id = {KEY}\ns3.secret-access-key = {SECRET}\n"
         )
     }
 

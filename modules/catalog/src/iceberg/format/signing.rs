@@ -10,10 +10,8 @@ use serde_json::Value;
 
 use super::refusal::{Reason, Refusal};
 
-mod bulk;
-
-/// The size of a request for a signature, in bytes. Java deletes 250 files at once.
-const REQUEST_BYTES_MAX: usize = 512 << 10;
+/// The size of a request for a signature, in bytes.
+const REQUEST_BYTES_MAX: usize = 256 << 10;
 /// The length of a key in S3, in bytes.
 const KEY_BYTES_MAX: usize = 1024;
 
@@ -31,11 +29,10 @@ enum Effect {
     Read,
     Write,
     List,
-    BulkDelete,
 }
 
 /// The operations: the method, the parameters that each needs, and further ones that it may have.
-const OPERATIONS: [(&str, &str, &str, Effect); 11] = [
+const OPERATIONS: [(&str, &str, &str, Effect); 10] = [
     ("GET", "", "partNumber", Effect::Read),
     ("HEAD", "", "partNumber", Effect::Read),
     ("PUT", "", "", Effect::Write),
@@ -51,7 +48,6 @@ const OPERATIONS: [(&str, &str, &str, Effect); 11] = [
         "continuation-token delimiter encoding-type fetch-owner max-keys start-after",
         Effect::List,
     ),
-    ("POST", "delete", "", Effect::BulkDelete),
 ];
 
 /// The use of a file, or of all files with one beginning.
@@ -72,7 +68,7 @@ pub fn denied(why: &str) -> Refusal {
 /// Parses Iceberg's `RemoteSignRequest`. The frontend chooses the region itself.
 pub fn parse(body: &[u8]) -> Result<S3Request, Refusal> {
     if body.len() > REQUEST_BYTES_MAX {
-        let why = format!("it has more than {REQUEST_BYTES_MAX} bytes. Lower s3.delete.batch-size");
+        let why = format!("it has more than {REQUEST_BYTES_MAX} bytes");
         return Err(Refusal { reason: Reason::TooLarge, ..invalid(&why) });
     }
     let json: Value = serde_json::from_slice(body).map_err(|_| invalid("the body is no JSON"))?;
@@ -98,8 +94,6 @@ pub fn parse(body: &[u8]) -> Result<S3Request, Refusal> {
         }
     }
     request.headers = covered_headers(&json["headers"])?;
-    let is_bulk = request.parameters.contains_key("delete");
-    request.body = text("body").ok().filter(|_| is_bulk).map(str::to_owned);
     Ok(request)
 }
 
@@ -142,15 +136,6 @@ pub fn touches(request: &S3Request, bucket: &str) -> Result<Vec<Touch>, Refusal>
         Effect::Read => vec![touch((bucket, key), false)?],
         Effect::Write => vec![touch((bucket, key), true)?],
         Effect::List => vec![touch((bucket, &request.parameters["prefix"]), false)?],
-        Effect::BulkDelete => {
-            let keys = request.body.as_deref().and_then(bulk::keys).ok_or_else(|| {
-                denied(
-                    "a bulk delete needs a body with 1 to 1,000 plain keys. Delete the files one \
-                     by one, or leave them to the maintenance of the catalog",
-                )
-            })?;
-            keys.iter().map(|key| touch((bucket, key), true)).collect::<Result<_, _>>()?
-        }
     };
     if let Some(source) = request.headers.get(COPY_SOURCE) {
         // The engine sends this header as it is, and stores read these characters differently.
@@ -168,10 +153,17 @@ fn split(path: &str) -> (&str, &str) {
 
 fn effect(request: &S3Request, is_for_bucket: bool) -> Result<Effect, Refusal> {
     let S3Request { method, parameters, .. } = request;
+    // The keys are in the body, and MinIO does not compare that body with its signed digest.
+    if parameters.contains_key("delete") {
+        return Err(denied(
+            "the signature of a bulk delete would open the whole bucket. Delete the files one by \
+             one, or leave them to the maintenance of the catalog",
+        ));
+    }
     let found = OPERATIONS.iter().find(|(known, needed, further, effect)| {
         let allowed = || needed.split_whitespace().chain(further.split_whitespace());
         known == method
-            && is_for_bucket == matches!(effect, Effect::List | Effect::BulkDelete)
+            && is_for_bucket == (*effect == Effect::List)
             && needed.split_whitespace().all(|name| parameters.contains_key(name))
             && parameters.keys().all(|name| allowed().any(|known| known == name))
     });

@@ -1,6 +1,6 @@
 //! Signatures for the requests of engines to S3.
 
-use quorate_guest::{Body, Delegation, Evaluation, Machine, Request, S3Request};
+use quorate_guest::{Body, Delegation, Evaluation, Request, S3Request};
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request};
@@ -35,23 +35,18 @@ fn with(mut wish: Value, member: &str, value: Value) -> Value {
     wish
 }
 
-fn bulk(objects: &str) -> Value {
-    with(wish("POST", "bucket?delete"), "body", json!(format!("<Delete>{objects}</Delete>")))
-}
-
-fn object(key: &str) -> String {
-    format!("<Object><Key>{key}</Key></Object>")
+fn bulk(key: &str) -> Value {
+    let body = format!("<Delete><Object><Key>{key}</Key></Object></Delete>");
+    with(wish("POST", "bucket?delete"), "body", json!(body))
 }
 
 /// Returns what the host would sign, or the status. Checks that the first evaluation answers, so
 /// that no document is read and no command is logged.
 fn sign(client: &Client, table: &str, wish: &Value) -> Result<S3Request, u16> {
     let key = ("idempotency-key", "017F22E2-79B0-7CC3-98C4-DC0C0C07398F");
-    let (request, harness) =
-        (request("POST", &format!("{table}/sign"), wish, &[key]), &client.harness);
-    let (context, request) = (harness.context(), Request::Http(&request));
-    let evaluation =
-        crate::WholeCatalog::evaluate(&harness.session, &context, &harness.store, request, &[]);
+    let request = request("POST", &format!("{table}/sign"), wish, &[key]);
+    let evaluation = client.harness.evaluate(Request::Http(&request));
+    assert_eq!(client.harness.trips().concat(), [""; 0]);
     let Ok(Evaluation::Reply(reply)) = evaluation else { panic!("{evaluation:?}") };
     let Body::Http(answer) = reply.body else { panic!("{reply:?}") };
     match answer.body.iter().find_map(Delegation::of) {
@@ -124,17 +119,12 @@ fn the_host_learns_how_the_bucket_was_read_and_which_headers_count() {
 
 #[test]
 fn a_request_that_could_do_more_than_it_shows_is_refused() {
-    let (client, own) = (client(), object("lake/shop/orders/a&amp;b"));
-    assert!(sign(&client, ORDERS, &bulk(&own.repeat(1000))).unwrap().body.is_some());
+    let client = client();
     let put = |headers| with(wish("PUT", FILE), "headers", headers);
     for (asked, status) in [
         (wish("POST", "bucket?delete"), 403),
-        (bulk(""), 403),
-        (bulk(&own.repeat(1001)), 403),
-        (bulk(&own.repeat(20_000)), 413),
-        (bulk(&format!("{own}<Object ><Key>other</Key></Object>")), 403),
-        (bulk(&object("lake/shop/orders/x</Key><Key>other")), 403),
-        (bulk(&object("lake/shop/orders/&#46;&#46;/x")), 403),
+        (bulk("lake/shop/orders/x"), 403),
+        (bulk(&"x".repeat(300_000)), 413),
         (wish("GET", "bucket?list-type=2"), 403),
         (wish("GET", "bucket?prefix=lake/shop/orders/&%70refix="), 400),
         (wish("GET", "bucket?prefix=lake/shop/orders/&policy"), 403),

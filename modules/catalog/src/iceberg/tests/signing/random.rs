@@ -6,7 +6,7 @@ use proptest::test_runner::RngSeed;
 use quorate_guest::percent_encode;
 use serde_json::{Value, json};
 
-use super::{bulk, client, object, sign, wish, with};
+use super::{bulk, client, sign, wish, with};
 
 /// The beginnings of keys outside of the folder of `orders`.
 const FOREIGN: &[&str] = &["lake/shop/orders2/", "lake/shop/orders", "lake/shop/", "lake/", ""];
@@ -54,7 +54,7 @@ fn wishes() -> impl Strategy<Value = (Value, Need)> {
         let copy = json!({ "x-amz-copy-source": [format!("/bucket/{}", encoded(&second))] });
         match form {
             0 => (wish("GET", &format!("bucket?list-type=2&prefix={path}")), need),
-            1 => (bulk(&(object(&key) + &object(&second))), both),
+            1 => (bulk(&key), Need::More),
             2 => (with(wish("PUT", &format!("bucket/{path}")), "headers", copy), both),
             _ => (wish(method, &format!("bucket/{path}?{query}")), need.max(own)),
         }
