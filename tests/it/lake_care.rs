@@ -320,3 +320,20 @@ for name, keys in [('a', ['data/dir/']), ('odd', ['data/x//y']), ('z', [])]:
         "{listed}"
     );
 }
+
+#[test]
+fn no_clean_up_deletes_a_file_of_a_table_that_has_left_for_another_catalog() {
+    let site = Site::new();
+    site.python(
+        "import requests
+put(create('stays').location() + '/data/x.orphan')
+put(create('leaves').location() + '/data/y.orphan')
+left = requests.post(URIS[0] + '/v1/lake/namespaces/shop/tables/leaves/unregister').json()
+old().register_table('shop.leaves', left['metadata-location']).append(rows(3))",
+    );
+    site.quorate("clean", &["--delete", "--unknown-tables", "--other-files"]).expect(0, &[]);
+    assert_eq!((site.count("x.orphan"), site.count("y.orphan")), (0, 1));
+    let back =
+        "lake.register_table('shop.back', old().load_table('shop.leaves').metadata_location)";
+    assert_eq!(site.python(&format!("{back}\nids('back')")), "[1, 2, 3]\n");
+}

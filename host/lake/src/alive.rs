@@ -51,7 +51,7 @@ pub enum Kept {
     Doubt,
     /// It is in a folder of a table whose `gc.enabled` is off.
     Shared,
-    /// It is in the folder of a staged table, or a streaming writer may still commit it.
+    /// It is in the folder of a staged or unregistered table, or a writer may still commit it.
     Staged,
     /// It is in another warehouse inside this one.
     Foreign,

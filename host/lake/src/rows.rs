@@ -178,7 +178,8 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             "LIVE" => State::Live,
             "DROPPED" => State::Recoverable,
             "PURGED" => State::Purged,
-            "STAGED" => State::Staged,
+            // In both, others write files of which the catalog knows nothing.
+            "STAGED" | "UNREGISTERED" => State::Staged,
             other => bail!("the catalog has the unknown state '{other}'; use a newer program"),
         };
         let (role, chosen_ms) = detail.split_once(' ').unwrap_or((detail.as_str(), ""));
@@ -234,6 +235,8 @@ mod tests {
             row("TABLE", "PURGED", "DATA 7"),
             row("VIEW", "DROPPED", "EARLIER"),
         ];
+        let left = parse(vec![row("TABLE", "UNREGISTERED", "DATA")]).unwrap().0;
+        assert_eq!(crate::owners::Owners::new(&left).staged, [left.folders[0].place.clone()]);
         let Inventory { folders, chosen, .. } = parse(rows).unwrap().0;
         assert_eq!(chosen, [(folders[2].place.clone(), 7000)]);
         let roles: Vec<_> = folders.iter().map(|folder| folder.role).collect();

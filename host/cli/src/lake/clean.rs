@@ -151,7 +151,7 @@ fn explain(reason: Kept, wanted: &Wanted) -> &'static str {
         Kept::UnknownTable => "they are in the folders of unknown tables",
         Kept::Doubt => "a table that could not be read may need them",
         Kept::Shared => "their tables have gc.enabled off",
-        Kept::Staged => "their tables are being created, or quorate.holds keeps them for writers",
+        Kept::Staged => "their tables are being created, or quorate.holds keeps them",
         Kept::Foreign => "their folders are other warehouses, with a .quorate.json of their own",
         Kept::Link => "they are symbolic links, or lie behind one",
     }

@@ -139,7 +139,7 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     if keys.iter().any(|key| OUTCOMES.contains(change.store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
-    let wants_keys = matches!(client, Client::Engine { .. });
+    let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
     publication::gate::check(change.store, &action)?;
     if let Action::Restore(step) = action {
@@ -150,7 +150,7 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
         return change.maintain(*step);
     }
     let mut warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
-    let Done { answer, object, with_keys } = change.run(action, wants_keys)?;
+    let Done { answer, object, with_keys } = change.run(action, is_engine)?;
     warnings.append(&mut change.notes);
     for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);
@@ -199,7 +199,7 @@ impl<'a> Change<'a> {
         Self { store, stamp, context, seen, hearing, upkeep: Upkeep::Done, notes: Vec::new() }
     }
 
-    fn run(&mut self, action: Action, wants_keys: bool) -> Result<Done, Refusal> {
+    fn run(&mut self, action: Action, is_engine: bool) -> Result<Done, Refusal> {
         let asked = self.seen.asked.unwrap_or(Ways::KEYS);
         match action {
             Action::CreateWarehouse { name, location, properties } => {
@@ -226,13 +226,13 @@ impl<'a> Change<'a> {
             Action::Commit(swap) => {
                 let object = self.commit_for_caller(*swap)?;
                 let keys =
-                    wants_keys.then(|| Keys::of(&self.access(), &object)?.by(asked)).flatten();
+                    is_engine.then(|| Keys::of(&self.access(), &object)?.by(asked)).flatten();
                 let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
                 let answer = answer::loaded(&object, None);
                 return Ok(Done { answer, object: Some(object.id), with_keys });
             }
             Action::Stage { swap, metadata } => {
-                let keys = self.stage(&swap)?.filter(|_| wants_keys).and_then(|it| it.by(asked));
+                let keys = self.stage(&swap)?.filter(|_| is_engine).and_then(|it| it.by(asked));
                 let keys = keys.map(|keys| keys.spelled(swap.metadata.spelling()));
                 let answer = |keys: Option<&Keys>| match &metadata {
                     Some(metadata) => answer::shown(None, metadata, None, keys),
@@ -251,6 +251,9 @@ impl<'a> Change<'a> {
                 swaps.into_iter().try_for_each(|swap| self.commit_for_caller(swap).map(drop))?;
             }
             Action::Rename { object, namespace, name } => self.rename(&object, namespace, name)?,
+            Action::Drop { object, purge: false } if is_engine => {
+                return Ok(answer::loaded(&self.unregister(&object)?, None).into());
+            }
             Action::Drop { object, purge } => self.drop(&object, purge)?,
             Action::Recover { id, warehouse, from, to } => self.recover(id, warehouse, from, to)?,
             Action::CreateTag { warehouse, name, at } => self.create_tag(warehouse, name, at)?,

@@ -36,5 +36,6 @@ mod signing;
 mod spelling;
 mod staging;
 mod tables;
+mod unregister;
 mod updates;
 mod views;

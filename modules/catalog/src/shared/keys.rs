@@ -146,6 +146,7 @@ pub mod tag {
     pub const LEDGERS: u8 = 103;
     pub const USED: u8 = 104;
     pub const RETIRED: u8 = 105;
+    pub const UNREGISTERED: u8 = 108;
 
     // The tables in `iceberg/state/history/notes.rs`.
     pub const SNAPSHOT_NOTES: u8 = 106;

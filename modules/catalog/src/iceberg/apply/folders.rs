@@ -16,6 +16,7 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::delegation::{gives_keys, is_nameable};
 use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
 };
@@ -301,6 +302,8 @@ impl Change<'_> {
                     if is_back {
                         owner.folders.extend(other.folders);
                         lifecycle::registered_again(self.store, &key, &dropped, who.id);
+                    } else if UNREGISTERED.contains(self.store, &id) {
+                        return Err(self.taken(url, id));
                     } else if is_namesake && !is_purged && is_trusted {
                         lifecycle::superseded(self.store, &key, dropped);
                         is_alone = false;
@@ -444,7 +447,9 @@ impl Change<'_> {
                 }
                 Holder::Dropped { levels, name } => {
                     let object = DROPPED.get(store, &(warehouse, Levels(levels), name, id))?.object;
-                    let name = format!("the dropped {} {}", object.kind.name(), object.name);
+                    let how =
+                        if UNREGISTERED.contains(store, &id) { "unregistered" } else { "dropped" };
+                    let name = format!("the {how} {} {}", object.kind.name(), object.name);
                     (object.securable(warehouse), name)
                 }
                 Holder::Staged { namespace, name, .. } => {

@@ -7,7 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches;
-use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES};
+use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES, UNREGISTERED};
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use crate::iceberg::state::maintenance::due;
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
@@ -271,7 +271,13 @@ impl Change<'_> {
                 let others = owners::within(self.store, Part::Locations, &dropped.object.location);
                 // In a folder that it shares with its successor, its files are that one's garbage.
                 let is_alone = others.iter().all(|other| other == id);
-                let purge = is_alone && may_delete_files(&definition.properties);
+                let has_left = UNREGISTERED.contains(self.store, id);
+                if has_left {
+                    let folder = &dropped.object.location;
+                    self.notes
+                        .push(format!("The files of the unregistered table stay in {folder}"));
+                }
+                let purge = is_alone && !has_left && may_delete_files(&definition.properties);
                 lifecycle::erased(self.store, self.stamp, key, &Dropped { purge, ..dropped });
             }
         }

@@ -1,10 +1,13 @@
-//! Commands that rename, drop and recover tables and views.
+//! Commands that rename, drop, unregister and recover tables and views.
+
+use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event, Place};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::names::{check_name, dotted};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::Named;
+use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, name_key};
 use crate::iceberg::state::lifecycle;
 use crate::iceberg::state::model::{Dropped, Kind, Object};
@@ -69,6 +72,20 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Drops a table for another catalog to take, and returns its last record.
+    pub(super) fn unregister(&mut self, wanted: &Named) -> Result<Object, Refusal> {
+        let object = self.named(wanted)?;
+        let Place { warehouse, .. } = self.place(object.namespace)?;
+        self.access().check(
+            ObjectPrivilege::Select,
+            object.securable(warehouse.id),
+            &object.name,
+        )?;
+        UNREGISTERED.put(self.store, &object.id, &self.stamp.time_us);
+        self.drop(wanted, false)?;
+        Ok(object)
+    }
+
     /// Recovers a dropped object under the name and in the namespace `to`.
     pub(super) fn recover(
         &mut self,
@@ -86,6 +103,13 @@ impl Change<'_> {
             let message = format!("Cannot recover {full}: it was dropped more than a day ago");
             return Err(Refusal::new(Reason::NoTable, message));
         };
+        if UNREGISTERED.contains(self.store, &id) {
+            let message = format!(
+                "Cannot recover {full}: it was unregistered, and another catalog may have changed \
+                 it. Register its newest metadata file"
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
         let place = self.place(namespace)?;
         let Place { warehouse, namespace: to } = &place;
         self.check_free(to, &name, |_, taken| {

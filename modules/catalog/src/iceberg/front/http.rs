@@ -73,7 +73,7 @@ fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_
     let outcome = key.map(|key| key.outcome(&scope)).transpose()?.flatten();
     let key = key.map(|key| key.stored);
     let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
-    let client = match creates && is_wanted(request) {
+    let client = match creates && is_wanted(request) || operation == Operation::UnregisterTable {
         true => Client::Engine { key },
         false => Client::Http { key },
     };
@@ -149,6 +149,7 @@ impl Call<'_> {
             Operation::CommitTable => self.commit(Table),
             Operation::DropTable => self.drop(Table),
             Operation::RegisterTable => self.register(Table),
+            Operation::UnregisterTable => self.unregister(),
             Operation::RenameTable => self.rename(Table),
             Operation::ReportMetrics => self.report_metrics(),
             Operation::CommitTransaction => self.commit_transaction(),

@@ -12,7 +12,7 @@ use quorate_sql::SystemPrivilege;
 
 use super::maintenance::relations::cleaned;
 use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::holds::sharing;
+use crate::iceberg::state::holds::{UNREGISTERED, sharing};
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
@@ -167,6 +167,9 @@ fn describe_owner(
             let object = OBJECTS.get(store, &id)?;
             let (_, levels, state) = place(store, object.namespace)?;
             (dotted(&levels, Some(&object.name)), object.kind.name(), state)
+        }
+        Holder::Dropped { levels, name } if UNREGISTERED.contains(store, &id) => {
+            (dotted(levels, Some(name)), "table", "UNREGISTERED")
         }
         Holder::Dropped { levels, name } => {
             let key = (owner.warehouse, Levels(levels.clone()), name.clone(), id);

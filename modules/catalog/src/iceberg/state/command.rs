@@ -38,7 +38,8 @@ pub enum Client {
         /// The key under which the answer is recorded, if the request has an `Idempotency-Key`.
         key: Option<(u64, u64)>,
     },
-    /// An HTTP request for a new table, whose client also wants keys of the storage.
+    /// An HTTP request whose client goes on to use the files of a table. With a new table, the
+    /// client gets keys of the storage. With [`Action::Drop`], the table is unregistered.
     Engine {
         /// As for `Http`. The recorded answer has no keys.
         key: Option<(u64, u64)>,

@@ -12,6 +12,7 @@
 //! | 103 | object id | [`Ledger`] |
 //! | 104 | history id, snapshot id | the time at which the snapshot was last a head |
 //! | 105 | object id | its [`Retired`] documents |
+//! | 108 | id of an [unregistered](UNREGISTERED) table | the time at which it left |
 
 use quorate_guest::{Table, WriteStore, codec, versioned};
 
@@ -40,6 +41,9 @@ pub const BACKUP_MOMENT: &str = "@backup";
 pub const BACKUPS: Table<u64, BackupHold> = Table::new(tag::BACKUPS);
 /// The facts about warehouses, by id. Most have none.
 pub const ESTATES: Table<u64, Estate> = Table::new(tag::ESTATES);
+/// The dropped tables that another catalog may have now. Such a table keeps its folders, in which
+/// no clean deletes, until it is registered again or erased. Nothing else brings it back.
+pub const UNREGISTERED: Table<u64, u64> = Table::new(tag::UNREGISTERED);
 
 /// A backup of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,6 +137,9 @@ pub fn recovered(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped) 
 
 /// Removes the rows of a table or view that the catalog forgets.
 pub fn forget(store: &mut dyn WriteStore, id: u64) {
+    if UNREGISTERED.contains(store, &id) {
+        UNREGISTERED.delete(store, &id);
+    }
     TENURES.delete(store, &id);
     LEDGERS.delete(store, &id);
     retired::save(store, id, Vec::new());

@@ -195,6 +195,7 @@ pub fn dropped(
     owners::set_holder(store, object.id, holder);
     let event = Event {
         action: match (object.kind, purge) {
+            _ if holds::UNREGISTERED.contains(store, &object.id) => "unregister table",
             (Kind::Table, false) => "drop table",
             (Kind::Table, true) => "purge table",
             (Kind::View, _) => "drop view",

@@ -8,7 +8,8 @@
 use quorate_guest::{Codec, DecodeError, Failure, Job, Key, ReadStore, WriteStore, codec};
 
 use super::history;
-use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, STAGED};
+use super::holds::UNREGISTERED;
+use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, STAGED, WAREHOUSES};
 use super::maintenance::jobs;
 use super::model::{Dropped, Object};
 use super::moments::{HELD, Recorder, prune};
@@ -27,6 +28,8 @@ pub use crate::shared::model::RECOVERABLE_US;
 /// The time for which a staged table keeps its folders, in microseconds: three days. After that,
 /// `quorate lake clean` takes its first files for garbage.
 pub const STAGED_US: u64 = 3 * RECOVERABLE_US;
+/// The time between two looks whether the catalog of an unregistered table still exists.
+const UNREGISTERED_US: u64 = 90 * RECOVERABLE_US;
 /// The number of rows that one step removes.
 const STEP_ROWS: usize = 256;
 /// The number of expired snapshots that one job removes, in steps.
@@ -210,6 +213,11 @@ pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(),
     }
     let store = &mut Recorder::new(store, now);
     match removal {
+        Removal::Dropped { warehouse, id, .. }
+            if UNREGISTERED.contains(store, &id) && WAREHOUSES.contains(store, &warehouse) =>
+        {
+            begin_at(store, now.time_us + UNREGISTERED_US, &removal);
+        }
         Removal::Dropped { warehouse, levels, name, id } => {
             let key = (warehouse, Levels(levels), name, id);
             let Some(dropped) = DROPPED.get(store, &key) else { return Ok(()) };

@@ -30,6 +30,7 @@ impl Check<'_> {
             }
             tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
             tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,
+            tag::UNREGISTERED => decoded::<u64>(value).and(has_owner())?,
             tag::RETIRED => {
                 decoded::<Vec<Retired>>(value).and(is_owner(decoded_key::<(u64, u8)>(key)?.0))?
             }

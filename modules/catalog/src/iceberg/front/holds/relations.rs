@@ -164,6 +164,8 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
             Hold::Fork { base, first, time_us } => {
                 ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_us)
             }
+            // A clean learns this from the state of the folders.
+            Hold::Unregistered { .. } => return None,
             Hold::Registered(document) => ("REGISTERED", document, none, 0),
             Hold::Retired { document, used_us, .. } => ("RETIRED", document, none, used_us),
             Hold::Writer { name, pending_us, until_us } => {
@@ -227,6 +229,8 @@ const SHARED: &str = "Other programs may have files in the folder, so orphan fil
 const FOREIGN: &str = "The folder had files when a user without rights on all tables chose it, so \
     all files stay. An administrator can run ALTER TABLE .. EXECUTE share_folders() or \
     own_folders().";
+const UNREGISTERED: &str = "Another catalog may have the table, so all files in its folders stay. \
+    Registering it again or ERASE TABLE ends the hold.";
 const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
 
 fn told(hold: Hold, now_us: u64) -> Option<Told> {
@@ -247,6 +251,9 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         Hold::Folder { url, sharing: Sharing::Shared } => ("FOLDER", Some(url), [None; 2], SHARED),
         Hold::Folder { url, sharing: Sharing::Foreign } => {
             ("FOLDER", Some(url), [None; 2], FOREIGN)
+        }
+        Hold::Unregistered { document, time_us } => {
+            ("UNREGISTERED", Some(document), [Some(time_us), None], UNREGISTERED)
         }
         Hold::Gc => ("GC", None, [None; 2], GC),
         // These keep nothing, or are parts of a hold of the whole catalog.

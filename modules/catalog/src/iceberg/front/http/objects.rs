@@ -158,6 +158,18 @@ impl Call<'_> {
         self.log(Action::Drop { object: named(object), purge })
     }
 
+    /// Hands a table over to another catalog. The answer has the last document, so the table stays
+    /// if that document cannot be read.
+    pub(super) fn unregister(&self) -> Evaluated {
+        let object = self.object(Kind::Table)?;
+        let pointer = object.metadata.clone();
+        let logged = self.log(Action::Drop { object: named(object), purge: false })?;
+        Ok(match self.scope.metadata(&pointer)? {
+            Some(_) => logged,
+            None => Evaluation::Read(vec![pointer.location]),
+        })
+    }
+
     pub(super) fn rename(&self, kind: Kind) -> Evaluated {
         let body = Json::parse(request(&self.request.body)?)?;
         let from = Identifier::parse(body.need_raw("source")?)?;

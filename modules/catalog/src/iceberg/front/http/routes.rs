@@ -25,6 +25,7 @@ pub enum Operation {
     CommitTable,
     DropTable,
     RegisterTable,
+    UnregisterTable,
     RenameTable,
     ReportMetrics,
     CommitTransaction,
@@ -89,7 +90,11 @@ const ROUTES: [Route; 37] = [
     ("GET", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", None),
     ("DELETE", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", None),
     ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks", None),
-    ("POST", "/v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister", None),
+    (
+        "POST",
+        "/v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister",
+        Some(Operation::UnregisterTable),
+    ),
     (
         "GET",
         "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",

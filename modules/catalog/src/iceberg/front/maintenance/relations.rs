@@ -12,6 +12,7 @@ use quorate_sql::ObjectPrivilege;
 use super::health;
 use super::statements::check_worker;
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace,
 };
@@ -230,6 +231,7 @@ fn inner_switch(
         Holder::Database => Some(id),
         Holder::Live => OBJECTS.get(store, &id).map(|object| object.namespace),
         Holder::Staged { namespace, .. } => Some(*namespace),
+        Holder::Dropped { .. } if UNREGISTERED.contains(store, &id) => return Some(false),
         Holder::Dropped { levels, name } => {
             let dropped = DROPPED.get(store, &(key.0, Levels(levels.clone()), name.clone(), id));
             if dropped.as_ref().is_some_and(|dropped| dropped.purge) {

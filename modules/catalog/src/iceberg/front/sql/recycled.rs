@@ -4,6 +4,7 @@ use quorate_guest::{Evaluation, Failure, RelationPage, Value};
 use quorate_sql::ShowFilter;
 
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
 use crate::iceberg::state::model::{Dropped, Kind};
 use crate::iceberg::state::moments::held_until;
@@ -26,7 +27,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         // dropped too.
         let catalog =
             WAREHOUSES.get(store, &warehouse).filter(|_| DEFINITIONS.contains(store, &id))?;
-        if !access.sees(dropped.object.securable(warehouse)) {
+        if !access.sees(dropped.object.securable(warehouse)) || UNREGISTERED.contains(store, &id) {
             return None;
         }
         let kind = match dropped.object.kind {

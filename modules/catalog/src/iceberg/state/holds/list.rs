@@ -6,7 +6,7 @@ use super::former::saved;
 use super::ledger::Ledger;
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
-use super::{BACKUP_MOMENT, BACKUPS, ESTATES};
+use super::{BACKUP_MOMENT, BACKUPS, ESTATES, UNREGISTERED};
 use crate::iceberg::format::folders::{is_in, resolve};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
@@ -45,6 +45,8 @@ pub enum Hold {
     Folder { url: String, sharing: Sharing },
     /// `gc.enabled` is off.
     Gc,
+    /// The table has left for another catalog with this document.
+    Unregistered { document: String, time_us: u64 },
 }
 
 /// A warehouse, table or view with its holds.
@@ -161,6 +163,8 @@ pub fn of_object(
         holds.push(pause(now_us, &settings));
     }
     holds.extend((!may_delete_files(settings.own())).then_some(Hold::Gc));
+    let left_us = UNREGISTERED.get(store, &id);
+    holds.extend(left_us.map(|time_us| Hold::Unregistered { document: last.clone(), time_us }));
     let folders = sharing::of(store, id, &owner);
     if !holds.is_empty() || folders.iter().any(|(_, sharing)| *sharing != Sharing::Own) {
         let folders = folders.into_iter();

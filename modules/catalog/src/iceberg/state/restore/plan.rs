@@ -12,6 +12,7 @@ use super::{CHANGED_MAX, COMPARED_MAX, changed, too_large};
 use crate::iceberg::format::metadata::properties::restored;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
 use crate::iceberg::state::model::{Namespace, Object, Properties};
 use crate::iceberg::state::moments::{self, ERASED, Past};
@@ -26,6 +27,8 @@ const ERASED_MAX: usize = 256;
 /// The reason why a dropped table or view cannot come back.
 const LOST: &str = "it was dropped, and a registered table has its folder now. Restore the other \
                     tables one by one";
+const WAS_ERASED: &str = "it stays as it is now, because it was erased from the history";
+const HAS_LEFT: &str = "it was unregistered, and comes back only if you register it";
 
 /// The differences between the present and a moment.
 pub struct Plan {
@@ -35,8 +38,8 @@ pub struct Plan {
     pub databases: Vec<Database>,
     /// The tables and views that may differ.
     pub items: Vec<Item>,
-    /// The tables that stay as they are, because they were erased from the moment.
-    erased: Vec<Placed>,
+    /// The tables that stay as they are, erased or unregistered, each with its warning.
+    erased: Vec<(Placed, String)>,
 }
 
 /// A database that differs from the moment.
@@ -202,8 +205,8 @@ impl Plan {
 
     /// Returns the differences from the moment that remain, each with the name of its object.
     pub fn warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
-        let erased = ["it stays as it is now, because it was erased from the history".to_owned()];
-        let erased = self.erased.iter().map(|table| (table.name(), &erased[..]));
+        let erased =
+            self.erased.iter().map(|(table, why)| (table.name(), std::slice::from_ref(why)));
         let databases =
             self.databases.iter().map(|it| (dotted(&it.levels, None), &it.warnings[..]));
         let items = self.items.iter();
@@ -230,7 +233,7 @@ impl Plan {
     /// Removes what the caller may not see. Returns whether any of it would change.
     pub(crate) fn hide(&mut self, access: &Access<'_>) -> bool {
         let warehouse = self.warehouse;
-        self.erased.retain(|table| access.sees(table.object.securable(warehouse)));
+        self.erased.retain(|(table, _)| access.sees(table.object.securable(warehouse)));
         // Another database may have the name now.
         let sees = |Database { on, now, .. }: &Database| {
             let now = now.as_ref().map_or(*on, |now| Securable::database(warehouse, now.id));
@@ -276,12 +279,16 @@ struct Sides<'a> {
 }
 
 impl Sides<'_> {
-    /// Returns the tables in or below a namespace that were erased from the moment.
-    fn erased(&self, top: &[String]) -> Vec<Placed> {
+    /// Returns the tables in or below a namespace that were erased from the moment or have left.
+    fn erased(&self, top: &[String]) -> Vec<(Placed, String)> {
         let erased = ERASED.scan_prefix(self.now, &self.warehouse).take(ERASED_MAX);
         let erased = erased.filter(|(_, lsn)| self.past.lsn < *lsn);
         let erased = erased.filter_map(|((_, id), _)| Placed::live(self.now, self.warehouse, id));
-        erased.filter(|table| table.levels.starts_with(top)).collect()
+        let left = UNREGISTERED.iter(self.now).take(ERASED_MAX);
+        let left = left.filter_map(|(id, _)| Placed::live(self.past, self.warehouse, id));
+        let left = left.map(|table| (table, HAS_LEFT.to_owned()));
+        let all = erased.map(|table| (table, WAS_ERASED.to_owned())).chain(left);
+        all.filter(|(table, _)| table.levels.starts_with(top)).collect()
     }
 
     fn then_database(&self, levels: &[String]) -> Option<Namespace> {
@@ -301,9 +308,9 @@ impl Sides<'_> {
         (database.differs() || !database.warnings.is_empty()).then_some(database)
     }
 
-    /// Compares one object. Returns `None` if it is as it was, or if it was erased.
+    /// Compares one object. Returns `None` if it is as it was, erased or unregistered.
     fn item(&self, id: u64) -> Option<Item> {
-        if self.past.is_erased(id) {
+        if self.past.is_erased(id) || UNREGISTERED.contains(self.now, &id) {
             return None;
         }
         let then = Placed::live(self.past, self.warehouse, id);
@@ -334,6 +341,11 @@ impl Sides<'_> {
         if self.past.is_erased(id) {
             let name = dotted(levels, Some(name));
             let message = format!("Cannot restore table {name}: it was erased from the history");
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        if UNREGISTERED.contains(self.now, &id) {
+            let message =
+                format!("Cannot restore table {}: {HAS_LEFT}", dotted(levels, Some(name)));
             return Err(Refusal::new(Reason::Argument, message));
         }
         let mut items: Vec<_> = self.item(id).into_iter().collect();

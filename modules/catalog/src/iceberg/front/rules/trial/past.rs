@@ -47,7 +47,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
     let is_named = snapshot.as_ref().is_some_and(|snapshot| snapshot.operation == action);
     let (operation, has_summary) = match action {
         "create table" | "create view" => (Operation::Create, true),
-        "drop table" | "drop view" | "purge table" => (Operation::Drop, false),
+        "drop table" | "drop view" | "purge table" | "unregister table" => (Operation::Drop, false),
         "erase table" => (Operation::Erase, false),
         "rename" => (Operation::Rename, false),
         "recover" => (Operation::Recover, false),
