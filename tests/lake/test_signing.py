@@ -8,7 +8,7 @@ import unittest
 sys.path.insert(0, os.environ["S3FS_FOLDER"])
 
 import requests
-from clients import COLUMNS, URIS, pyiceberg, rows
+from clients import COLUMNS, URIS, duck, pyiceberg, rows
 from pyiceberg.exceptions import SignError
 from spark import Spark, SparkError, session
 from tools import sql
@@ -86,6 +86,32 @@ class ByPyIceberg(Case):
         self.assertEqual([answer.status_code for answer in answers], [200, 412, 403])
 
 
+class OnBranch(Case):
+    def test_a_reader_writes_on_a_branch_with_signatures_and_with_keys(self) -> None:
+        original = self.lake.create_table(self.t, COLUMNS)
+        original.append(rows(1))
+        credential = self.reader()
+        sql(
+            "CREATE BRANCH dev ON CATALOG lake",
+            f"GRANT USAGE ON CATALOG `lake@dev` TO USER {self.space}",
+        )
+        vended = SIGNED | {"header.X-Iceberg-Access-Delegation": "vended-credentials"}
+        for id, settings in ((2, vended), (3, SIGNED)):
+            table = pyiceberg(0, "lake@dev", **settings, credential=credential).load_table(self.t)
+            table.append(rows(id))
+            with self.assertRaisesRegex((OSError, SignError), "(?i)403|denied"):
+                table.io.new_output(f"{original.location()}/x").create(overwrite=True).close()
+        connection = duck(0, "lake@dev")
+        connection.sql(f"SET s3_endpoint = '{STORE.removeprefix('http://')}'")
+        connection.sql(f"INSERT INTO lake.{self.t} SELECT sum(id), 0 FROM lake.{self.t}")
+        self.assertEqual((self.ids(), self.ids("lake@dev")), ([1], [1, 2, 3, 6]))
+
+        sql("MERGE BRANCH dev INTO lake")
+        self.assertEqual(self.ids(), [1, 2, 3, 6])
+        merged = original.io.new_output(f"{table.location()}/x")
+        self.assertRaisesRegex(SignError, "403", merged.create(overwrite=True).close)
+
+
 class BySpark(Case):
     def test_spark_writes_lists_and_deletes_single_files(self) -> None:
         parts = {"s3.multipart.part-size-bytes": str(PART_BYTES), "s3.multipart.threshold": "1"}
@@ -103,9 +129,8 @@ class BySpark(Case):
         file.write(bytes(PART_BYTES + 1))
         file.close()
         old = f"table => '{t}', older_than => {FUTURE}, prefix_listing => true"
-        remove = f"CALL system.remove_orphan_files({old}"
-        self.assertEqual(spark(f"{remove}, dry_run => true)"), [(orphan,)])
-        self.assertRaisesRegex(SparkError, "Forbidden", spark, f"{remove})")
+        self.assertEqual(spark(f"CALL system.remove_orphan_files({old})"), [(orphan,)])
+        self.assertTrue(table.io().newInputFile(orphan).exists(), "no bulk delete is signed")
         table.io().deleteFile(orphan)
         self.assertFalse(table.io().newInputFile(orphan).exists())
         self.assertEqual(self.ids(), [1, 3])

@@ -1,7 +1,7 @@
 //! Commands and jobs that create, renew and end branches. [`run`] runs a command on a branch.
 
 use quorate_guest::store::prefix_end;
-use quorate_guest::{Context, Job, Key, Reply, WriteStore};
+use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore};
 use quorate_sql::ObjectPrivilege::{Alter, Usage};
 
 use super::Change;
@@ -56,11 +56,19 @@ pub fn apply(
             change.tell_of_branch(&branch, "drop branch");
         }
         BranchCommand::Run { id, number, command } => {
-            let branch = branches::by_id(store, id).filter(|branch| branch.number == number);
-            return run::logged(context, store, branch.ok_or_else(ended)?, *command);
+            let branch = in_life(store, id, number)?;
+            return run::logged(context, store, branch, *command, None);
+        }
+        BranchCommand::RunSigned { id, number, command, asked } => {
+            let branch = in_life(store, id, number)?;
+            return run::logged(context, store, branch, *command, Some(asked));
         }
     }
     Ok(Reply::done())
+}
+
+fn in_life(store: &dyn ReadStore, id: u64, number: u64) -> Result<Branch, Refusal> {
+    branches::by_id(store, id).filter(|branch| branch.number == number).ok_or_else(ended)
 }
 
 fn ended() -> Refusal {

@@ -19,7 +19,8 @@ const COPY_SOURCE: &str = "x-amz-copy-source";
 /// The headers of S3 that pass, without `x-amz-`. Access lists, locks and metadata do not: MinIO
 /// takes some metadata as an order to unpack an archive.
 const HEADERS: &str = "api-version content-sha256 copy-source decoded-content-length \
-    expected-bucket-owner mp-object-size sdk-checksum-algorithm storage-class te trailer user-agent";
+    expected-bucket-owner mp-object-size sdk-checksum-algorithm storage-class te trailer \
+    user-agent";
 /// The beginnings of further ones.
 const HEADER_FAMILIES: [&str; 3] = ["checksum-", "copy-source-", "server-side-encryption"];
 

@@ -7,6 +7,7 @@ use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::branches::{Branch, Branched};
 use crate::iceberg::state::command::Command;
+use crate::iceberg::state::delegation::Ways;
 
 pub mod relation;
 pub mod statements;
@@ -15,11 +16,16 @@ pub mod statements;
 pub fn confined(
     branched: &Branched<'_>,
     evaluation: Evaluation<Command>,
+    asked: Option<Ways>,
 ) -> Result<Evaluation<BranchCommand>, Refusal> {
     let Branch { id, number, ref home, .. } = branched.branch;
     let wrap = |command: Command| {
         admit(branched, &command.action)?;
-        Ok::<_, Refusal>(BranchCommand::Run { id, number, command: Box::new(command) })
+        let command = Box::new(command);
+        Ok::<_, Refusal>(match asked.filter(|ways| ways.signatures) {
+            Some(asked) => BranchCommand::RunSigned { id, number, command, asked },
+            None => BranchCommand::Run { id, number, command },
+        })
     };
     Ok(match evaluation {
         Evaluation::Reply(reply) => Evaluation::Reply(reply),

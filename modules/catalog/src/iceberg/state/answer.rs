@@ -91,7 +91,7 @@ fn with_config(mut body: Vec<BodyPart>, etag: Option<String>, keys: Option<&Keys
         (None, None) => body.push(BodyPart::Bytes(b",\"config\":{}}".to_vec())),
         (Some(keys), None) => {
             body.extend([BodyPart::Bytes(b",\"config\":{".to_vec()), keys.part()]);
-            body.extend(credential("},", keys));
+            body.extend(credential("},", keys, keys.further_prefixes()));
         }
     }
     let answer = HttpAnswer { body, ..HttpAnswer::new(200) };
@@ -128,20 +128,30 @@ pub(crate) fn signature(request: S3Request) -> HttpAnswer {
     answer.with_header("content-type", "application/json").with_header("cache-control", reuse)
 }
 
-/// Returns the keys of the storage for a table.
+/// Returns the keys of the storage for a table. Java's library demands a single credential here.
 pub fn credentials(keys: &Keys) -> HttpAnswer {
-    let answer = HttpAnswer { body: credential("{", keys).into(), ..HttpAnswer::new(200) };
+    let answer = HttpAnswer { body: credential("{", keys, []), ..HttpAnswer::new(200) };
     let answer = answer.with_header("content-type", "application/json");
     answer.with_header("cache-control", "no-store")
 }
 
-/// Returns the last field of an object: the list with the credential for a table.
-fn credential(begin: &str, keys: &Keys) -> [BodyPart; 3] {
-    let mut prefix = Output::default();
-    prefix.string(&keys.prefix());
-    let head =
-        format!("{begin}\"storage-credentials\":[{{\"prefix\":{},\"config\":{{", prefix.finish());
-    [BodyPart::Bytes(head.into_bytes()), keys.part(), BodyPart::Bytes(CREDENTIALS_END.to_vec())]
+/// Returns the last field of an object: the list with the credential for a table, and with the same
+/// credential for further prefixes.
+fn credential(
+    begin: &str,
+    keys: &Keys,
+    further: impl IntoIterator<Item = String>,
+) -> Vec<BodyPart> {
+    let (mut parts, first) = (Vec::new(), format!("{begin}\"storage-credentials\":["));
+    for text in [keys.prefix()].into_iter().chain(further) {
+        let mut prefix = Output::default();
+        prefix.string(&text);
+        let before = if parts.is_empty() { &first } else { "}}," };
+        let head = format!("{before}{{\"prefix\":{},\"config\":{{", prefix.finish());
+        parts.extend([BodyPart::Bytes(head.into_bytes()), keys.part()]);
+    }
+    parts.push(BodyPart::Bytes(CREDENTIALS_END.to_vec()));
+    parts
 }
 
 /// Returns the `ETag` of an object's metadata. Metadata without old snapshots has another one.

@@ -7,6 +7,9 @@
 //!
 //! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
 //! both, so a signature allows what temporary keys would allow.
+//!
+//! Keys of a branch write only the table's location there, and keys of the lake write no folder of
+//! a branch. Both read all folders in which the table has files.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{
@@ -14,10 +17,11 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use super::creators;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
+use super::{branches, creators};
+use crate::iceberg::format::branches::root;
 use crate::iceberg::format::folders::{Spelling, is_in};
 use crate::iceberg::format::names::encode_levels;
 use crate::shared::grants::{ALL, Access, Securable};
@@ -30,6 +34,8 @@ pub(crate) const SIGNING: &str = "iceberg.catalog.remote-signing-enabled";
 const HEADER: &str = "x-iceberg-access-delegation";
 /// The number of staged tables with one name and user whose folders the keys open.
 const STAGINGS_MAX: u32 = 3;
+/// The number of folders for which an answer repeats the keys.
+const PREFIXES_MAX: usize = 16;
 /// The characters of a policy of temporary keys, at AWS and at MinIO.
 const POLICY_CHARS_MAX: usize = 2048;
 /// The characters that such a policy needs for actions, bucket and key of KMS.
@@ -41,6 +47,9 @@ const POLICY_FOLDER_CHARS: usize = 20;
 pub struct Keys {
     folders: Vec<String>,
     writes: bool,
+    /// The folders among `folders` that even a writer only reads.
+    only_read: Vec<String>,
+    is_on_branch: bool,
     /// The path of the table in the REST protocol.
     route: String,
     spelling: Spelling,
@@ -105,6 +114,13 @@ pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
     POLICY_FRAME_CHARS + chars(location) + named <= POLICY_CHARS_MAX
 }
 
+/// Returns whether a folder differs from all others even without its last character.
+fn has_random_end(url: &str) -> bool {
+    let end = url.rsplit('-').next().unwrap_or_default();
+    let is_date = end.starts_with("20") && end.parse::<u32>().is_ok();
+    [8, 32].contains(&end.len()) && end.bytes().all(|byte| byte.is_ascii_hexdigit()) && !is_date
+}
+
 impl Keys {
     /// Returns the keys for a table if the request asks for them and the caller gets any.
     pub fn wanted(request: &HttpRequest, access: &Access<'_>, object: &Object) -> Option<Self> {
@@ -122,7 +138,18 @@ impl Keys {
         let place = Place { warehouse, namespace };
         let keys = Self::on(access, on, &place, &object.name, folders);
         let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
-        keys.folders.extend(owners::own_paths(access.store, object.id, &place.warehouse.location));
+        let branch = branches::of(access.store, &place.warehouse);
+        let home = branch.map_or(place.warehouse.location, |branch| branch.home);
+        keys.folders.extend(owners::own_paths(access.store, object.id, &home));
+        let all = Securable::object(place.warehouse.id, ALL, Kind::Table, ALL);
+        if keys.is_on_branch && !access.may(ObjectPrivilege::Select, all) {
+            // The lake may have dropped the table, and given a folder to a later table.
+            let others = |url: &str| owners::overlapping(access.store, Part::Locations, url, "");
+            let is_own = |url: &str| others(url).iter().all(|id| *id <= object.id);
+            keys.folders.retain(|url| *url == object.location || is_own(url));
+        }
+        let is_only_read = |url: &&String| keys.is_on_branch || is_in(url, &root(&home));
+        keys.only_read = keys.folders[1..].iter().filter(is_only_read).cloned().collect();
         // A folder that no policy can name must not cost a table the keys for the one it moved to.
         if is_nameable(&object.location) {
             keys.folders.retain(|url| is_nameable(url));
@@ -145,7 +172,7 @@ impl Keys {
         }
         let folder = folders.first()?.clone();
         let keys = match is_creator && gives_keys(&place.warehouse) {
-            true => Self::new(place, name, vec![folder], true),
+            true => Self::new(access, place, name, vec![folder], true),
             false => Self::of_staged(access, place, name, folder)?,
         };
         let spelling =
@@ -177,18 +204,21 @@ impl Keys {
             return None;
         }
         let writes = [Insert, Update, Delete].into_iter().any(|wanted| access.may(wanted, on));
-        Some(Self::new(place, name, folders, writes))
+        Some(Self::new(access, place, name, folders, writes))
     }
 
     fn new(
+        access: &Access<'_>,
         Place { warehouse, namespace }: &Place,
         name: &str,
         folders: Vec<String>,
         writes: bool,
     ) -> Self {
+        let is_on_branch = branches::of(access.store, warehouse).is_some();
+        let prefix = is_on_branch.then(|| branches::prefix(&warehouse.name));
         let route = format!(
             "v1/{}/namespaces/{}/tables/{}",
-            percent_encode(warehouse.name.as_bytes()),
+            percent_encode(prefix.as_ref().unwrap_or(&warehouse.name).as_bytes()),
             encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
@@ -196,6 +226,8 @@ impl Keys {
             folders,
             writes,
             route,
+            only_read: Vec::new(),
+            is_on_branch,
             spelling: Spelling::default(),
             ways: Ways::offered(warehouse),
         }
@@ -237,7 +269,13 @@ impl Keys {
 
     /// Returns the folders that the client may read and write.
     pub(crate) fn scope(&self) -> KeyScope {
-        KeyScope::new(&self.folders, self.writes, &format!("{}/credentials", self.route))
+        let renewal = format!("{}/credentials", self.route);
+        let mut scope = KeyScope::new(&self.folders, self.writes, &renewal);
+        scope.written.retain(|url| !self.only_read.contains(url));
+        // Keys outlive a merge, after which the lake needs the files that they can delete.
+        scope.is_confined = self.is_on_branch && self.writes;
+        scope.is_brief = scope.is_confined;
+        scope
     }
 
     /// Returns the folder of the table.
@@ -253,6 +291,16 @@ impl Keys {
     /// Returns the beginning of the locations for which an engine uses the keys.
     pub(crate) fn prefix(&self) -> String {
         self.spelling.write(self.folder())
+    }
+
+    /// Returns the same for the other folders, in which DuckDB would not use the keys otherwise.
+    pub(crate) fn further_prefixes(&self) -> impl Iterator<Item = String> {
+        let further = self.folders.iter().skip(1).filter(|url| !is_in(url, self.folder()));
+        further.take(PREFIXES_MAX).map(|url| {
+            // DuckDB keeps the keys of lake and branch, and takes those with the longer prefix.
+            let yields = self.is_on_branch && has_random_end(url);
+            self.spelling.write(&url[..url.len() - usize::from(yields)])
+        })
     }
 
     /// Returns the part of an answer in whose place the client gets the keys.

@@ -10,6 +10,7 @@ use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS, may
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches::{self, BRANCHES, Branch, Branched, layer};
 use crate::iceberg::state::command::{Action, Command};
+use crate::iceberg::state::delegation::Ways;
 use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
 use crate::iceberg::state::maintenance::settings::is_registered;
 use crate::iceberg::state::model::{Kind, Properties, Warehouse};
@@ -28,8 +29,10 @@ pub(super) fn logged(
     store: &mut dyn WriteStore,
     mut branch: Branch,
     command: Command,
+    asked: Option<Ways>,
 ) -> Result<Reply, Refusal> {
     let mut seen = creators::presumed(&command.action);
+    seen.asked = asked;
     // No other program has files in the folders of a branch.
     if let Action::Stage { swap, .. } = &command.action {
         seen.empty.extend([swap.location.clone()]);

@@ -11,8 +11,9 @@ use crate::iceberg::front::branches::confined;
 use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::branches::{self, Branched};
+use crate::iceberg::state::delegation::Ways;
 use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::{answer, delegation, keys};
+use crate::iceberg::state::{answer, keys};
 use crate::shared::digest;
 
 /// Answers a request whose prefix names a branch. Returns `None` for any other.
@@ -28,14 +29,17 @@ pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<B
             branched.check_open()?;
         }
         let scope = Scope { store: &branched, ..*scope };
-        confined(&branched, answered(scope, request, Some(&branched))?)
+        confined(&branched, answered(scope, request, Some(&branched))?, Some(Ways::asked(request)))
     });
     Some(evaluated.unwrap_or_else(|why| Evaluation::Reply(Reply::http(answer::refused(&why)))))
 }
 
 /// Returns whether a branch has an operation.
 fn is_offered(operation: Operation) -> bool {
-    !matches!(operation, Operation::RegisterTable | Operation::RegisterView)
+    !matches!(
+        operation,
+        Operation::RegisterTable | Operation::RegisterView | Operation::UnregisterTable
+    )
 }
 
 impl Call<'_> {
@@ -69,7 +73,7 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let etag = format!("\"{}\"", digest::text(&digest::digest(&json)));
-        let keys = delegation::is_wanted(self.request).then(|| self.keys(object)).flatten();
+        let keys = self.wanted_keys(object);
         let answer = if keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
             HttpAnswer::new(304).with_header("etag", etag)
         } else {

@@ -89,7 +89,7 @@ fn opened(scope: &KeyScope, request: &S3Request, bucket: &str) -> Result<Vec<Str
         if writes && !scope.written.iter().any(|folder| is_around(&folder)) {
             return Err(signing::denied(&format!(
                 "you may only read {url}. Writing needs INSERT, UPDATE or DELETE on the table, \
-                 and is not possible at a moment or in the folder of another branch"
+                 and is not possible at a moment or across lake and branch"
             )));
         }
         found.insert(folder);

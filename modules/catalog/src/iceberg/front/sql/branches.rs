@@ -55,7 +55,7 @@ fn change(
     let name = catalog.unwrap_or_else(|| scope.current().catalog_name());
     let Some(lake) = LakeOn::open(scope, name)? else { return Ok(None) };
     lake.branched.check_open()?;
-    Ok(Some(confined(&lake.branched, lake.with(change)?)?))
+    Ok(Some(confined(&lake.branched, lake.with(change)?, None)?))
 }
 
 /// An external catalog on a branch. [`evaluate`] has taken all changes that a branch allows.

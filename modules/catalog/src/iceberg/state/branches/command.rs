@@ -3,11 +3,12 @@
 use quorate_guest::codec;
 
 use crate::iceberg::state::command::Command;
+use crate::iceberg::state::delegation::Ways;
 use crate::shared::model::Stamp;
 
 /// A command for a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum BranchCommand {
+pub(crate) enum BranchCommand {
     /// Creates a branch at a kept moment, or at the moment of this command.
     Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },
     /// Sets the expiry.
@@ -16,10 +17,13 @@ pub enum BranchCommand {
     Drop { id: u64 },
     /// Runs an ordinary command on a branch, which must still be in the life `number`.
     Run { id: u64, number: u64, command: Box<Command> },
+    /// Works as `Run`, for a client that asks for signatures.
+    RunSigned { id: u64, number: u64, command: Box<Command>, asked: Ways },
 }
 codec!(enum BranchCommand {
     0 = Create { warehouse, name, at, expiry_us },
     1 = Alter { id, expiry_us },
     2 = Drop { id },
     3 = Run { id, number, command },
+    8 = RunSigned { id, number, command, asked },
 });

@@ -41,7 +41,10 @@ const ON_FILES: &[(&str, &str, Need)] = &[
 
 /// Returns keys, each with what a read of it needs.
 fn keys() -> impl Strategy<Value = (String, Need)> {
-    let part = |good: &'static [&str], bad: &'static [&str]| prop_oneof![7 => (select(good), Just(Need::Read)), 1 => (select(bad), Just(Need::More))];
+    let part = |good: &'static [&str], bad: &'static [&str]| {
+        let (good, bad) = ((select(good), Just(Need::Read)), (select(bad), Just(Need::More)));
+        prop_oneof![7 => good, 1 => bad]
+    };
     (part(&["lake/shop/orders/"], FOREIGN), part(PLAIN, UNCLEAR), part(PLAIN, UNCLEAR))
         .prop_map(|(a, b, c)| (format!("{}{}/{}", a.0, b.0, c.0), a.1.max(b.1).max(c.1)))
 }
