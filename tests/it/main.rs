@@ -4,6 +4,7 @@
 mod access;
 mod accounts;
 mod alerts;
+mod azure_keys;
 mod backup;
 mod backup_holds;
 mod backup_places;

@@ -16,7 +16,7 @@ use object_store::local::LocalFileSystem;
 use object_store::{ClientOptions, Error, ObjectStore, RetryConfig};
 
 use super::Scheme;
-use crate::outside::{Client, Options};
+use crate::outside::{CallError, Client, Options};
 
 /// The variables that name files with further CAs.
 pub(super) const CA_BUNDLES: [&str; 3] = ["AWS_CA_BUNDLE", "GOOGLE_CA_BUNDLE", "AZURE_CA_BUNDLE"];
@@ -57,7 +57,7 @@ const IN_HEADERS: [&str; 6] = [
 ];
 
 /// Variables such as `AWS_REGION`, with their values. A later one overrides an earlier one.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub(super) struct Variables(pub Vec<(String, String)>);
 
 /// Returns a builder with those of the variables that concern its store.
@@ -136,6 +136,21 @@ impl Variables {
         self.connector("aws_").connect(&options.with_allow_http(true))
     }
 
+    /// Creates a client with the CAs, proxy and time limits of the store whose variables begin with
+    /// `prefix`. Its requests contain the frontend's token, so the client follows no redirection.
+    pub fn connect_issuer(&self, prefix: &'static str) -> Result<Client, CallError> {
+        let mut values = ClientOptions::new();
+        for (name, value) in self.of_store(prefix) {
+            if let Ok(key) = name[prefix.len()..].parse() {
+                values = values.with_config(key, value);
+            }
+        }
+        let (values, bundle) = (values.with_allow_http(true), self.connector(prefix).bundle);
+        let mut options = Options::of_store(prefix, &values, bundle.as_deref())?;
+        options.follows_redirects = false;
+        Client::new(options)
+    }
+
     fn may_ask_metadata(&self) -> bool {
         let is_false = |value: &str| value.eq_ignore_ascii_case("false") || value == "0";
         self.get(&[METADATA_DISABLED]).is_none_or(is_false)
@@ -163,13 +178,19 @@ impl Variables {
         Ok(match scheme {
             Scheme::File => Arc::new(LocalFileSystem::new()),
             Scheme::S3 => Arc::new(self.connect_s3(bucket, retries)?),
-            Scheme::Google => Arc::new(
-                builder!(GoogleCloudStorageBuilder, "google_", self, bucket, retries).build()?,
-            ),
-            Scheme::Azure => {
-                Arc::new(builder!(MicrosoftAzureBuilder, "azure_", self, bucket, retries).build()?)
-            }
+            Scheme::Google => Arc::new(self.google(bucket, retries)?.build()?),
+            Scheme::Azure => Arc::new(self.azure(bucket, retries)?.build()?),
         })
+    }
+
+    /// Returns the settings of the client for a bucket of Google Cloud.
+    pub fn google(&self, bucket: &str, retries: usize) -> Result<GoogleCloudStorageBuilder, Error> {
+        Ok(builder!(GoogleCloudStorageBuilder, "google_", self, bucket, retries))
+    }
+
+    /// Returns the settings of the client for a container of Azure.
+    pub fn azure(&self, bucket: &str, retries: usize) -> Result<MicrosoftAzureBuilder, Error> {
+        Ok(builder!(MicrosoftAzureBuilder, "azure_", self, bucket, retries))
     }
 
     /// Works as [`connect`](Self::connect) for S3.

@@ -9,6 +9,7 @@
 //! stay here, and engines get [`temporary`] ones for the folders of one table. The keys of a
 //! section `[sign URL]` stay here too, for the [`signer`].
 
+mod cloud;
 mod file;
 mod policy;
 mod signer;
@@ -26,14 +27,12 @@ use parking_lot::Mutex;
 use quorate_wire::{Delegation, Failure, KeyScope, S3Request, errors};
 use tokio::time::Instant;
 
+use self::cloud::{CONTAINER, TEMPORARY};
 use self::file::parse;
-use self::temporary::{Issuer, ROLE, Wanted};
+use self::temporary::{Issuer, ROLE, Wanted, session_name};
 use super::keys::{off_thread, read_file};
-use super::{Location, Stores, limit};
+use super::{Location, Scheme, Stores, limit};
 use crate::config::Config;
-
-/// The setting that tells engines at which path they get new keys before temporary ones expire.
-const RENEWAL: &str = "client.refresh-credentials-endpoint";
 
 /// The configuration key that names the file.
 const KEY: &str = "engine_keys_file";
@@ -103,17 +102,19 @@ impl EngineKeys {
         renewal: &str,
         deadline: Instant,
     ) -> Result<Bytes, Failure> {
-        self.vend(&KeyScope::new(folders, writes, renewal), deadline).await
+        self.vend(&KeyScope::new(folders, writes, renewal), &[], deadline).await
     }
 
     /// Returns the keys or the signature that a module has allowed, as members of a JSON object.
+    /// The store logs the names of `users`, if it can.
     pub(crate) async fn delegate(
         &self,
         wanted: &Delegation,
+        users: &[String],
         deadline: Instant,
     ) -> Result<Bytes, Failure> {
         match wanted {
-            Delegation::Keys(scope) => self.vend(scope, deadline).await,
+            Delegation::Keys(scope) => self.vend(scope, users, deadline).await,
             Delegation::Signature(request) => self.sign(request).await,
             _ => Err(unknown_delegation()),
         }
@@ -133,7 +134,12 @@ impl EngineKeys {
         Ok(without_braces(&signer::sign(section, request, jiff::Timestamp::now())?))
     }
 
-    async fn vend(&self, scope: &KeyScope, deadline: Instant) -> Result<Bytes, Failure> {
+    async fn vend(
+        &self,
+        scope: &KeyScope,
+        users: &[String],
+        deadline: Instant,
+    ) -> Result<Bytes, Failure> {
         let (folders, written) = (locations(&scope.folders)?, locations(&scope.written)?);
         let sections = self.sections().await.map_err(unavailable)?;
         let writes = !written.is_empty();
@@ -143,14 +149,16 @@ impl EngineKeys {
         let settings = match section.is_temporary() {
             false => section.settings.clone(),
             true => {
+                let may_write = section.writes && (writes_all || !section.is_wide());
                 let wanted = Wanted {
-                    written: if section.writes { written } else { Vec::new() },
+                    session: session_name(users),
+                    written: if may_write { written } else { Vec::new() },
                     is_brief: scope.is_brief,
                     folders,
                     settings: section.settings.clone(),
                 };
                 let mut settings = self.issuer.keys(wanted, limit(deadline)).await?;
-                settings.insert(RENEWAL.to_owned(), scope.renewal.clone());
+                settings.insert(section.renewal().to_owned(), scope.renewal.clone());
                 settings
             }
         };
@@ -216,7 +224,21 @@ impl Section {
 
     /// Returns whether engines get temporary keys instead of those in the section.
     fn is_temporary(&self) -> bool {
-        self.settings.contains_key(ROLE)
+        self.settings.contains_key(ROLE) || self.settings.contains_key(TEMPORARY)
+    }
+
+    /// Returns whether temporary keys open a whole container, and not only the wanted folders.
+    fn is_wide(&self) -> bool {
+        self.settings.get(TEMPORARY).is_some_and(|extent| extent == CONTAINER)
+    }
+
+    /// Returns the setting that tells engines at which path they renew temporary keys.
+    fn renewal(&self) -> &'static str {
+        match self.folder.scheme() {
+            Scheme::Azure => "adls.refresh-credentials-endpoint",
+            Scheme::Google => "gcs.oauth2.refresh-credentials-endpoint",
+            Scheme::S3 | Scheme::File => "client.refresh-credentials-endpoint",
+        }
     }
 }
 

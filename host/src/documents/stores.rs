@@ -47,9 +47,9 @@ pub struct Stores {
 
 /// Open clients, by bucket and number of retries, and the keys that they were opened with.
 #[derive(Default)]
-struct Open {
+pub(super) struct Open {
     checked: Option<Instant>,
-    variables: Variables,
+    pub variables: Variables,
     clients: BTreeMap<(String, usize), Arc<dyn ObjectStore>>,
     /// The source of this frontend's own keys for AWS, which renews those that expire.
     identity: Option<AwsCredentialProvider>,
@@ -90,7 +90,7 @@ impl Stores {
     }
 
     /// Returns the open clients. Closes them first if the keys have changed.
-    async fn open(&self) -> Result<MutexGuard<'_, Open>, StoreError> {
+    pub(super) async fn open(&self) -> Result<MutexGuard<'_, Open>, StoreError> {
         let mut open = self.open.lock().await;
         if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
             let variables = Variables(self.keys.read().await.map_err(refused)?);
@@ -174,7 +174,7 @@ fn environment() -> impl Iterator<Item = (String, String)> {
 }
 
 /// Returns the error for settings with which no client can be made.
-fn refused(reason: impl ToString) -> StoreError {
+pub(super) fn refused(reason: impl ToString) -> StoreError {
     StoreError::new(StoreErrorKind::Refused, reason.to_string())
 }
 

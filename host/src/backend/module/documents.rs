@@ -384,7 +384,8 @@ impl Services {
                     for folder in wanted.folders() {
                         self.documents.refuse_backups(folder).await?;
                     }
-                    self.engine_keys.delegate(&wanted, context.deadline).await?
+                    let users = self.cluster.machine().view().accounts().acting(&context.caller);
+                    self.engine_keys.delegate(&wanted, &users, context.deadline).await?
                 }
             });
         }

@@ -1,5 +1,6 @@
 //! Parses the file with keys for engines. No message contains a value, which may be a secret.
 
+use super::cloud::{self, TEMPORARY};
 use super::temporary::{EXTERNAL_ID, KEY_ID, KMS_KEY, REGION, ROLE, SECRET, SERVICE, TOKEN};
 use super::{Section, Settings};
 use crate::config::reader::{self, Entry};
@@ -10,8 +11,8 @@ use crate::documents::keys::{Parsed, taken};
 pub(super) const ENDPOINT: &str = "s3.endpoint";
 
 /// The settings that decide which keys engines get, and who is asked for them.
-const PROTECTING: [&str; 9] =
-    [ROLE, KEY_ID, SECRET, TOKEN, REGION, SERVICE, EXTERNAL_ID, KMS_KEY, ENDPOINT];
+const PROTECTING: [&str; 10] =
+    [ROLE, KEY_ID, SECRET, TOKEN, REGION, SERVICE, EXTERNAL_ID, KMS_KEY, ENDPOINT, TEMPORARY];
 
 /// The names that AWS has for some of them.
 const OF_AWS: [(&str, &str); 7] = [
@@ -67,6 +68,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
         if settings.is_empty() {
             return Err(format!("the section of {folder} is empty"));
         }
+        cloud::check(folder, settings)?;
         for (half, other) in HALVES {
             if settings.contains_key(half) && !settings.contains_key(other) {
                 let message = format!("the section of {folder} has {half} without {other}; add it");
@@ -94,7 +96,7 @@ fn name(written: &str, value: &str) -> Result<String, String> {
     let names_role = ["assum", "rolearn"].iter().any(|part| letters.contains(part))
         || (value.starts_with("arn:") && value.contains(":role/"));
     if !written.contains('.') {
-        return Err(format!("is neither {ROLE} nor a setting with a dot"));
+        return Err(format!("is neither {ROLE} nor a setting with a dot, nor {TEMPORARY}"));
     }
     if names_role {
         return Err(format!(

@@ -65,21 +65,8 @@ impl Rights<'_> {
         Ok(policies)
     }
 
-    /// Returns the folders that lie in no other one, each once. The first has the current one.
-    fn outermost(folders: &[Location]) -> Vec<&Location> {
-        let mut found = Vec::new();
-        for folder in folders {
-            let around = folders.iter().filter(|other| folder.is_in(other));
-            let outer = around.min_by_key(|other| other.as_str().len()).unwrap_or(folder);
-            if !found.contains(&outer) {
-                found.push(outer);
-            }
-        }
-        found
-    }
-
     fn policy(&self, extent: Extent) -> String {
-        let (folders, written) = (Self::outermost(self.folders), Self::outermost(self.written));
+        let (folders, written) = (outermost(self.folders), outermost(self.written));
         let arn = |url: &str| url.replacen("s3://", &format!("arn:{}:s3:::", self.partition), 1);
         let bucket = arn(folders.first().map_or("", |first| first.bucket()));
         let read: Vec<_> = folders.iter().copied().filter(|one| !written.contains(one)).collect();
@@ -115,6 +102,19 @@ impl Rights<'_> {
         }
         ascii(&json!({ "Version": "2012-10-17", "Statement": statements }).to_string())
     }
+}
+
+/// Returns the folders that lie in no other one, each once. The first has the current one.
+pub fn outermost(folders: &[Location]) -> Vec<&Location> {
+    let mut found = Vec::new();
+    for folder in folders {
+        let around = folders.iter().filter(|other| folder.is_in(other));
+        let outer = around.min_by_key(|other| other.as_str().len()).unwrap_or(folder);
+        if !found.contains(&outer) {
+            found.push(outer);
+        }
+    }
+    found
 }
 
 /// Escapes the characters of a JSON text that are not ASCII. AWS accepts none above U+00FF.

@@ -2,7 +2,7 @@
 //!
 //! AWS issues them with `AssumeRole` of its Security Token Service, and some stores that are
 //! compatible with S3 offer the same. A policy in the request limits the rights of the role to the
-//! folders, and to reading if the engine only reads.
+//! folders, and to reading if the engine only reads. Other clouds are in [`cloud`].
 
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -18,6 +18,7 @@ use reqwest::{Method, StatusCode, Url};
 use tokio::time::{Instant, timeout_at};
 
 use super::Settings;
+use super::cloud::{self, Clouds, TEMPORARY};
 use super::policy::Rights;
 use crate::documents::buckets::Variables;
 use crate::documents::stores::translated;
@@ -49,7 +50,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Maximum number of keys that are kept for other engines. Each takes about 4 KiB.
 const KEPT_MAX: usize = 20_000;
 /// Maximum size of an answer of the service, in bytes.
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+pub const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Maximum length of the name of a role session, in characters.
+const SESSION_CHARS_MAX: usize = 64;
 /// The code with which AWS refuses a policy that is too long after its own compression.
 const TOO_LONG: &str = "PackedPolicyTooLarge";
 
@@ -60,6 +63,8 @@ pub struct Wanted {
     pub written: Vec<Location>,
     /// True if they expire as early as the store allows.
     pub is_brief: bool,
+    /// The name under which S3 logs their use: see [`session_name`].
+    pub session: String,
     /// The folders that they open, all in one bucket.
     pub folders: Vec<Location>,
     /// The settings of the section, with the keys of the user who may assume the role. Without
@@ -72,19 +77,22 @@ pub struct Wanted {
 struct Issued {
     settings: Settings,
     at: Instant,
+    valid: Duration,
 }
 
 /// Gets temporary keys and keeps them for further engines.
 pub struct Issuer {
     /// The source of the frontend's own identity, and of the client.
     stores: Stores,
+    clouds: Clouds,
     calls: Calls,
     issued: Cache<Wanted, Issued>,
 }
 
 impl Issuer {
     pub fn new(stores: Stores) -> Self {
-        Self { stores, calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
+        let clouds = Clouds::new(stores.clone());
+        Self { stores, clouds, calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
     }
 
     /// Returns settings with temporary keys, which are valid for at least half of their lifetime.
@@ -94,17 +102,28 @@ impl Issuer {
     pub async fn keys(&self, wanted: Wanted, deadline: Instant) -> Result<Settings, Failure> {
         let deadline = deadline.min(Instant::now() + PATIENCE);
         let shared = if wanted.is_brief { BRIEF_SHARED } else { SHARED };
-        self.issued.remove_if(&wanted, |issued| issued.at.elapsed() >= shared);
+        self.issued
+            .remove_if(&wanted, |issued| issued.at.elapsed() >= shared.min(issued.valid / 2));
         // Only one of several concurrent requests asks the service.
         let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, deadline));
         let issued = timeout_at(deadline, issue).await;
-        Ok(issued.unwrap_or_else(|_elapsed| Err(failed(StoreError::late())))?.settings)
+        let late = |_elapsed| match wanted.settings.contains_key(TEMPORARY) {
+            true => cloud::failure(&StoreError::late()),
+            false => failed(StoreError::late()),
+        };
+        Ok(issued.map_err(late)??.settings)
     }
 
     async fn issue(&self, wanted: &Wanted, deadline: Instant) -> Result<Issued, Failure> {
         let at = Instant::now();
+        if wanted.settings.contains_key(TEMPORARY) {
+            let attempt = || self.clouds.clone().keys(wanted.clone()).boxed();
+            let issued = self.calls.make(deadline, attempt).await;
+            let (settings, valid) = issued.map_err(|error| cloud::failure(&error))?;
+            return Ok(Issued { settings, at, valid });
+        }
         let Some(first) = wanted.folders.first().filter(|one| one.scheme() == Scheme::S3) else {
-            return Err(failed(format!("{ROLE} works for s3:// only")));
+            return Err(failed(format!("{ROLE} works for s3:// only; write {TEMPORARY} = table")));
         };
         let policies = wanted.rights().policies()?;
         let (keys, own) = match wanted.keys().map_err(failed)? {
@@ -127,7 +146,7 @@ impl Issuer {
             };
             let settings = issued(wanted.settings.clone(), &answer);
             let settings = settings.ok_or_else(|| failed("the answer has no keys"))?;
-            return Ok(Issued { settings, at });
+            return Ok(Issued { settings, at, valid: wanted.lifetime() });
         }
         let message = format!(
             "AWS refuses the policy for the folders of this table ({TOO_LONG}): copy the table to \
@@ -135,6 +154,13 @@ impl Issuer {
         );
         Err(Failure::of(errors::TOO_LARGE, message))
     }
+}
+
+/// Returns the name of a role session for these users, in the characters that AWS allows.
+pub fn session_name(users: &[String]) -> String {
+    let name = users.iter().fold("quorate".to_owned(), |name, user| name + "," + user);
+    let allowed = |c: char| if c.is_ascii_alphanumeric() || "+=,.@-".contains(c) { c } else { '_' };
+    name.chars().map(allowed).take(SESSION_CHARS_MAX).collect()
 }
 
 fn failed(reason: impl std::fmt::Display) -> Failure {
@@ -169,7 +195,12 @@ async fn ask(client: HttpClient, request: HttpRequest) -> Result<String, StoreEr
 }
 
 impl Wanted {
-    fn setting(&self, name: &str) -> Option<&str> {
+    /// Returns the time for which the keys should be valid.
+    pub fn lifetime(&self) -> Duration {
+        if self.is_brief { BRIEF_LIFETIME } else { LIFETIME }
+    }
+
+    pub fn setting(&self, name: &str) -> Option<&str> {
         self.settings.get(name).map(String::as_str)
     }
 
@@ -238,13 +269,12 @@ impl Wanted {
         }
         let url = Url::parse(&service).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
         let url = url.and_then(|url| url.as_str().parse().ok());
-        let lifetime = if self.is_brief { BRIEF_LIFETIME } else { LIFETIME };
-        let lifetime = lifetime.as_secs().to_string();
+        let lifetime = self.lifetime().as_secs().to_string();
         let fields = [
             ("Action", Some("AssumeRole")),
             ("Version", Some("2011-06-15")),
             ("RoleArn", self.setting(ROLE)),
-            ("RoleSessionName", Some("quorate")),
+            ("RoleSessionName", Some(&*self.session)),
             ("DurationSeconds", Some(&*lifetime)),
             ("ExternalId", self.setting(EXTERNAL_ID)),
             ("Policy", Some(policy)),
@@ -288,7 +318,7 @@ fn issued(mut settings: Settings, answer: &str) -> Option<Settings> {
 }
 
 /// Returns the text of the first element with this name in an XML document.
-fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+pub fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = xml.split_once(&format!("<{name}>"))?;
     rest.split_once("</").map(|(text, _)| text.trim())
 }
@@ -302,11 +332,19 @@ mod tests {
         Wanted {
             written: Vec::from_iter(writes.then(|| Location::parse(folder).unwrap())),
             is_brief: false,
+            session: session_name(&[]),
             folders: vec![Location::parse(folder).unwrap()],
             settings: [(ROLE, "arn:aws-cn:iam::1:role/x"), (KEY_ID, "id"), (SECRET, "secret")]
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
                 .into(),
         }
+    }
+
+    #[test]
+    fn a_session_has_the_names_of_the_engine_and_its_user() {
+        assert_eq!(session_name(&[]), "quorate");
+        assert_eq!(session_name(&["trino".into(), "zoë@x".into()]), "quorate,trino,zo_@x");
+        assert_eq!(session_name(&["x".repeat(100)]).len(), SESSION_CHARS_MAX);
     }
 
     #[test]

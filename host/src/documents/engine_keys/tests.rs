@@ -136,7 +136,7 @@ async fn a_confined_writer_gets_no_lasting_keys_that_write() {
     scope.folders.push("s3://bucket/lake/t".to_owned());
     for (is_confined, wanted) in [(true, "reader"), (false, "writer")] {
         scope.is_confined = is_confined;
-        let found = keys.vend(&scope, Instant::now() + Duration::from_secs(10)).await.unwrap();
+        let found = keys.vend(&scope, &[], Instant::now() + Duration::from_secs(10)).await.unwrap();
         assert_eq!(found, format!(r#""s3.access-key-id":"{wanted}""#));
     }
 }

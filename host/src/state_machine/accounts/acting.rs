@@ -1,5 +1,7 @@
 //! Decides for which users a program may act, such as a query engine that many people share.
 
+use quorate_wire::roles::actor;
+
 use super::{ALL_USERS, Accounts, ROOT_USER};
 use crate::types::Caller;
 
@@ -17,6 +19,13 @@ impl Accounts {
             && user != ROOT_USER
             && !self.is_protected(user)
             && self.impersonated_by(caller).iter().any(|id| [user, ALL_USERS].contains(id))
+    }
+
+    /// Returns the names of the login that acts for the caller, and of the caller. Returns none if
+    /// the caller acts for itself.
+    pub(crate) fn acting(&self, caller: &Caller) -> Vec<String> {
+        let actor = actor(&caller.roles).and_then(|id| self.users.get(&id));
+        actor.map_or_else(Vec::new, |actor| vec![actor.name.name.clone(), caller.name.clone()])
     }
 
     fn impersonated_by(&self, caller: &Caller) -> Vec<u64> {
