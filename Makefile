@@ -39,10 +39,10 @@ run demo: sooner = $(foreach crate,quorate quorate-host,--config profile.dev.pac
 run: build        ## a cluster of three frontends on this machine; args=--reset starts over
 	@$(quorate) dev --frontends 3 $(args)
 
-demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule
+demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule, dbt on a branch
 	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
-		$(target)/modules/needs-owner-1.0.0.wasm
+		$(target)/modules/needs-owner-1.0.0.wasm "$$(xtask/setup.sh lake-tools)"
 
 test-quick: test-build  ## the tests that start no cluster
 	@xtask/setup.sh c

@@ -2,17 +2,19 @@
 # Demonstrates Iceberg tables on a cluster of three frontends. A MySQL client creates a table,
 # Python appends rows and DuckDB reads them, each through another frontend. A job damages two
 # tables, and one statement restores them. Then the leader is killed, and the catalog module
-# replaced, while Python appends more rows. At last a rule of our own refuses a table without owner.
+# replaced, while Python appends more rows. A rule of our own refuses a table without owner. At last
+# dbt builds three models on a branch, and one merge publishes them.
 # Prints all statements and answers.
 #
-# Usage: xtask/demo.sh PROGRAM CATALOG_2.WASM CLIENTS RULE.WASM
-# CLIENTS is the folder that `xtask/setup.sh lake` prints.
+# Usage: xtask/demo.sh PROGRAM CATALOG_2.WASM CLIENTS RULE.WASM TOOLS
+# CLIENTS and TOOLS are the folders that `xtask/setup.sh` prints for `lake` and `lake-tools`.
 set -euo pipefail
 
 program=$1
 catalog_2=$2
 clients=$3
 rule=$4
+tools=$5
 work=$(mktemp -d)
 base_port=${DEMO_BASE_PORT:-27000}
 dev=
@@ -251,5 +253,54 @@ printf '%s\n' "$refused"
 on "$third" "CREATE TABLE lake.shop.returns (id BIGINT) PROPERTIES ('owner' = 'jill')"
 # The list has a row for each append.
 on "$third" "CHECK COMMIT RULE owner" | awk 'NR <= 7; END { print "… and " NR - 8 " more" }'
+
+say "11. dbt builds three models on a branch, and a check of rows stops the merge"
+project=$work/dbt
+mkdir -p "$project/models"
+# The project is that of the guide, where the first line of a block names its file.
+sed "s/:8181/:$(port "$second" 4)/" "$(dirname "$0")/../docs/use/branches.md" | awk -v to="$project" '
+    /^```/ { file = "" }
+    file { print > file }
+    /^(#|--) [a-z_\/]+\.(sql|yml)$/ { file = to "/" $2 }'
+dbt() {
+    printf '$ dbt %s\n' "$*"
+    (cd "$project" && HOME="$clients/home" no_proxy='*' DO_NOT_TRACK=1 "$tools/bin/dbt" "$@") \
+        >"$work/dbt.out" || die "dbt failed: $(cat "$work/dbt.out")"
+    grep 'OK created' "$work/dbt.out"
+}
+on "$second" "CREATE DATABASE lake.raw"
+on "$second" "CREATE DATABASE lake.marts PROPERTIES ('rule.rows' = 'revenue IS NOT NULL')"
+python - "$(port "$second" 4)" <<'END'
+import sys
+import pyarrow as pa
+from pyiceberg.catalog import load_catalog
+
+lake = load_catalog("lake", uri=f"http://127.0.0.1:{sys.argv[1]}", warehouse="lake")
+rows = pa.table({
+    "id": [1, 2, 3], "day": ["Mon"] * 3, "region": ["asia", "europe", "europe"],
+    "price": [50.0, 30.0, 25.0], "discount": [5.0, 0.0, None],
+})
+lake.create_table("raw.orders", rows.schema).append(rows)
+END
+on "$second" "CREATE BRANCH nightly ON CATALOG lake"
+(cd "$project" && grep 'path:' profiles.yml -H && grep SELECT models/*)
+dbt build
+refused=$(on "$second" "MERGE BRANCH nightly INTO lake" 2>&1) && die "the wrong rows were merged"
+sed -n '1p;$p' <<<"$refused"
+[[ $refused == *"revenue IS NOT NULL"* ]] || die "the check was not the reason"
+duckdb "$third" 'FROM "lake@nightly".marts.sales ORDER BY id' lake@nightly
+[ -z "$(value "$second" "SHOW TABLES FROM lake.marts")" ] || die "the lake has a model"
+printf 'the lake has none of the three models\n'
+
+say "12. Repair the model. One merge publishes all three"
+sed -i 's/- discount/- coalesce(discount, 0)/' "$project/models/sales.sql"
+grep SELECT "$project/models/sales.sql"
+dbt build --full-refresh
+on "$second" "EXPLAIN MERGE BRANCH nightly INTO lake"
+on "$second" "MERGE BRANCH nightly INTO lake"
+totals=$(duckdb "$third" "$(cat "$project/totals.sql")")
+printf '%s\n' "$totals"
+[[ $totals == *100.0*100.0*100.0* ]] || die "the models do not agree"
+on "$second" "SELECT Lsn, Action, Object FROM quorate.changes WHERE Object LIKE 'lake.marts.%'"
 
 say "done"
