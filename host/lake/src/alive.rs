@@ -12,6 +12,8 @@
 //! Orphans stay in a folder that was not empty when its table got it, and while a streaming writer
 //! may still commit them.
 //!
+//! The folders of [`branches`] have a further rule.
+//!
 //! # Doubts
 //! A file that cannot be read may name any other. If that stopped all deletions, one writer could
 //! stop them for everybody. So a doubt about a table holds the places where it can have files:
@@ -22,6 +24,7 @@
 //!   read and so could say that. Only `add_files` and its like put files of one table into the
 //!   folder of another. This reaches another catalog only if the store has failed.
 
+mod branches;
 mod orphan_commits;
 mod unnamed;
 
@@ -29,9 +32,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use futures_util::future::join_all;
 
+use self::branches::Branches;
 pub use self::orphan_commits::LastLists;
 pub use self::unnamed::Sightings;
 use self::unnamed::Unnamed;
+use crate::branches::table_folder;
 use crate::metadata::{Metadata, is_document};
 use crate::owners::{Owners, is_own};
 use crate::paths::PathSet;
@@ -39,6 +44,9 @@ use crate::reader::{Fault, PARALLEL, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
 use crate::{Inventory, Listed, Place, Progress, Role, State, Store};
+
+/// The number of folders of branches that a table can hold without owning them.
+const MERGED_MAX: usize = 1000;
 
 /// The reason why a file stays although no table is known to need it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,6 +87,8 @@ struct Tree {
     fault: Option<(String, Fault)>,
     /// The folders that the document names.
     folders: Vec<Place>,
+    /// The folders of branches in which it has files, and which no table owns.
+    merged: BTreeSet<Place>,
     is_shared: bool,
     may_be_anywhere: bool,
     /// The result of [`Metadata::streamed_us`].
@@ -122,6 +132,7 @@ pub struct Alive<'a> {
     unknown: BTreeMap<Place, bool>,
     other_formats: BTreeSet<Place>,
     unnamed: Unnamed,
+    branches: Branches,
 }
 
 impl<'a> Alive<'a> {
@@ -142,6 +153,7 @@ impl<'a> Alive<'a> {
             unknown: BTreeMap::new(),
             other_formats: BTreeSet::new(),
             unnamed: Unnamed::default(),
+            branches: Branches::default(),
         })
     }
 
@@ -200,6 +212,7 @@ impl<'a> Alive<'a> {
         let mut tree = Tree {
             fault: None,
             folders: metadata.folders(),
+            merged: BTreeSet::new(),
             is_shared: !metadata.allows_deletion(),
             may_be_anywhere: metadata.has_adopted_files(),
             streamed: metadata.streamed_us(),
@@ -213,6 +226,9 @@ impl<'a> Alive<'a> {
                 let place = Place::parse(path).ok();
                 let folder = place.as_ref().and_then(|place| owners.table_folder(place));
                 used.extend(folder.filter(|folder| !used.contains(*folder)).cloned());
+                if folder.is_none() && tree.merged.len() < MERGED_MAX {
+                    tree.merged.extend(place.as_ref().and_then(table_folder));
+                }
             }
             Found::Unread(path, fault) => {
                 if tree.fault.as_ref().is_none_or(|(_, known)| weight(known) < weight(&fault)) {
@@ -253,7 +269,7 @@ impl<'a> Alive<'a> {
             !self.warehouse.is_in(folder)
                 && self.owners.nearest(folder) != Some((*folder, Role::Database))
         };
-        folders.extend(tree.folders.iter().cloned());
+        folders.extend(tree.folders.iter().chain(&tree.merged).cloned());
         let is_here = |folder: &Place| folder.is_in(self.warehouse) || self.warehouse.is_in(folder);
         let has_folder = folders.iter().any(is_here);
         let folders = || folders.iter().filter(is_narrow).cloned();
@@ -298,7 +314,10 @@ impl<'a> Alive<'a> {
             (at, file, fault.to_string(), matches!(fault, Fault::Failed(_)))
         });
         for (folder, file, reason, is_everywhere) in unlisted.chain(unread) {
-            if !survey.is_foreign(folder) {
+            if self.life_of(folder).is_some() {
+                holds.hold([folder.clone()], Kept::Doubt);
+            } else if !survey.is_foreign(folder) {
+                self.branches.is_unsure |= self.owners.table_folder(folder).is_none();
                 let folder = self.owners.table_folder(folder).unwrap_or(folder);
                 let (table, file) = (folder.to_string(), file.to_string());
                 holds.doubts.insert(Doubt { table, file, reason, is_everywhere }, true);
@@ -306,6 +325,7 @@ impl<'a> Alive<'a> {
             }
         }
         let releases = releases && holds.doubts.is_empty() && self.doubts(true).next().is_none();
+        self.branches.releases = releases;
         let (tables, mut kept) = (self.inventory.tables.clone(), 0);
         for stray in survey.strays(&tables, &self.heads, &self.owners) {
             let is_foreign = survey.is_foreign(stray.folder);
@@ -331,6 +351,9 @@ impl<'a> Alive<'a> {
                     !is_foreign && (is_among_known || matches!(fault, Fault::Failed(_)))
                 };
                 self.hold(&mut holds, (name, &tree), folders.clone(), &tells);
+                if stray.table.is_some() {
+                    self.branches.attempted.extend(tree.merged);
+                }
             }
         }
         for (document, name) in &survey.lost.tips {
@@ -374,12 +397,17 @@ impl<'a> Alive<'a> {
         if let Some(reason) = held.max() {
             return Some(reason);
         }
+        if let Some(life) = self.unmerged(file) {
+            return self.keeps_unmerged(life);
+        }
         let is_sure = self.doubts(true).next().is_none();
         let (known, role) = self.owners.nearest(file).unwrap_or((self.warehouse, Role::Database));
         let unknown = file.ancestors().find_map(|folder| self.unknown.get_key_value(folder));
         let (folder, role) = match unknown.filter(|(folder, _)| folder.is_in(known)) {
             Some((folder, true)) if is_sure => (folder, Role::Table),
             Some(_) => return Some(Kept::UnknownTable),
+            // No property can name the folder of a branch, so it counts as a location.
+            None if self.life_of(file).is_some() => (known, Role::Table),
             None => (known, role),
         };
         let mut inside = file.ancestors().take_while(|place| place.len() >= folder.as_str().len());

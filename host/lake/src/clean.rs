@@ -106,6 +106,9 @@ pub(crate) trait Scope: Sync {
     /// Gets the time of each file or snapshot that would probably be deleted if it were older.
     fn postpone(&self, _file: &Place, _time_us: i64) {}
 
+    /// Gets each file or folder that stays for now, although no table names it.
+    fn pass_over(&self, _file: &Place) {}
+
     /// Returns the folders for [`Survey::take_in`], as of the first look. `None` lists everything.
     fn listed(&self) -> Option<Vec<(Place, bool)>> {
         None
@@ -150,15 +153,19 @@ pub(crate) async fn clean_within(
         listed += 1;
         (observer.progress)(Progress::Files(listed));
         seen.add(&alive, file);
-        if alive.contains(&file.place) || !scope.allows(&file.place) {
+        if alive.contains(&file.place) {
             return Ok(());
+        } else if !scope.allows(&file.place) || alive.is_of_branch(file) {
+            scope.pass_over(&file.place);
+            return Ok(());
+        } else if file.created_us < wanted.before_us {
+            return old.push(file);
         }
+        scope.pass_over(&file.place);
         // A document is not read yet, so it may turn out to be that of a known table.
         let may_go =
             |kept| kept == Kept::Staged || kept == Kept::Other && is_document(file.place.name());
-        if file.created_us < wanted.before_us {
-            old.push(file)?;
-        } else if alive.reason_to_keep(file, false).is_none_or(may_go) {
+        if alive.reason_to_keep(file, false).is_none_or(may_go) {
             scope.postpone(&file.place, file.created_us);
         }
         Ok(())
@@ -169,6 +176,7 @@ pub(crate) async fn clean_within(
     catch_up(&mut alive, catalog).await?;
     let releases = wanted.unknown_tables && !holds.is_taken_over(&wanted.warehouse);
     let unknown_tables = alive.learn(survey, releases).await?;
+    alive.attempted_merges().for_each(|folder| scope.pass_over(folder));
     alive.prove(&holds, &seen, wanted.before_us).await?;
 
     let summary = Summary { unknown_tables, ..Summary::default() };
@@ -287,13 +295,16 @@ async fn remove(
 /// a defect can fail here. That is an error and no panic, so that other tables are still cleaned.
 fn check_garbage(alive: &Alive<'_>, wanted: &Wanted, file: &Listed) -> anyhow::Result<()> {
     let place = &file.place;
-    let needs_owner = !wanted.other_files && !wanted.unknown_tables;
+    let needs_owner =
+        !wanted.other_files && !wanted.unknown_tables && alive.unmerged(place).is_none();
     let fault = if !place.is_in(&wanted.warehouse) {
         "is outside of the warehouse"
     } else if file.created_us >= wanted.before_us {
         "is too young"
     } else if alive.is_root_of_tree(place) {
         "is the metadata file or a manifest list of a table"
+    } else if alive.is_of_branch(file) {
+        "is kept for a branch"
     } else if needs_owner && alive.owners.table_folder(place).is_none() {
         "is in no folder of a table"
     } else {

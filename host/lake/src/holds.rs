@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, bail};
 
 use crate::Place;
+use crate::branches::{self, Lives};
 
 /// The holds of all catalogs of a cluster. The default stands for a catalog that has no such list.
 #[derive(Debug, Clone, Default)]
@@ -31,6 +32,9 @@ pub(crate) struct OwnerHolds {
     pub forks: Vec<Fork>,
     /// The folder of a warehouse that was taken over, until somebody has decided.
     pub taken_over: Option<Place>,
+    /// The folder of a warehouse that has `lives`.
+    pub branched: Option<Place>,
+    pub lives: Lives,
 }
 
 /// The files that a streaming writer may still commit.
@@ -61,6 +65,13 @@ impl HoldList {
     /// Returns whether the catalog may lack commits of an earlier owner of a warehouse.
     pub fn is_taken_over(&self, warehouse: &Place) -> bool {
         self.owners.values().any(|owner| owner.taken_over.as_ref() == Some(warehouse))
+    }
+
+    /// Returns the branches of a warehouse, unless there may be others.
+    pub(crate) fn lives(&self, warehouse: &Place) -> Option<Lives> {
+        let is_own = |owner: &&OwnerHolds| owner.branched.as_ref() == Some(warehouse);
+        let lives = self.owners.values().find(is_own).map(|owner| owner.lives.clone());
+        (self.is_known && !self.is_taken_over(warehouse)).then(|| lives.unwrap_or_default())
     }
 
     /// Adds a row of the relation.
@@ -102,6 +113,11 @@ impl HoldList {
                     (owner.forks.last_mut().context("a fork is missing")?, place?);
                 fork.registered.push(document.clone());
                 owner.documents.push(document);
+            }
+            _ if kind.starts_with("BRANCH") => {
+                let place = place?;
+                owner.branched = Some(branches::warehouse(&place)?);
+                owner.lives.add(&kind, place, &detail, time_us)?;
             }
             other => bail!("the catalog has the unknown hold '{other}'; use a newer program"),
         }

@@ -11,6 +11,7 @@
 //! | `memory` | counts the memory of that walk |
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
 //! | `holds`, `forks` | name what backups, writers and the commits of an earlier cluster need |
+//! | `branches` | tells by a path whether a branch needs a file |
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
 //! | [`statements`], [`rows`] | ask a frontend for its tables |
@@ -19,6 +20,7 @@
 
 mod alive;
 pub mod avro;
+mod branches;
 pub mod check;
 pub mod clean;
 mod forks;

@@ -12,6 +12,8 @@
 //!
 //! [`reach`] keeps the two lists short. [`NeedsAll`] ends a run for which they are not enough.
 //!
+//! The last parts of a scheduled clean have the folders of the [branches] that have ended.
+//!
 //! Another catalog can write a stray at any time, and only a *search* of the warehouse finds it. So
 //! a task searches before it deletes more than metadata documents, unless an operator has allowed
 //! it to trust the last search.
@@ -25,14 +27,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
+use futures_util::TryStreamExt;
 
 use self::index::{Index, NeedsAll, Owners, Plan, View};
 use self::reach::Examiner;
-use crate::{Place, Store};
+use crate::branches::{self, Life, Lives};
+use crate::{Entry, Place, Store};
 
 /// The number of tables that one part reads if no limit on memory is lower.
 pub const TABLES_MAX: usize = 1_000_000;
+/// The number of folders of branches in one part, and in one task.
+const PART_FOLDERS: usize = 500;
+const FOLDERS_MAX: usize = 50_000;
 /// The number of times that a look begins again because the catalog has forgotten a table.
 const ATTEMPTS_MAX: usize = 8;
 
@@ -67,6 +74,29 @@ pub struct Parts<'a> {
     from: u64,
     /// True once this task has searched the warehouse for strays.
     has_searched: bool,
+    /// The folders of branches that are left.
+    branches: BTreeSet<Place>,
+}
+
+/// The ended lives and the erasures whose garbage a task deletes.
+#[derive(Default)]
+pub struct Remains {
+    pub lives: Lives,
+    /// The numbers of those that have no garbage after the task, if it succeeds.
+    pub swept: BTreeSet<u64>,
+}
+
+impl Remains {
+    pub fn new(lives: Lives, before_us: i64) -> Self {
+        Self { swept: lives.due(before_us), lives }
+    }
+
+    /// Notes that a file stays for now.
+    pub fn pass_over(&mut self, file: &Place) {
+        for number in self.lives.causes(file) {
+            self.swept.remove(&number);
+        }
+    }
 }
 
 /// Some tables that are cleaned together.
@@ -96,13 +126,49 @@ impl<'a> Parts<'a> {
         let view = View::of(plan.rows.clone())?;
         // The commits that the catalog lacks can be anywhere, and can name any file.
         ensure!(!view.holds.is_taken_over(warehouse), NeedsAll);
-        let examiner = Examiner::new(index, store, &view.inventory.warehouses).await;
+        let lives = view.holds.lives(warehouse).unwrap_or_default();
+        let examiner = Examiner::new(index, store, &view.inventory.warehouses, lives).await;
         examiner.strays(warehouse, &plan.strays).await?;
         let has_searched = plan.covered_us.is_none() || plan.visits_all();
         if has_searched {
             examiner.search(warehouse, None).await?;
         }
-        Ok(Self { index, warehouse, examiner, plan, from: 0, has_searched })
+        Ok(Self {
+            index,
+            warehouse,
+            examiner,
+            plan,
+            from: 0,
+            has_searched,
+            branches: BTreeSet::new(),
+        })
+    }
+
+    /// Adds parts for the folders in which the ends of branches have left old files.
+    pub async fn add_remains(
+        &mut self,
+        store: &dyn Store,
+        before_us: i64,
+    ) -> anyhow::Result<Remains> {
+        let mut remains = Remains::new(self.examiner.lives.clone(), before_us);
+        let (due, root) = (remains.swept.clone(), branches::root(self.warehouse)?);
+        if due.is_empty() {
+            return Ok(remains);
+        }
+        let (mut entries, listing) = (store.list(&root), || format!("cannot list {root}"));
+        while let Some(entry) = entries.try_next().await.with_context(listing)? {
+            let Entry::File(file) = entry else { continue };
+            let is_due = remains.lives.causes(&file.place).iter().any(|it| due.contains(it));
+            let Some(life) = Life::of(&file.place).filter(|_| is_due) else { continue };
+            let is_full =
+                self.branches.len() >= FOLDERS_MAX && !self.branches.contains(life.folder);
+            if is_full || remains.lives.keeps(life, &file, before_us) {
+                remains.pass_over(&file.place);
+            } else {
+                self.branches.insert(Place::parse(life.folder)?);
+            }
+        }
+        Ok(remains)
     }
 
     /// Searches the warehouse after [`NeedsSearch`]. The part can then be cleaned from its start.
@@ -133,6 +199,13 @@ impl<'a> Parts<'a> {
             {
                 part.add(&owners);
             }
+            return Ok(Some(part));
+        }
+        if !self.branches.is_empty() {
+            let mut part = Part::new(self.warehouse.clone(), self.has_searched);
+            let count = self.examiner.tables().await?.max(PART_FOLDERS);
+            let folders = std::iter::from_fn(|| self.branches.pop_first()).take(count);
+            part.folders.extend(folders.map(|folder| (folder, false)));
             return Ok(Some(part));
         }
         if self.plan.visits_all() {

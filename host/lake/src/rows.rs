@@ -8,7 +8,7 @@ use quorate_sql::quote_string;
 use quorate_wire::errors;
 
 use crate::statements::{self, Reading, Statements, failure_in, is_error, is_transient, wording};
-use crate::{Folder, HoldList, Inventory, Place, Role, State, Table};
+use crate::{Folder, HoldList, Inventory, Place, Role, State, Table, branches};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
@@ -183,6 +183,9 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             other => bail!("the catalog has the unknown state '{other}'; use a newer program"),
         };
         let (role, chosen_ms) = detail.split_once(' ').unwrap_or((detail.as_str(), ""));
+        if role == branches::ROLE {
+            continue;
+        }
         let role = match (kind.as_str(), role) {
             ("DATABASE", _) => Role::Database,
             ("VIEW", _) => Role::View,

@@ -10,6 +10,7 @@ use anyhow::Context;
 use futures_util::{StreamExt, stream};
 
 use crate::alive::LastLists;
+use crate::branches::Life;
 use crate::forks::LostCommits;
 use crate::holds::{Fork, HoldList};
 use crate::memory::strays::Strays;
@@ -174,7 +175,8 @@ impl Survey {
                 }
                 survey.other_formats.extend(other_format(place, warehouse));
                 see(&file)?;
-                if is_document(place.name()) && !heads.names(place) {
+                // The document of a branch is neither an unknown table nor a newer version.
+                if is_document(place.name()) && !heads.names(place) && Life::of(place).is_none() {
                     let is_young = file.created_us >= young_us;
                     documents.push((file, is_young));
                 }

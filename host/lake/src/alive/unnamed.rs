@@ -69,6 +69,7 @@ impl<'l> Sightings<'l> {
         }
         if is_checkpoint(place.name())
             && !alive.contains(place)
+            && alive.life_of(place).is_none()
             && let Some(folder) = alive.owners.table_folder(place)
         {
             let times = self.checkpoints.entry(folder.clone()).or_insert((i64::MAX, i64::MIN));
@@ -106,6 +107,7 @@ impl Alive<'_> {
             self.await_commits(&owner.folders, &owner.writers);
         }
         self.heads.add_forks(list);
+        (self.branches.lives, self.branches.before_us) = (list.lives(self.warehouse), before_us);
         self.holds[2] = holds;
     }
 

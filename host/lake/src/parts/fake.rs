@@ -20,7 +20,7 @@ pub struct Indexes {
     tables: BTreeMap<usize, (Table, usize)>,
     pub unconfined: BTreeSet<usize>,
     pub littered: BTreeSet<usize>,
-    strays: BTreeSet<String>,
+    pub strays: BTreeSet<String>,
     /// The warehouses that were searched.
     searched: BTreeSet<Place>,
     /// The time up to which each search covers files.
@@ -31,6 +31,8 @@ pub struct Indexes {
     pub visits_all: bool,
     /// The holds: id, kind and place.
     pub holds: Vec<(usize, &'static str, Place)>,
+    /// The kind, detail and milliseconds of each hold of a branch, by number.
+    pub lives: BTreeMap<usize, (&'static str, &'static str, i64)>,
     /// The number of rows that were sent.
     pub rows: usize,
 }
@@ -81,6 +83,14 @@ impl Indexes {
         rows
     }
 
+    fn branches(&self, warehouse: &Place) -> Vec<String> {
+        let root = format!("{warehouse}/quorate.branches");
+        let part = if self.ordered.is_none() { "CLEANED" } else { "FOLDER" };
+        let folder = format!("{part}|0|BRANCHES|{root}|lake|TABLE|STAGED|lake");
+        let hold = |(kind, life, ms): &_| format!("HOLD|0|{life}|{root}|lake|{kind}|{ms}");
+        self.lives.values().map(hold).chain((!self.lives.is_empty()).then_some(folder)).collect()
+    }
+
     fn read(&self, warehouse: &Place, what: &str, items: &[Vec<&str>]) -> Vec<String> {
         let page = |ids: BTreeSet<usize>| {
             let from: usize = items[0][1].parse().unwrap();
@@ -100,7 +110,11 @@ impl Indexes {
                 let work = self.ordered.map_or(visit, |id| format!("ID|{id}"));
                 let all = all.chain(strays.map(|url| format!("STRAY|0|{url}")));
                 let trusted = self.trusts_search.then(|| "TRUSTED|0".to_owned());
-                all.chain(searched).chain(trusted).chain([work]).collect()
+                all.chain(searched)
+                    .chain(trusted)
+                    .chain([work])
+                    .chain(self.branches(warehouse))
+                    .collect()
             }
             "OWNERS" => items.iter().flat_map(|it| self.owner(it[0].parse().unwrap())).collect(),
             "NEAR" => {
@@ -125,6 +139,7 @@ impl Indexes {
             ("CLEANED", _) => self.littered.insert(id()),
             ("STRAYS", [url]) => self.strays.remove(*url),
             ("STRAYS", _) => self.strays.insert(item[0].to_owned()),
+            ("SWEPT", _) => self.lives.remove(&id()).is_some(),
             ("SEARCHED", _) => self.searched.insert(warehouse.clone()),
             _ => false,
         }

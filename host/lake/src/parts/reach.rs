@@ -2,7 +2,7 @@
 //!
 //! A table that cannot be read, or has a path that could mean a file elsewhere, is not confined.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
 use futures_util::TryStreamExt;
@@ -12,6 +12,7 @@ use quorate_sql::quote_string;
 
 use super::index::{ITEMS_MAX, Index, Row, View};
 use super::{TABLES_MAX, TOO_MANY, again};
+use crate::branches::{Life, Lives, table_folder};
 use crate::metadata::{Metadata, is_document};
 use crate::owners::Owners;
 use crate::paths::Digests;
@@ -19,6 +20,9 @@ use crate::reader::{Fault, PARALLEL, Reader};
 use crate::references::{Found, References};
 use crate::survey::{Heads, Survey};
 use crate::{Entry, Place, State, Store};
+
+/// The number of folders of branches beyond which an unknown table with files there is a stray.
+const MERGED_MAX: usize = 10_000;
 
 /// The reason for which a clean reads a document.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,16 +43,18 @@ pub struct Examiner<'a> {
     warehouses: Vec<[Place; 2]>,
     /// The versions that were read and are not confined, by id.
     refused: BTreeMap<u64, String>,
+    /// The branches of the task's warehouse.
+    pub lives: Lives,
 }
 
 impl<'a> Examiner<'a> {
-    pub async fn new(index: Index<'a>, store: &'a dyn Store, all: &[Place]) -> Self {
+    pub async fn new(index: Index<'a>, store: &'a dyn Store, all: &[Place], lives: Lives) -> Self {
         let (reader, mut warehouses) = (Reader::new(store, all).await, Vec::new());
         for warehouse in all {
             let real = reader.real_folder(warehouse).await;
             warehouses.extend(real.map(|real| [warehouse.clone(), real]));
         }
-        Self { index, reader, warehouses, refused: BTreeMap::new() }
+        Self { index, reader, warehouses, refused: BTreeMap::new(), lives }
     }
 
     /// Reads the unconfined tables of all catalogs. Returns the number of those that stay so.
@@ -111,7 +117,12 @@ impl<'a> Examiner<'a> {
                     references = References::new(true);
                 }
                 let Some(bounds) = confined.get(id) else { continue };
-                if !self.is_within(&mut references, bounds, (document, metadata), *purpose).await {
+                if !self
+                    .is_within(&mut references, bounds, (document, metadata), *purpose, &mut |_| {
+                        false
+                    })
+                    .await
+                {
                     confined.remove(id);
                 }
             }
@@ -129,12 +140,14 @@ impl<'a> Examiner<'a> {
         folders.iter().filter_map(both).flatten().collect()
     }
 
+    /// Returns whether all files of a document are within bounds, or accepted by `is_safe`.
     async fn is_within(
         &self,
         references: &mut References,
         bounds: &[Place],
         (document, metadata): (&Place, Result<Metadata, Fault>),
         purpose: Use,
+        is_safe: &mut (dyn FnMut(&str) -> bool + Send),
     ) -> bool {
         let has_exactly =
             |path: &str| Place::parse(path).is_ok_and(|it| bounds.iter().any(|own| it.is_in(own)));
@@ -152,7 +165,9 @@ impl<'a> Examiner<'a> {
         let mut is_within = metadata.folders().iter().all(|folder| has(folder.as_str()));
         if is_within {
             let report = &mut |found: Found<'_>| match found {
-                Found::File(path) | Found::Extra(path) => is_within = is_within && has(path),
+                Found::File(path) | Found::Extra(path) => {
+                    is_within = is_within && (has(path) || is_safe(path))
+                }
                 Found::Unread(_, fault) => is_within &= is_harmless(fault),
             };
             references.follow(&self.reader, (document, &metadata), report).await;
@@ -191,16 +206,39 @@ impl<'a> Examiner<'a> {
             for stray in &strays {
                 let bounds = self.bounds(std::slice::from_ref(stray.folder));
                 let mut references = References::new(true);
+                let mut merged = BTreeSet::new();
+                let is_safe = &mut |path: &str| {
+                    let found = self.swept_folder(stray.folder, path);
+                    found
+                        .filter(|_| merged.len() < MERGED_MAX)
+                        .map(|it| merged.insert(it))
+                        .is_some()
+                };
                 for (document, _) in &stray.documents {
                     let read = (*document, self.reader.metadata(document).await);
-                    reaches |= !self.is_within(&mut references, &bounds, read, Use::Held).await;
+                    reaches |=
+                        !self.is_within(&mut references, &bounds, read, Use::Held, is_safe).await;
                 }
+                reaches = reaches || !self.index.near(&Vec::from_iter(merged)).await?.is_empty();
             }
             if reaches || !strays.is_empty() {
                 found.insert(folder.clone(), reaches);
             }
         }
         Ok(found)
+    }
+
+    /// Returns the folder of a file that a table has from a life which the catalog has forgotten.
+    /// No worker deletes there unless the folder has an owner. So the tables that daily merges
+    /// replace do not fill the list of strays.
+    fn swept_folder(&self, table: &Place, path: &str) -> Option<Place> {
+        let is_plain = !percent_decode_str(path).decode_utf8_lossy().contains("/..");
+        let file = Place::parse(path).ok().filter(|_| is_plain)?;
+        let [warehouse, real] = self.warehouses.iter().find(|[it, _]| table.is_in(it))?;
+        let file = file.moved(real, warehouse).unwrap_or(file);
+        Life::of(&file)
+            .filter(|it| it.warehouse == warehouse.as_str() && !self.lives.knows(*it))?;
+        table_folder(&file)
     }
 
     /// Lists a warehouse, and tells the catalog its strays. An earlier search has read the
@@ -219,6 +257,7 @@ impl<'a> Examiner<'a> {
         while let Some(entry) = entries.try_next().await.with_context(listing)? {
             if let Entry::File(file) = entry
                 && is_document(file.place.name())
+                && Life::of(&file.place).is_none()
                 && !known.contains(file.place.as_str())
                 && let Some(folder) = file.place.parent()
                 && (Some(file.created_us) >= covered_us || !known.contains(folder.as_str()))

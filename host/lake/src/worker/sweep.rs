@@ -15,7 +15,7 @@ use super::lease::Lease;
 use super::{Ending, Outcome, RETRY_PAUSE, Task, Worker};
 use crate::clean::{Amount, FAILURES_MAX, Observer, Scope, Summary, Wanted, clean_within};
 use crate::parts::index::{Index, NeedsAll, View};
-use crate::parts::{NeedsSearch, Part, Parts};
+use crate::parts::{NeedsSearch, Part, Parts, Remains};
 use crate::rows::Permit;
 use crate::statements::{Reading, Statements, is_transient};
 use crate::store::PRECISION_US;
@@ -31,6 +31,8 @@ struct Sweep<'a> {
     task: &'a Task,
     lease: &'a Lease<'a>,
     warehouse: &'a Place,
+    /// The time before which files are old.
+    before_us: i64,
     budget: Budget,
     found: Mutex<Found>,
 }
@@ -41,6 +43,8 @@ struct Found {
     part: Option<Part>,
     /// The holds of the part at the last look.
     holds: Option<HoldList>,
+    /// The garbage of branches, if the task is a scheduled one.
+    remains: Remains,
     /// The files that were deleted.
     amount: Amount,
     /// The time after which the tables that the task leaves out need a clean.
@@ -86,10 +90,11 @@ pub async fn run(
     let wanted =
         Wanted { warehouse, before_us, unknown_tables: false, other_files: false, delete: true };
     let (budget, warehouse) = (Budget::new(worker.settings.memory_bytes), &wanted.warehouse);
-    let sweep = Sweep { worker, task, lease, warehouse, budget, found: Mutex::default() };
+    let sweep =
+        Sweep { worker, task, lease, warehouse, before_us, budget, found: Mutex::default() };
     let store = Guarded { store: &*worker.parts.store, lease, budget: &sweep.budget };
     let summary = sweep.clean_all(&store, &wanted).await;
-    let summary = sweep.budget.check().and(summary);
+    let summary = sweep.note_swept(sweep.budget.check().and(summary)).await;
     let found = sweep.found.lock();
     let note = summary.as_ref().map_or(String::new(), |summary| note(summary, &found));
     let (ending, message) = match summary.map(|summary| problem(&summary, &found)) {
@@ -100,7 +105,8 @@ pub async fn run(
         Err(error) => (Ending::Failed, format!("{error:#}")),
         Ok(Some(problem)) => (Ending::Failed, problem),
     };
-    let again_after = found.youngest_us.map(|youngest_us| {
+    let end_us = found.remains.lives.last_end_us().filter(|end_us| *end_us >= before_us);
+    let again_after = found.youngest_us.max(end_us).map(|youngest_us| {
         let left_us = youngest_us.saturating_sub(before_us).min(age_us);
         Duration::from_micros(left_us.saturating_add(PRECISION_US).unsigned_abs())
     });
@@ -171,8 +177,22 @@ impl Sweep<'_> {
         self.clean(store, wanted).await
     }
 
+    /// Lets the catalog forget the lives of branches whose garbage a clean has deleted.
+    async fn note_swept(&self, summary: anyhow::Result<Summary>) -> anyhow::Result<Summary> {
+        let summary = summary?;
+        if summary.doubts.is_empty() && summary.failures.is_empty() {
+            let swept = Vec::from_iter(self.found.lock().remains.swept.iter().map(u64::to_string));
+            self.index().note_list("SWEPT", &swept).await?;
+        }
+        Ok(summary)
+    }
+
     async fn clean_parts(&self, store: &Guarded<'_>, wanted: &Wanted) -> anyhow::Result<Summary> {
         let mut parts = Parts::begin(self.index(), store, self.warehouse).await?;
+        if self.task.table.is_none() {
+            let remains = parts.add_remains(store, self.before_us).await?;
+            self.found.lock().remains = remains;
+        }
         let (mut all, mut doubts) = (Summary::default(), BTreeMap::new());
         while all.failures.len() < FAILURES_MAX
             && let Some(part) = parts.next().await?
@@ -256,7 +276,11 @@ impl Catalog for &Sweep<'_> {
             return Ok(holds);
         }
         let holds = self.patiently(|| rows::holds(&*self.worker.parts.cluster)).await?;
-        self.found.lock().is_undecided = holds.is_taken_over(self.warehouse);
+        let mut found = self.found.lock();
+        found.is_undecided = holds.is_taken_over(self.warehouse);
+        if let Some(lives) = holds.lives(self.warehouse).filter(|_| self.task.table.is_none()) {
+            found.remains = Remains::new(lives, self.before_us);
+        }
         Ok(holds)
     }
 
@@ -306,6 +330,10 @@ impl Scope for Sweep<'_> {
 
     fn check_deletion(&self) -> anyhow::Result<()> {
         self.found.lock().part.as_ref().map_or(Ok(()), Part::check_strays)
+    }
+
+    fn pass_over(&self, file: &Place) {
+        self.found.lock().remains.pass_over(file);
     }
 
     fn listed(&self) -> Option<Vec<(Place, bool)>> {

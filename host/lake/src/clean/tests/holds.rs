@@ -7,7 +7,7 @@ use crate::{HoldList, Inventory};
 const SECOND_US: i64 = 1_000_000;
 const EARLIER: &str = "t/metadata/00001-t.metadata.json";
 
-struct Listing(Inventory, HoldList);
+pub(super) struct Listing(pub Inventory, pub HoldList);
 
 impl Catalog for Listing {
     async fn look(&mut self) -> anyhow::Result<Inventory> {
@@ -20,7 +20,7 @@ impl Catalog for Listing {
 }
 
 /// Returns a catalog with holds of `t`. Each has a kind, a path, seconds, and perhaps a detail.
-fn listing(lake: &Lake, holds: &[&str]) -> Listing {
+pub(super) fn listing(lake: &Lake, holds: &[&str]) -> Listing {
     let mut list = HoldList { is_known: true, ..HoldList::default() };
     for hold in holds {
         let parts: Vec<_> = hold.splitn(4, ' ').chain([""]).collect();

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use percent_encoding::percent_decode_str;
 use quorate_wire::Rows;
 
-use crate::Place;
 use crate::reader::Reader;
 use crate::statements::cell;
+use crate::{Place, branches};
 
 /// A row of `quorate.warehouse_folders`.
 pub struct Row {
@@ -24,7 +24,9 @@ pub struct Row {
 
 impl Row {
     pub fn all(mut found: Rows) -> Vec<Self> {
-        let rows = std::mem::take(&mut found.rows).into_iter().map(|row| {
+        let mut rows = std::mem::take(&mut found.rows);
+        rows.retain(|row| cell(&found, row, "Role").as_deref() != Some(branches::ROLE));
+        let rows = rows.into_iter().map(|row| {
             let columns = ["Catalog", "Name", "Type", "State", "Role", "Location", "Sharing"];
             Self::new(columns.map(|column| cell(&found, &row, column).unwrap_or_default()))
         });

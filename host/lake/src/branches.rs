@@ -1,0 +1,176 @@
+//! The files of branches.
+//!
+//! A branch has one *life* from its creation to its first merge, and a new one after each merge.
+//! Each life writes into folders of its own:
+//!
+//! ```text
+//! quorate.branches/tables/<table>/<life>/..   a table that the branch has from the lake
+//! quorate.branches/new/<life>/..              the tables that the branch has created
+//! ```
+//!
+//! The path and the time of a file decide whether a branch needs the file. No table of a branch is
+//! read, so a damaged one puts nothing in doubt.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context;
+
+use crate::store::PRECISION_US;
+use crate::{Listed, Place};
+
+/// The part of a path that follows the warehouse.
+const ROOT: &str = "/quorate.branches/";
+/// The role of that folder in `quorate.warehouse_folders`. The row calls the folder a staged table,
+/// so programs that know no branches delete nothing there.
+pub const ROLE: &str = "BRANCHES";
+/// The number of characters by which a life tells the name of its branch.
+const DIGEST_CHARS: usize = 8;
+
+/// Returns the folder for all branches of a warehouse.
+pub fn root(warehouse: &Place) -> anyhow::Result<Place> {
+    Place::parse(&format!("{warehouse}{ROOT}"))
+}
+
+/// Returns the warehouse of a [`root`], or of a folder in it.
+pub fn warehouse(folder: &Place) -> anyhow::Result<Place> {
+    let url = format!("{folder}/");
+    Place::parse(url.split_once(ROOT).context("the folder of branches")?.0)
+}
+
+/// The life in whose folder a place lies.
+#[derive(Clone, Copy)]
+pub struct Life<'a> {
+    /// The URL of the warehouse.
+    pub warehouse: &'a str,
+    /// The URL of the folder.
+    pub folder: &'a str,
+    /// The last segment of the folder: the digest, the number and a random part.
+    name: &'a str,
+    /// The digest of the name of the branch.
+    branch: &'a str,
+    /// Later lives have higher numbers.
+    number: u64,
+}
+
+impl<'a> Life<'a> {
+    pub fn of(place: &'a Place) -> Option<Self> {
+        let url = place.as_str();
+        let (warehouse, path) = url.split_once(ROOT)?;
+        let rest = match path.split_once('/')? {
+            ("new", rest) => rest,
+            ("tables", rest) => rest.split_once('/')?.1,
+            _ => return None,
+        };
+        let name = rest.split('/').next()?;
+        let (branch, number) = parts(name)?;
+        let folder = &url[..url.len() - rest.len() + name.len()];
+        Some(Self { warehouse, folder, name, branch, number })
+    }
+}
+
+/// Returns the digest and the number in the name of a life.
+fn parts(name: &str) -> Option<(&str, u64)> {
+    let (branch, rest) = name.split_once('-').filter(|(it, _)| it.len() == DIGEST_CHARS)?;
+    Some((branch, rest.split_once('-')?.0.parse().ok()?))
+}
+
+/// Returns the folder of the table that has written a file on a branch, as far as the path tells.
+pub fn table_folder(file: &Place) -> Option<Place> {
+    let (url, start) = (file.as_str(), Life::of(file)?.folder.len());
+    let end = ["/data/", "/metadata/"].iter().filter_map(|name| url[start..].rfind(name)).max();
+    end.map_or_else(|| file.parent(), |end| Place::parse(&url[..start + end]).ok())
+}
+
+/// The lives that the catalog of one warehouse lists. Times are in microseconds since 1970.
+#[derive(Debug, Clone, Default)]
+pub struct Lives {
+    /// The lives that are open or in a backup, by digest and number. A write may span a merge, so
+    /// each life has a time from which it also keeps the files of the earlier lives of its branch.
+    kept: BTreeMap<String, BTreeMap<u64, i64>>,
+    /// The other lives by number, each with its name and the time of its end.
+    ended: BTreeMap<u64, (String, i64)>,
+    /// The folders of erased tables. The lives before an erasure, which has a number like theirs,
+    /// keep nothing there.
+    erased: BTreeMap<Place, BTreeSet<u64>>,
+    /// The folders of erased tables that no longer exist. No life keeps anything there.
+    purged: BTreeSet<Place>,
+    /// The number at which the list is cut, and a time as in `kept`. All further lives are kept.
+    cut: Option<(u64, i64)>,
+}
+
+impl Lives {
+    /// Adds a row of `quorate.warehouse_holds` whose kind begins with `BRANCH`.
+    pub fn add(
+        &mut self,
+        kind: &str,
+        place: Place,
+        detail: &str,
+        time_us: i64,
+    ) -> anyhow::Result<()> {
+        let life = parts(detail).context("the life of a branch");
+        let number = detail.parse::<u64>().context("the number of a branch");
+        match kind {
+            "BRANCH" => {
+                let (branch, number) = life?;
+                self.kept.entry(branch.to_owned()).or_default().insert(number, time_us);
+            }
+            "BRANCH-END" => _ = self.ended.insert(life?.1, (detail.to_owned(), time_us)),
+            "BRANCH-ERASURE" | "BRANCH-PURGE" => {
+                self.purged.extend((kind == "BRANCH-PURGE").then(|| place.clone()));
+                self.erased.entry(place).or_default().insert(number?);
+            }
+            "BRANCH-CUT" => self.cut = Some((number?, time_us)),
+            _ => anyhow::bail!("the catalog has the unknown hold '{kind}'; use a newer program"),
+        }
+        Ok(())
+    }
+
+    fn erasures<'a>(&'a self, file: &'a Place) -> impl Iterator<Item = u64> + 'a {
+        file.ancestors().filter_map(|folder| self.erased.get(folder)).flatten().copied()
+    }
+
+    fn end_us(&self, life: Life<'_>) -> Option<i64> {
+        self.ended.get(&life.number).filter(|(name, _)| name == life.name).map(|(_, us)| *us)
+    }
+
+    /// Returns whether the catalog knows a life. It forgets one whose garbage is gone.
+    pub fn knows(&self, life: Life<'_>) -> bool {
+        self.end_us(life).is_some()
+            || self.kept.get(life.branch).is_some_and(|all| all.contains_key(&life.number))
+            || self.cut.is_some_and(|(number, _)| number <= life.number)
+    }
+
+    /// Returns whether a branch may need a file of a life. Queries may still read a life that ended
+    /// at `before_us` or later.
+    pub fn keeps(&self, life: Life<'_>, file: &Listed, before_us: i64) -> bool {
+        if file.place.ancestors().any(|folder| self.purged.contains(folder)) {
+            return false;
+        }
+        let first = self.erasures(&file.place).fold(life.number, u64::max);
+        let keeps = |number: u64, from_us: i64| {
+            number <= life.number || from_us <= file.created_us.saturating_add(PRECISION_US)
+        };
+        let mut kept = self.kept.get(life.branch).into_iter().flat_map(|all| all.range(first..));
+        kept.any(|(number, from_us)| keeps(*number, *from_us))
+            || self.cut.is_some_and(|(number, from_us)| keeps(number, from_us))
+            || first == life.number && self.end_us(life) >= Some(before_us)
+    }
+
+    /// Returns the numbers of the erasures, and of the lives that ended before a time.
+    pub fn due(&self, before_us: i64) -> BTreeSet<u64> {
+        let ended = self.ended.iter().filter(|(_, (_, end_us))| *end_us < before_us);
+        ended.map(|(number, _)| number).chain(self.erased.values().flatten()).copied().collect()
+    }
+
+    /// Returns the time at which the last life ended.
+    pub fn last_end_us(&self) -> Option<i64> {
+        self.ended.values().map(|(_, end_us)| *end_us).max()
+    }
+
+    /// Returns the numbers of the ended life and of the erasures that make a file garbage.
+    pub fn causes(&self, file: &Place) -> Vec<u64> {
+        let Some(life) = Life::of(file) else { return Vec::new() };
+        let erasures = self.erasures(file).filter(|number| life.number < *number);
+        erasures.chain(self.end_us(life).map(|_| life.number)).collect()
+    }
+}
