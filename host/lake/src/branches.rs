@@ -112,7 +112,9 @@ impl Lives {
         match kind {
             "BRANCH" => {
                 let (branch, number) = life?;
-                self.kept.entry(branch.to_owned()).or_default().insert(number, time_us);
+                // A look may get the list twice, from two positions of the log.
+                let known = self.kept.entry(branch.to_owned()).or_default().entry(number);
+                known.and_modify(|from_us| *from_us = time_us.min(*from_us)).or_insert(time_us);
             }
             "BRANCH-END" => _ = self.ended.insert(life?.1, (detail.to_owned(), time_us)),
             "BRANCH-ERASURE" | "BRANCH-PURGE" => {

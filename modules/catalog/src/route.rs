@@ -89,7 +89,9 @@ pub fn run_job(
     if starrocks::empty_bin(store, context.time_us, key) {
         return Ok(());
     }
-    if iceberg::apply::branches::run_job(context, store, key) {
+    if iceberg::apply::branches::run_job(context, store, key)
+        || iceberg::apply::lives::run_job(context, store, key, payload)
+    {
         return Ok(());
     }
     if let Some(result) = iceberg::apply::publication::run_job(context, store, key, payload) {

@@ -33,6 +33,7 @@ mod commit;
 mod creators;
 mod folders;
 pub(crate) mod holds;
+pub(crate) mod lives;
 mod maintenance;
 pub(crate) mod merge;
 mod moments;

@@ -50,6 +50,12 @@ impl<'a> Audit<'a> {
         }
     }
 
+    /// Returns whether a range of keys has a row.
+    pub fn has_row(&self, low: &[u8], high: &[u8]) -> bool {
+        self.read_bytes.set(self.read_bytes.get() + LOOK_UP_BYTES);
+        !self.store.scan(low, high, false, 1).pairs.is_empty()
+    }
+
     /// Ends the page.
     pub fn findings(self) -> Vec<Finding> {
         self.findings.into_inner()

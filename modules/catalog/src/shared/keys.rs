@@ -148,6 +148,10 @@ pub mod tag {
     pub const RETIRED: u8 = 105;
     pub const UNREGISTERED: u8 = 108;
 
+    // The tables of `iceberg/state/holds/lives.rs`.
+    pub const ENDED_LIVES: u8 = 155;
+    pub const SAVED_LIVES: u8 = 156;
+
     // The tables in `iceberg/state/history/notes.rs`.
     pub const SNAPSHOT_NOTES: u8 = 106;
     pub const BRANCHES: u8 = 107;

@@ -14,6 +14,7 @@ use crate::iceberg::state::branches::layer::LAYERS;
 use crate::iceberg::state::branches::{self, BRANCHES, Branch};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys;
+use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::iceberg::state::outcome::LIFETIME_US;
@@ -131,6 +132,7 @@ impl Change<'_> {
             creator: caller.id,
             created: now,
             began: now,
+            file_age_us: 0,
             used_us: now.time_us,
             expiry_us,
             version: 0,
@@ -181,7 +183,9 @@ impl Change<'_> {
         let (number, now) = (keys::new_id(self.store), self.stamp);
         let life = life(&branch.name, number, &Random::new(&self.context.seed()).id());
         let id = if branch.previous.is_some() { branch.id } else { number };
-        let branch = Branch { id, number, life, began: now, used_us: now.time_us, ..branch };
+        let file_age_us = Settings::of_catalog(&branch.lake(self.store)).file_age_us();
+        let branch =
+            Branch { id, number, life, began: now, file_age_us, used_us: now.time_us, ..branch };
         BRANCHES.put(self.store, &branch.key(), &branch);
         let tag = Tag { at: branch.at, user: branch.user.clone(), created: now };
         TAGS.put(self.store, &branch.key(), &tag);
@@ -191,6 +195,7 @@ impl Change<'_> {
 
     /// Gives up the moment of a life. A job removes the layer at `due_us`.
     fn end_life(&mut self, branch: &Branch, due_us: u64) {
+        self.outlive(branch);
         TAGS.delete(self.store, &branch.key());
         self.give_up_moment(branch.warehouse, &branch.name, branch.at.lsn);
         self.store.put_job(&job(tag::BRANCH_LAYERS, branch.number, due_us));

@@ -1,5 +1,7 @@
 //! Commands that begin and end holds.
 
+use std::collections::BTreeSet;
+
 use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
 use quorate_sql::SystemPrivilege;
 
@@ -109,16 +111,18 @@ impl Change<'_> {
 
     fn release_backups(&mut self, lsns: &[u64]) -> Result<(), Refusal> {
         check_backups(&self.access())?;
-        let warehouses = self.warehouses();
+        let (warehouses, mut released) = (self.warehouses(), BTreeSet::new());
         for lsn in lsns {
             BACKUPS.delete(self.store, lsn);
             self.store.delete_job(&BACKUPS.stored_key(lsn));
             for id in &warehouses {
                 if TAG_ORDER.contains(self.store, &(*id, *lsn, BACKUP_MOMENT.to_owned())) {
                     self.give_up_moment(*id, BACKUP_MOMENT, *lsn);
+                    released.insert(*id);
                 }
             }
         }
+        released.into_iter().for_each(|id| self.review_saved_lives(id));
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches;
-use crate::iceberg::state::holds::{BACKUP_MOMENT, ESTATES, UNREGISTERED};
+use crate::iceberg::state::holds::{ESTATES, UNREGISTERED, is_tagged};
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use crate::iceberg::state::maintenance::due;
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
@@ -115,6 +115,7 @@ impl Change<'_> {
         force: bool,
     ) -> Result<(), Refusal> {
         self.end_branches(warehouse, force)?;
+        self.forget_lives(warehouse.id);
         ESTATES.delete(self.store, &warehouse.id);
         let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
         if journal.tags > 0 && !force {
@@ -212,7 +213,7 @@ impl Change<'_> {
         let stored = JOURNALS.get(self.store, &warehouse);
         let mut journal = stored.unwrap_or_else(|| self.journal(warehouse));
         TAG_ORDER.put(self.store, &(warehouse, at.lsn, name.to_owned()), &at.time_us);
-        journal.tags += u64::from(name != BACKUP_MOMENT);
+        journal.tags += u64::from(is_tagged(name));
         (journal.last_tag, journal.version) = (journal.last_tag.max(Some(at.lsn)), self.stamp.lsn);
         JOURNALS.put(self.store, &warehouse, &journal);
     }
@@ -226,7 +227,7 @@ impl Change<'_> {
         let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
         let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
         let mut journal = Journal { last_tag, ..self.journal(warehouse) };
-        journal.tags -= u64::from(name != BACKUP_MOMENT);
+        journal.tags -= u64::from(is_tagged(name));
         // The backups of an idle lake make no work due.
         match last_tag > Some(lsn) && !moments::has_changed(self.store, warehouse, lsn) {
             true => JOURNALS.put(self.store, &warehouse, &journal),
@@ -259,6 +260,7 @@ impl Change<'_> {
         let has_history = JOURNALS.contains(self.store, &warehouse.id);
         for id in tables {
             self.hear_of_erasure(&warehouse, *id)?;
+            self.erase_forks(&warehouse, *id);
             if has_history {
                 ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
                 self.mark(warehouse.id, *id);

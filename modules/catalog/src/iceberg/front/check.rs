@@ -96,7 +96,10 @@ impl<'a> Check<'a> {
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
             tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
-            tag::BACKUPS..=tag::RETIRED | tag::UNREGISTERED => self.row_of_holds(tag, key, value),
+            tag::BACKUPS..=tag::RETIRED
+            | tag::UNREGISTERED
+            | tag::ENDED_LIVES
+            | tag::SAVED_LIVES => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),
         }
     }

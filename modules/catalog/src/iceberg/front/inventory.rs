@@ -10,9 +10,10 @@ use quorate_guest::{
 };
 use quorate_sql::SystemPrivilege;
 
-use super::maintenance::relations::cleaned;
+use super::maintenance::relations::{cleaned, cleans_catalog};
+use crate::iceberg::format::branches::root;
 use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::holds::{UNREGISTERED, sharing};
+use crate::iceberg::state::holds::{UNREGISTERED, lives, sharing};
 use crate::iceberg::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
@@ -124,7 +125,19 @@ pub fn scan(
 fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = OWNERS.page(store, cursor, PAGE_OWNERS);
     let rows = page.entries.iter().flat_map(|(id, owner)| folders_of(store, *id, owner));
-    RelationPage { rows: rows.collect(), next: page.next }
+    let warehouses = cursor.is_none().then(|| WAREHOUSES.iter(store)).into_iter().flatten();
+    let branches = warehouses.filter_map(|(_, warehouse)| folder_of_branches(store, &warehouse));
+    RelationPage { rows: branches.chain(rows).collect(), next: page.next }
+}
+
+/// Returns the row of `warehouse_folders` for the folder of all branches of a catalog. The row is
+/// that of a staged table, so a clean that knows no branches deletes nothing there.
+pub(crate) fn folder_of_branches(store: &dyn ReadStore, of: &Warehouse) -> Option<Vec<Value>> {
+    lives::exist(store, of.id).then(|| {
+        let names = [&*of.name, &of.name, "TABLE", "STAGED", "BRANCHES", &root(&of.location)];
+        let rest = [Value::Null, Value::Int(cleans_catalog(store, of).into()), "OWN".into()];
+        names.into_iter().map(Value::from).chain(rest).collect()
+    })
 }
 
 /// Returns the rows of `warehouse_folders` for one owner.

@@ -5,7 +5,7 @@ use quorate_guest::{
 };
 
 use crate::iceberg::front::search::Search;
-use crate::iceberg::state::holds::BACKUP_MOMENT;
+use crate::iceberg::state::holds::is_tagged;
 use crate::iceberg::state::keys::WAREHOUSES;
 use crate::iceberg::state::moments::{JOURNALS, Journal, TAG_ORDER};
 use crate::shared::calendar::timestamp_text;
@@ -57,7 +57,7 @@ pub(crate) fn filtered(
 fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let store = access.store;
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
-    let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| key.2 != BACKUP_MOMENT);
+    let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| is_tagged(&key.2));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
     let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));

@@ -69,6 +69,8 @@ pub struct Branch {
     pub created: Stamp,
     /// The beginning of this life.
     pub began: Stamp,
+    /// The value that `maintenance.min-file-age` had then, in microseconds.
+    pub file_age_us: u64,
     /// The time of the last command for the branch.
     pub used_us: u64,
     /// The time without a command after which the branch is dropped.
@@ -80,7 +82,7 @@ pub struct Branch {
 }
 versioned!(struct Branch { 1 = {
     id, number, previous, warehouse, name, home, life, at, user, creator, created, began, used_us,
-    expiry_us, version, merging,
+    expiry_us, version, merging, file_age_us,
 } });
 
 impl Branch {

@@ -31,11 +31,17 @@ use crate::shared::model::Stamp;
 pub mod former;
 pub mod ledger;
 pub mod list;
+pub mod lives;
 pub mod retired;
 pub mod sharing;
 
 /// The name under which the moment of a backup is among those of tags. No tag can have it.
 pub const BACKUP_MOMENT: &str = "@backup";
+
+/// Returns whether a kept moment has a tag, unlike those that only backups need.
+pub fn is_tagged(moment: &str) -> bool {
+    !moment.starts_with('@')
+}
 
 /// The backups whose files are kept, by their last LSN.
 pub const BACKUPS: Table<u64, BackupHold> = Table::new(tag::BACKUPS);

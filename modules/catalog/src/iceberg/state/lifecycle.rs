@@ -34,7 +34,7 @@ const REMOVED_MAX: usize = 256;
 const REQUESTS_MAX: usize = 64;
 /// The time for which the catalog knows that the files of a table were to be purged, in
 /// microseconds: 90 days. `quorate lake clean` deletes them in this time.
-const PURGED_US: u64 = 90 * RECOVERABLE_US;
+pub(crate) const PURGED_US: u64 = 90 * RECOVERABLE_US;
 
 /// A commit that privileges and rules allow.
 pub struct AcceptedCommit<'a> {

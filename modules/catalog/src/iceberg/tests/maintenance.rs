@@ -6,6 +6,7 @@ use serde_json::json;
 use super::client::{Client, LAKE, ORDERS, TABLES, cell_texts};
 
 mod ages;
+mod branches;
 mod execute;
 mod expiry;
 mod holds;

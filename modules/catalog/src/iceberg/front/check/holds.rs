@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use super::Check;
 use crate::iceberg::state::holds::ledger::Ledger;
+use crate::iceberg::state::holds::lives::{self, Ended, Saved};
 use crate::iceberg::state::holds::retired::Retired;
 use crate::iceberg::state::holds::sharing::Sharing;
 use crate::iceberg::state::holds::{BackupHold, Estate};
 use crate::iceberg::state::keys::{OWNERS, SNAPSHOTS, WAREHOUSES};
 use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::moments::TAG_ORDER;
 use crate::iceberg::state::owners::Owner;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
@@ -27,6 +29,17 @@ impl Check<'_> {
             tag::ESTATES => {
                 decoded::<Estate>(value)?;
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
+            }
+            // Jobs remove the lives of a dropped warehouse.
+            tag::ENDED_LIVES => {
+                decoded_key::<(u64, u64)>(key).and(decoded::<Ended>(value)).map(|_| true)?
+            }
+            tag::SAVED_LIVES => {
+                let ((id, number), saved): ((u64, u64), Saved) =
+                    (decoded_key(key)?, decoded(value)?);
+                let moment = TAG_ORDER.stored_key(&(id, saved.moment, lives::moment(number)));
+                self.audit.read::<u64>(&moment)?.is_some()
+                    || self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&id))?.is_none()
             }
             tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
             tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,

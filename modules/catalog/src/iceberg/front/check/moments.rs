@@ -2,6 +2,7 @@
 
 use super::Check;
 use crate::iceberg::format::metadata::{Heads, Refs, Values};
+use crate::iceberg::state::holds::lives::{self, SAVED, Saved};
 use crate::iceberg::state::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::model::{Definition, Entry, Namespace, Object};
@@ -18,9 +19,13 @@ impl Check<'_> {
         match tag {
             tag::JOURNALS => {
                 let (id, journal): (u64, Journal) = (decoded_key(key)?, decoded(value)?);
-                let last = |lsn| TAG_ORDER.stored_key(&(id, lsn, BACKUP_MOMENT.to_owned()));
-                let backup = journal.last_tag.map(|lsn| self.audit.read::<u64>(&last(lsn)));
-                let has_moments = journal.tags > 0 || backup.transpose()?.flatten().is_some();
+                // The names of the moments that only backups need begin with `@`.
+                let is_saved = |lsn| {
+                    let [low, high] =
+                        ["@", "A"].map(|it| TAG_ORDER.stored_key(&(id, lsn, it.to_owned())));
+                    self.audit.has_row(&low, &high)
+                };
+                let has_moments = journal.tags > 0 || journal.last_tag.is_some_and(is_saved);
                 ensure(has_moments == journal.last_tag.is_some(), || {
                     format!("the history of catalog {id} has a wrong number of tags")
                 })?;
@@ -41,6 +46,11 @@ impl Check<'_> {
                     let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
                     let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
                     return ensure(is_known, || format!("no backup holds the moment {lsn}"));
+                } else if let Some(number) = lives::of_moment(&name) {
+                    let saved: Option<Saved> = self.audit.read(&SAVED.stored_key(&(id, number)))?;
+                    let is_known = saved.is_some_and(|saved| saved.moment == lsn)
+                        && self.journal(id)?.last_tag >= Some(lsn);
+                    return ensure(is_known, || format!("no saved branch holds the moment {lsn}"));
                 }
                 let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
                 let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);

@@ -7,11 +7,13 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
+use crate::iceberg::format::branches::root;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::front::inventory::filtered::{OWNERS_SCHEMA, owners};
 use crate::iceberg::front::maintenance::statements::check_worker;
 use crate::iceberg::front::search::Search;
 use crate::iceberg::state::holds::list::{self, Hold, Holding};
+use crate::iceberg::state::holds::lives::{Ended, Garbage};
 use crate::iceberg::state::holds::sharing::Sharing;
 use crate::iceberg::state::moments::HELD;
 use crate::iceberg::state::owners::migration;
@@ -173,6 +175,18 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
             }
             Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
             Hold::Folder { url, .. } => ("FOLDER", url, none, 0),
+            Hold::Life(life) => ("BRANCH", root(&here), life.name, life.earlier_us),
+            Hold::Ended { number, ended: Ended { time_us, garbage } } => match garbage {
+                Garbage::Life(name) => ("BRANCH-END", root(&here), name, time_us),
+                Garbage::Erasure { folder, is_dropped } => {
+                    let kind = if is_dropped { "BRANCH-PURGE" } else { "BRANCH-ERASURE" };
+                    (kind, folder, number.to_string(), time_us)
+                }
+            },
+            Hold::LaterLives { number, earlier_us } => {
+                ("BRANCH-CUT", root(&here), number.to_string(), earlier_us)
+            }
+            Hold::Branch { .. } => return None,
             Hold::Tag { .. } | Hold::Retention { .. } | Hold::Backup { .. } | Hold::Gc => {
                 return None;
             }
@@ -213,6 +227,10 @@ struct Told {
 }
 
 const TAG: &str = "The tag keeps all tables as they were. DROP TAG ends that.";
+const BRANCH: &str = "The branch keeps its own files, and all tables as they were at its \
+    beginning. DROP BRANCH or the expiry of the branch ends that.";
+const SAVED_BRANCH: &str = "The branch was merged or dropped, but a backup has its earlier state. \
+    The hold ends with that of the backup.";
 const RETENTION: &str = "history.retention keeps each state of all tables since this time.";
 const BACKUP: &str = "The backup with this LSN needs all tables as they were. The hold ends when \
     the schedule deletes the backup, at its time, or with RELEASE BACKUP.";
@@ -236,6 +254,10 @@ const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
 fn told(hold: Hold, now_us: u64) -> Option<Told> {
     let (kind, name, times, reason) = match hold {
         Hold::Tag { name, time_us } => ("TAG", Some(name), [Some(time_us), None], TAG),
+        Hold::Branch { name, time_us, until_us, is_open } => {
+            let reason = if is_open { BRANCH } else { SAVED_BRANCH };
+            ("BRANCH", Some(name), [Some(time_us), until_us], reason)
+        }
         Hold::Retention { since_us } => ("RETENTION", None, [Some(since_us), None], RETENTION),
         Hold::Backup { lsn, time_us, until_us } => {
             ("BACKUP", Some(lsn.to_string()), [Some(time_us), until_us], BACKUP)
@@ -258,6 +280,7 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         Hold::Gc => ("GC", None, [None; 2], GC),
         // These keep nothing, or are parts of a hold of the whole catalog.
         Hold::Pause { .. } | Hold::Document(_) | Hold::Fork { .. } => return None,
+        Hold::Life(_) | Hold::Ended { .. } | Hold::LaterLives { .. } => return None,
         Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
     };
     Some(Told { kind, name, times, reason })

@@ -2,7 +2,7 @@
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
-use super::{FOLDERS, WAREHOUSES_NAME, folders_of, tables_of};
+use super::{FOLDERS, WAREHOUSES_NAME, folder_of_branches, folders_of, tables_of};
 use crate::iceberg::front::maintenance::statements::check_worker;
 use crate::iceberg::front::search::Search;
 use crate::iceberg::state::keys::{OWNERS, STAGED, WAREHOUSES};
@@ -44,7 +44,7 @@ pub(crate) fn scan(
             // No name leads to staged tables, nor to those that only moments need.
             let mut ids = match name {
                 FOLDERS if state.admits("STAGED") => {
-                    budget.all(STAGED.iter(store).map(|it| it.1))?
+                    [search.catalogs()?, budget.all(STAGED.iter(store).map(|it| it.1))?].concat()
                 }
                 _ if name == FOLDERS || !state.admits("DROPPED") => Vec::new(),
                 _ => budget.all(HELD.iter(store).map(|((id, _), _)| id))?,
@@ -53,7 +53,12 @@ pub(crate) fn scan(
             Some(ids)
         },
         |&id| match name {
-            FOLDERS => OWNERS.get(store, &id).map_or(Vec::new(), |it| folders_of(store, id, &it)),
+            FOLDERS => match OWNERS.get(store, &id) {
+                Some(owner) => folders_of(store, id, &owner),
+                None => Vec::from_iter(
+                    WAREHOUSES.get(store, &id).and_then(|it| folder_of_branches(store, &it)),
+                ),
+            },
             _ => tables_of(store, id),
         },
         |cursor| super::scan(access, name, cursor),

@@ -91,6 +91,8 @@ fn note(tokens: &mut Tokens<'_>) -> Result<Note, Failure> {
         Note::Cleaned(items(tokens, IDS_MAX, |it| Ok((it.number()?, it.accept("AGAIN"))))?)
     } else if tokens.accept("STRAYS") {
         Note::Strays(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, it.accept("AGAIN"))))?)
+    } else if tokens.accept("SWEPT") {
+        Note::Swept(items(tokens, IDS_MAX, |it| Ok((it.number()?, ())))?.into_keys().collect())
     } else if tokens.accept("SEARCHED") {
         Note::Searched
     } else {
@@ -176,6 +178,8 @@ impl Asked<'_> {
         let all =
             all.map(|(id, it)| row(["WAREHOUSE", &it.name, "", "", &it.location, ""], id, [""; 2]));
         let mut rows: Vec<_> = all.chain(self.holds(self.warehouse.id)).collect();
+        let branches = inventory::folder_of_branches(self.store, &self.warehouse);
+        rows.extend(branches.map(|folder| self.folder(self.warehouse.id, folder)));
         let rounds = ROUNDS.get(self.store, &self.warehouse.id).unwrap_or_default();
         rows.extend(rounds.strays.keys().map(|url| fact("STRAY", 0, url)));
         let left_us = |time_us: Option<u64>, period_us: u64| {
@@ -226,13 +230,18 @@ impl Asked<'_> {
         }
         let owner = OWNERS.get(self.store, &id);
         for folder in owner.iter().flat_map(|owner| inventory::folders_of(self.store, id, owner)) {
-            let [catalog, name, kind, state, role, url, _, cleaned, sharing] = texts(folder);
-            let is_cleaned = cleaned == "1" && catalog == self.warehouse.name;
-            let part = if is_cleaned { "CLEANED" } else { "FOLDER" };
-            rows.push(row([part, &name, &kind, &state, &url, &role], id, [&catalog, &sharing]));
+            rows.push(self.folder(id, folder));
         }
         rows.extend(self.holds(id));
         rows
+    }
+
+    /// Converts a row of `warehouse_folders`.
+    fn folder(&self, id: u64, folder: Row) -> Row {
+        let [catalog, name, kind, state, role, url, _, cleaned, sharing] = texts(folder);
+        let is_cleaned = cleaned == "1" && catalog == self.warehouse.name;
+        let part = if is_cleaned { "CLEANED" } else { "FOLDER" };
+        row([part, &name, &kind, &state, &url, &role], id, [&catalog, &sharing])
     }
 
     fn holds(&self, id: u64) -> impl Iterator<Item = Row> {

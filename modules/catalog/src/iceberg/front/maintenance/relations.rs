@@ -215,6 +215,14 @@ pub fn cleaned<'o>(
     }
 }
 
+/// Returns whether the running clean of a catalog may delete in folders that no table owns.
+pub(crate) fn cleans_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
+    let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
+    running.and_then(|it| TASKS.get(store, &it.cleaning?)).is_some_and(|it| it.table.is_none())
+        && !control(store).is_paused
+        && Settings::of_catalog(warehouse).is_on(store)
+}
+
 /// Returns the nearest switch of an owner below its catalog.
 fn inner_switch(
     store: &dyn ReadStore,

@@ -39,7 +39,8 @@ fn last_backup(store: &dyn ReadStore) -> Option<u64> {
     Some(u64::decode_key(&mut &key[1..]).expect("stored keys decode"))
 }
 
-fn has_backup(store: &dyn ReadStore, (first, last): (u64, u64)) -> bool {
+/// Returns whether a held backup has an LSN in a range, whose ends count.
+pub(crate) fn has_backup(store: &dyn ReadStore, (first, last): (u64, u64)) -> bool {
     backups(store, first).next().is_some_and(|lsn| lsn <= last)
 }
 

@@ -1,14 +1,18 @@
 //! The list of holds.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::ReadStore;
 
 use super::former::saved;
 use super::ledger::Ledger;
+use super::lives::{self, Ended, Life, SAVED};
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, ESTATES, UNREGISTERED};
 use crate::iceberg::format::folders::{is_in, resolve};
 use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
 use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::{Object, Warehouse};
@@ -21,6 +25,14 @@ use crate::shared::keys::tag;
 pub enum Hold {
     /// A tag keeps a moment.
     Tag { name: String, time_us: u64 },
+    /// A branch keeps a moment. The branch is open, or a backup has it.
+    Branch { name: String, time_us: u64, until_us: Option<u64>, is_open: bool },
+    /// The files of a life of such a branch stay.
+    Life(Life),
+    /// Files of branches have become garbage.
+    Ended { number: u64, ended: Ended },
+    /// The list lacks lives from a number on. Their files stay, as those of a [`Life`] do.
+    LaterLives { number: u64, earlier_us: u64 },
     /// The retention keeps all moments from a time on.
     Retention { since_us: u64 },
     /// A backup keeps a moment.
@@ -100,12 +112,21 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
     let journal = JOURNALS.get(store, &warehouse.id).filter(|journal| journal.retention_us > 0);
     holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
-    for ((_, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
-        holds.push(match (name == BACKUP_MOMENT).then(|| BACKUPS.get(store, &lsn)).flatten() {
-            Some(backup) => Hold::Backup { lsn, time_us, until_us: backup.until_us },
-            None => Hold::Tag { name, time_us },
+    let open = branches::all(store, warehouse.id).map(|it| (it.name.clone(), it.expires_us()));
+    let open = BTreeMap::from_iter(open);
+    for ((id, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
+        let backup = (name == BACKUP_MOMENT).then(|| BACKUPS.get(store, &lsn)).flatten();
+        let saved = lives::of_moment(&name).and_then(|number| SAVED.get(store, &(id, number)));
+        holds.push(match (backup, saved, open.get(&name).copied()) {
+            (Some(backup), ..) => Hold::Backup { lsn, time_us, until_us: backup.until_us },
+            (_, Some(saved), _) => {
+                Hold::Branch { name: saved.branch, time_us, until_us: None, is_open: false }
+            }
+            (.., Some(until_us)) => Hold::Branch { name, time_us, until_us, is_open: true },
+            _ => Hold::Tag { name, time_us },
         });
     }
+    holds.extend(lives::holds(store, warehouse));
     holds
 }
 

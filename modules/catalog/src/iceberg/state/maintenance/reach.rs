@@ -21,6 +21,7 @@ use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 use super::model::{TALLIES, TASKS, Task, Work};
 use super::settings;
 use crate::iceberg::state::holds::list;
+use crate::iceberg::state::holds::lives::ENDED;
 use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
 use crate::iceberg::state::model::{Object, Warehouse};
 use crate::iceberg::state::moments::HELD;
@@ -81,6 +82,8 @@ pub enum Note {
     Searched,
     /// It has cleaned all tables of the warehouse.
     Visited,
+    /// The worker has deleted the garbage of these ended lives of branches, and of these erasures.
+    Swept(BTreeSet<u64>),
 }
 codec!(enum Note {
     0 = Confined(versions),
@@ -88,6 +91,7 @@ codec!(enum Note {
     2 = Strays(folders),
     3 = Searched,
     4 = Visited,
+    5 = Swept(numbers),
 });
 
 fn attempt(store: &dyn ReadStore, warehouse: u64) -> Attempt {
@@ -212,6 +216,7 @@ pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note
                 }
             });
         }
+        Note::Swept(all) => all.into_iter().for_each(|it| ENDED.delete(store, &(warehouse.id, it))),
         Note::Searched => amend(store, warehouse.id, |it, running| it.search.end(task, running)),
         Note::Visited => amend(store, warehouse.id, |it, running| it.visit.end(task, running)),
     }
