@@ -126,6 +126,11 @@ fn maintenance_deletes_all_garbage_and_no_file_of_a_table_or_moment() {
 }
 
 #[test]
+fn a_merge_publishes_all_commits_of_a_branch_at_once_and_only_unmerged_files_go() {
+    reach(Scenario::Branches);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -18,6 +18,7 @@
 
 pub mod batch;
 mod beside;
+mod branches;
 mod chain;
 mod changes;
 mod checks;

@@ -120,6 +120,7 @@ pub(super) struct History {
     pub commits: Vec<Commit>,
     /// The lists of Iceberg tables that frontends have sent, with the LSNs of their states.
     pub listings: Vec<(Lsn, Listing)>,
+    pub branches: super::branches::Record,
 }
 
 impl History {

@@ -29,7 +29,7 @@ const WORKING_MS: u64 = 30_000;
 /// Number of times that the passing of time may bring new work.
 const ROUNDS_MAX: u64 = 8;
 /// Number of attempts at a request while there are no faults, and the pause between two statements.
-const ATTEMPTS: u64 = 10;
+pub(super) const ATTEMPTS: u64 = 10;
 const PAUSE: Duration = Duration::from_millis(100);
 
 impl World {
@@ -47,8 +47,12 @@ impl World {
         self.demand("the catalog gets maintenance and history", move |client| async move {
             insist(&client, CREATE).await && insist(&client, &alter).await
         });
-        self.start_client(self.writer().run_curator());
-        self.start_client(self.writer().run_engine());
+        if self.plan.has_branches {
+            self.begin_branches();
+        } else {
+            self.start_client(self.writer().run_curator());
+            self.start_client(self.writer().run_engine());
+        }
         for number in 1..=WORKERS {
             self.clients.spawn(self.writer().run_workers(number));
         }
@@ -68,6 +72,8 @@ impl World {
     pub(super) fn check_maintenance(&mut self) {
         if !self.plan.has_maintenance || self.context.violation().is_some() {
             return;
+        } else if self.plan.has_branches {
+            return self.check_branches();
         }
         let is_idle = self.pass(DAY_MS)
             && self.demand("all tags are read and dropped", read_and_drop_tags)
@@ -82,7 +88,7 @@ impl World {
     }
 
     /// Runs the work of a client, which must return true. Returns false after a violation.
-    fn demand<F>(&mut self, what: &str, work: impl FnOnce(Writer) -> F) -> bool
+    pub(super) fn demand<F>(&mut self, what: &str, work: impl FnOnce(Writer) -> F) -> bool
     where
         F: Future<Output = bool> + Send + 'static,
     {
@@ -97,7 +103,7 @@ impl World {
     }
 
     /// Lets time pass again and again, until that brings no command of the catalog any more.
-    fn pass_until_idle(&mut self, ms: u64) -> bool {
+    pub(super) fn pass_until_idle(&mut self, ms: u64) -> bool {
         let commands = |world: &Self| world.oracle.lock().model.tables.moments.commands;
         for _ in 0..ROUNDS_MAX {
             let before = commands(self);
@@ -115,7 +121,7 @@ impl World {
 
     /// Moves all wall clocks forward, and waits until the log is quiet. Returns false after a
     /// violation.
-    fn pass(&mut self, ms: u64) -> bool {
+    pub(super) fn pass(&mut self, ms: u64) -> bool {
         self.context.say(&format!("{ms} ms pass"));
         self.context.skip(ms);
         let end_ms = self.context.now_ms() + WORKING_MS;
@@ -133,7 +139,7 @@ impl World {
 }
 
 /// Repeats a statement until it is acknowledged. A frontend may have just started.
-async fn insist(client: &Writer, statement: &str) -> bool {
+pub(super) async fn insist(client: &Writer, statement: &str) -> bool {
     for _ in 0..ATTEMPTS {
         if client.execute(statement).await {
             return true;

@@ -67,6 +67,8 @@ pub enum Mutation {
     ForgottenDrop,
     /// A worker takes all files for old ones.
     IgnoredAge,
+    /// A worker takes open branches for dropped ones.
+    ForgottenBranch,
 }
 
 impl Mutation {

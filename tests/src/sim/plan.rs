@@ -119,6 +119,8 @@ pub(super) struct Plan {
     pub has_initial_members: bool,
     /// True if the catalog has maintenance and history.
     pub has_maintenance: bool,
+    /// True if the clients of that catalog are those of `branches.rs`.
+    pub has_branches: bool,
     /// The writers that append to one table with merging.
     pub crowd: Option<Crowd>,
     /// The seed of the clients of leases and rules, if the run has them.
@@ -197,6 +199,7 @@ impl Plan {
             warehouse_fault_rate: own.below(150_000),
             has_initial_members: false,
             has_maintenance: false,
+            has_branches: false,
             crowd: None,
             beside: None,
             scenario: None,
@@ -239,6 +242,12 @@ impl Plan {
 
     /// Returns this plan with maintenance and history if its seed has them, and if it allows that.
     pub fn with_maintenance(self, seed: u64, variant: Variant) -> Self {
+        let wants_branches = variant.scenario == Some(Scenario::Branches)
+            || variant.mutate == Some(Mutation::ForgottenBranch);
+        if wants_branches && !self.has_initial_members {
+            let plan = Self { wasm: false, release_rate: 0, writers: 0, clients: 2, ..self };
+            return Self { has_maintenance: true, has_branches: true, ..plan };
+        }
         if !Self::wants_maintenance(seed, variant) || !self.has_whole_catalog() {
             return self;
         }

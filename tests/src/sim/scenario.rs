@@ -40,6 +40,8 @@ pub enum Scenario {
     ScaleDown,
     /// Checks of rows and expressions judge a crowd of writers.
     Checks,
+    /// Branches are created, written, merged and dropped beside maintenance.
+    Branches,
 }
 
 impl Scenario {
@@ -59,6 +61,7 @@ impl Scenario {
             }
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
+            Self::Branches => &super::branches::EVENTS,
             Self::Checks => &super::checks::EVENTS,
             Self::Crowd => &super::crowd::EVENTS,
             Self::InitialMembers => &[
@@ -112,15 +115,18 @@ impl Scenario {
             Self::NewLevel => Plan { release_rate: RELEASE_RATE, ..swaps(plan) },
             // A clean needs dozens of statements within its lease. Only in a calm cluster does it
             // often reach its deletions while writers commit and workers have their own faults.
-            Self::Maintenance if !plan.has_changes() => Plan {
+            Self::Maintenance | Self::Branches if !plan.has_changes() => Plan {
                 fault_rate: FAULT_RATE / 20,
                 crash_rate: 0,
                 chaos_ms: 2 * plan.chaos_ms,
                 ..plan
             },
-            Self::HangingDisk | Self::Crowd | Self::Checks | Self::Beside | Self::Maintenance => {
-                plan
-            }
+            Self::HangingDisk
+            | Self::Crowd
+            | Self::Checks
+            | Self::Beside
+            | Self::Maintenance
+            | Self::Branches => plan,
             Self::InitialMembers => plan.with_initial_members(),
             Self::ChainedObservers => Plan { observers: 2, turns: false, ..changes(plan) },
             Self::ScaleDown => Plan {

@@ -41,9 +41,9 @@ const ADDED: usize = 1;
 
 /// The entry of a manifest in a list, and the one data file that the manifest names.
 #[derive(Clone)]
-struct Part {
-    entry: Entry,
-    data: String,
+pub(super) struct Part {
+    pub entry: Entry,
+    pub data: String,
 }
 
 /// The files of all snapshots, committed or not.
@@ -90,6 +90,14 @@ impl Written {
         let entries = parts.iter().map(|part| part.entry.clone()).collect();
         self.snapshots.insert(id, (list.to_owned(), parts));
         (entries, list != sent)
+    }
+
+    /// Records the files that a client has found in a snapshot. A merge may have written them.
+    pub fn learn(&mut self, snapshot: &Value, parts: Vec<Part>) {
+        let id = snapshot["snapshot-id"].as_i64().expect("a snapshot has an id");
+        let list = snapshot["manifest-list"].as_str().unwrap_or_default();
+        self.snapshots.insert(id, (list.to_owned(), parts));
+        self.decide(id);
     }
 
     /// Returns the parts of the parent of a snapshot.

@@ -86,6 +86,8 @@ pub(super) struct Tables {
     /// The events of merged appends, for the report.
     events: Vec<&'static str>,
     pub moments: Moments,
+    /// True in seeds with branches, whose clients check the tables. Commands are only counted.
+    pub is_off: bool,
 }
 
 impl Tables {
@@ -104,6 +106,7 @@ impl Tables {
         let Some(catalog::Command::Iceberg(command)) = command.into_plain() else { return Ok(()) };
         self.moments.commands += 1;
         match command.action {
+            _ if self.is_off => return Ok(()),
             Action::Commit(swap) => self.swap(lsn, *swap)?,
             Action::Transaction { swaps, .. } => {
                 swaps.into_iter().try_for_each(|swap| self.swap(lsn, swap))?;

@@ -87,7 +87,7 @@ impl Writer {
     }
 
     /// Waits for a time, but only until `stop` is set.
-    async fn rest(&self, ms: u64) {
+    pub(super) async fn rest(&self, ms: u64) {
         let end_ms = self.context.now_ms() + ms;
         while self.context.now_ms() < end_ms && !self.is_stopped() {
             sleep(Duration::from_millis(LOOK_MS)).await;
@@ -154,6 +154,11 @@ impl Station {
         let has_tables = query == Some(Query::Inventory) || sql.starts_with("READ TASK");
         if has_tables && self.client.context.has(Mutation::ForgottenDrop) {
             found.rows.iter_mut().for_each(|row| purge_if_dropped(row));
+        }
+        if sql.starts_with("READ TASK") && self.client.context.has(Mutation::ForgottenBranch) {
+            for row in found.rows.iter_mut().filter(|row| row[2] == Value::from("BRANCH")) {
+                (row[2], row[3]) = ("BRANCH-END".into(), "0".into());
+            }
         }
         Ok(found)
     }
@@ -268,7 +273,11 @@ impl Engines for Station {
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>> {
         let merge = async move {
             let names = [task.table.clone().context("a merge names no table")?];
-            Ok(match self.client.commit(&names, "replace").await {
+            let outcome = match self.client.has_branches {
+                true => self.client.compact(None, &names[0]).await,
+                false => self.client.commit(&names, "replace").await,
+            };
+            Ok(match outcome {
                 writer::Outcome::Done => Outcome::of(Ending::Done, ""),
                 other => Outcome::of(Ending::Yielded, format!("its commit: {other:?}")),
             })

@@ -83,6 +83,8 @@ pub(super) struct Writer {
     pub oracle: Arc<Mutex<Oracle>>,
     /// True if the catalog has maintenance and history.
     pub has_maintenance: bool,
+    /// True if the tables are those of `branches.rs`.
+    pub has_branches: bool,
     /// The crowd of the seed, whether or not this client belongs to it.
     pub crowd: Option<Crowd>,
     pub role: Role,
@@ -235,7 +237,7 @@ impl Writer {
     }
 
     /// Sends a change until its outcome is known, or until the writer gives up or must end.
-    async fn change(&self, method: &str, path: &str, body: &Value) -> Outcome {
+    pub async fn change(&self, method: &str, path: &str, body: &Value) -> Outcome {
         let dice = &self.context.dice;
         let digits = format!("{:016x}{:016x}", dice.next(), dice.next());
         let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
@@ -354,6 +356,11 @@ pub(super) async fn list(connection: &Connection) -> Option<(Lsn, Listing)> {
     let request = Request::Bytes(CATALOG.to_vec());
     let (result, lsn) = timeout(PATIENCE, connection.ask(request)).await.ok()??;
     let Ok(Reply { body: Body::Bytes(packed), .. }) = result else { return None };
+    Some((Lsn(lsn), listing(&packed)))
+}
+
+/// Parses the answer to the request for all tables.
+pub(super) fn listing(packed: &[u8]) -> Listing {
     let row = |row: Vec<Cell>| {
         let text = |at: usize| match &row[at] {
             Cell::Text(text) => text.clone(),
@@ -361,8 +368,8 @@ pub(super) async fn list(connection: &Connection) -> Option<(Lsn, Listing)> {
         };
         (text(5), Listed { name: text(1), state: text(3), folder: text(4) })
     };
-    let rows = unpack_rows(&packed, LISTED_COLUMNS).expect("the catalog sends rows");
-    Some((Lsn(lsn), rows.into_iter().map(row).collect()))
+    let rows = unpack_rows(packed, LISTED_COLUMNS).expect("the catalog sends rows");
+    rows.into_iter().map(row).collect()
 }
 
 pub(super) fn name(number: u64) -> String {
@@ -379,7 +386,7 @@ pub(super) fn manifest_list(snapshot: i64) -> String {
 }
 
 /// Returns the request that appends a snapshot to a table with this metadata.
-fn append(metadata: &Value, snapshot: i64, now_ms: u64) -> Value {
+pub(super) fn append(metadata: &Value, snapshot: i64, now_ms: u64) -> Value {
     let parent = &metadata["refs"]["main"]["snapshot-id"];
     let number = metadata["last-sequence-number"].as_i64().unwrap_or_default() + 1;
     json!({
@@ -432,6 +439,7 @@ impl World {
             stop: Arc::clone(&self.stop_clients),
             oracle: Arc::clone(&self.oracle),
             has_maintenance: self.plan.has_maintenance,
+            has_branches: self.plan.has_branches,
             crowd: self.plan.crowd,
             role: Role::Single,
         }

@@ -1,0 +1,138 @@
+//! The requests and answers of the clients of branches, and the invariants that follow from them.
+//! Times are the moments of the context. The number of a mark is the time of its beginning.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::{PAIR, Side, table_of};
+
+/// A commit that was not refused.
+pub(super) struct Mark {
+    pub branch: Option<String>,
+    /// True if the commit also writes a table that the branch has created for it.
+    pub has_table: bool,
+    /// The time of the acknowledgement.
+    pub acknowledged: Option<u64>,
+}
+
+/// The merges of one branch.
+#[derive(Default)]
+struct Merges {
+    /// The number of those that were not acknowledged, and so may take effect at any time.
+    open: u64,
+    /// The time of the last acknowledgement.
+    last: u64,
+}
+
+/// The knowledge of all clients.
+#[derive(Default)]
+pub(in crate::sim) struct Record {
+    /// The branches that may exist, and those that surely do.
+    pub(super) names: Vec<String>,
+    pub(super) open: Vec<String>,
+    pub(super) marks: BTreeMap<u64, Mark>,
+    /// The marks that the lake must have from now on.
+    pub(super) published: BTreeSet<u64>,
+    /// The marks in each data file.
+    pub(super) files: BTreeMap<String, Vec<u64>>,
+    /// The files that must go with their branch unless they are merged.
+    pub(super) mortal: BTreeSet<String>,
+    merges: BTreeMap<String, Merges>,
+}
+
+pub(super) fn is_of_branch(file: &str) -> bool {
+    file.contains("/quorate.branches/")
+}
+
+impl Record {
+    /// Records the data file of a new snapshot for a loaded table.
+    pub(super) fn write(&mut self, table: &Value, snapshot: i64, marks: Vec<u64>) {
+        let folder = table["metadata"]["location"].as_str().expect("a table has a location");
+        let file = format!("{folder}/data/{snapshot}.parquet");
+        // After a late answer, the first file of a life may come when that life is swept already.
+        // A life with a metadata file is not, because such files do not age among the faults.
+        let document = table["metadata-location"].as_str().unwrap_or_default();
+        if is_of_branch(folder) && document.starts_with(folder) {
+            self.mortal.extend([file.clone(), document.to_owned()]);
+        }
+        self.files.insert(file, marks);
+    }
+
+    pub(super) fn acknowledge(&mut self, number: u64, now: u64) {
+        let mark = self.marks.get_mut(&number).expect("a commit begins before its answer");
+        mark.acknowledged = Some(now);
+        self.published.extend(mark.branch.is_none().then_some(number));
+    }
+
+    /// Returns the marks that were acknowledged on a branch.
+    pub(super) fn acknowledged_on(&self, branch: &str) -> BTreeSet<u64> {
+        self.acknowledged_before(branch, u64::MAX).collect()
+    }
+
+    fn acknowledged_before(&self, branch: &str, time: u64) -> impl Iterator<Item = u64> {
+        let own = self.marks.iter().filter(move |(_, it)| it.branch.as_deref() == Some(branch));
+        own.filter(move |(_, it)| it.acknowledged.is_some_and(|at| at < time)).map(|(at, _)| *at)
+    }
+
+    /// Returns the marks that the merge must publish.
+    pub(super) fn begin_merge(&mut self, branch: &str) -> BTreeSet<u64> {
+        self.merges.entry(branch.to_owned()).or_default().open += 1;
+        self.acknowledged_on(branch)
+    }
+
+    /// Records the acknowledgement of a merge.
+    pub(super) fn end_merge(&mut self, branch: &str, due: BTreeSet<u64>, now: u64) {
+        let merges = self.merges.get_mut(branch).expect("a merge begins before its answer");
+        *merges = Merges { open: merges.open - 1, last: now };
+        self.published.extend(due);
+    }
+
+    /// Checks the sorted marks of a table of the pair. `due` was known when the read began.
+    pub(super) fn check_table(
+        &self,
+        side: Side<'_>,
+        marks: &[u64],
+        due: &BTreeSet<u64>,
+    ) -> Result<(), String> {
+        let lacks = |number: &u64| marks.binary_search(number).is_err();
+        if let Some(number) = due.iter().copied().find(lacks) {
+            return Err(format!("has lost the mark {number}"));
+        } else if let Some(twice) = marks.windows(2).find(|two| two[0] == two[1]) {
+            return Err(format!("has the mark {} twice", twice[0]));
+        }
+        for number in marks {
+            let mark = self.marks.get(number);
+            let mark = mark.ok_or_else(|| format!("has the refused mark {number}"))?;
+            let Some(branch) = mark.branch.as_deref() else { continue };
+            let may_be_merged = |merges: &Merges| merges.open > 0 || merges.last > *number;
+            if side != Some(branch) && !self.merges.get(branch).is_some_and(may_be_merged) {
+                return Err(format!("has the mark {number} of {branch}, which nobody has merged"));
+            } else if let Some(earlier) = self.acknowledged_before(branch, *number).find(lacks) {
+                return Err(format!("has the mark {number} of {branch}, but not {earlier}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the marks of all tables of the lake at one position. Returns events for the report.
+    pub(super) fn check_lake(
+        &mut self,
+        lake: &BTreeMap<String, Vec<u64>>,
+        due: &BTreeSet<u64>,
+    ) -> Result<Vec<&'static str>, String> {
+        let marks_of = |name: &str| lake.get(name).cloned().unwrap_or_default();
+        let (marks, mut events) = (marks_of(PAIR[0]), BTreeSet::new());
+        self.check_table(None, &marks, due)?;
+        let mut is_whole = marks == marks_of(PAIR[1]);
+        for (number, mark) in self.marks.iter().filter(|(_, mark)| mark.branch.is_some()) {
+            let is_merged = marks.contains(number);
+            let own = (is_merged && mark.has_table).then_some(*number);
+            is_whole &= marks_of(&table_of(*number)) == own.as_slice();
+            events.extend(is_merged.then_some("branches: merged marks read in the lake"));
+            events.extend(own.map(|_| "branches: merged new tables read"));
+        }
+        self.published.extend(marks);
+        is_whole.then(|| Vec::from_iter(events)).ok_or_else(|| "has a part of a merge".to_owned())
+    }
+}
