@@ -175,3 +175,20 @@ fn a_load_makes_the_folders_of_a_fork_on_a_disk() {
     let drop = request("DELETE", &on_dev(ORDERS), &Value::Null, &[]);
     assert_eq!(client.evaluate(&drop).owned, ["file:///lake"]);
 }
+
+#[test]
+fn a_commit_that_is_repeated_after_its_merge_gets_no_conflict() {
+    let mut client = with_branch(0);
+    client.done("POST", &on_dev(TABLES), &new_table("young"));
+    let paths = [on_dev(ORDERS), on_dev(TABLES) + "/young"];
+    paths.iter().for_each(|path| (1..=2).for_each(|id| grow(&mut client, path, id)));
+    client.run_as_root(&["MERGE BRANCH dev INTO lake"]);
+    for time_us in [0, super::DAY_US] {
+        client.pass(time_us);
+        for path in &paths {
+            assert_fenced(&client.done("POST", path, &append(None, 1)).body["metadata"], "tables");
+            assert_eq!(snapshots(&mut client, path), [2]);
+        }
+    }
+    client.check();
+}
