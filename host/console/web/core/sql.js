@@ -197,7 +197,7 @@ export function isSetting(statement) {
 export function destroys(statement) {
   const line = wordsOf(statement);
   const verbs = "DROP|TRUNCATE|DELETE|ERASE|PURGE|RETIRE|RESTORE|REVOKE|DEACTIVATE|KILL";
-  const phrases = "RESUME RESTORE|CREATE OR REPLACE";
+  const phrases = "RESUME RESTORE|MERGE BRANCH|RESUME MERGE|CREATE OR REPLACE";
   return new RegExp(`^(${verbs}|${phrases}|ALTER\\b.*\\b(DROP|EXECUTE|TAKE OVER))\\b`).test(line);
 }
 
