@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -131,7 +132,7 @@ impl EngineKeys {
                 folders.first().map_or("", Location::as_str)
             )));
         };
-        Ok(without_braces(&signer::sign(section, request, jiff::Timestamp::now())?))
+        Ok(without_braces(&signer::sign(section, request, SystemTime::now())?))
     }
 
     async fn vend(

@@ -4,9 +4,9 @@
 //! libraries send over TLS.
 
 use std::collections::BTreeMap;
+use std::time::SystemTime;
 
 use aws_lc_rs::{digest, hmac};
-use jiff::Timestamp;
 use quorate_wire::{Failure, S3Request, errors, percent_encode};
 use reqwest::Url;
 use serde_json::{Value, json};
@@ -44,12 +44,12 @@ pub(super) fn check(Section { folder, settings, .. }: &Section) -> Result<(), St
 pub(super) fn sign(
     section: &Section,
     request: &S3Request,
-    now: Timestamp,
+    now: SystemTime,
 ) -> Result<Value, Failure> {
     let setting = |name: &str| section.settings.get(name).map(String::as_str);
     let region = setting(REGION).unwrap_or("us-east-1");
     let (scheme, host) = checked_origin(section, region, request)?;
-    let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
+    let time = humantime::format_rfc3339_seconds(now).to_string().replace(['-', ':'], "");
     let payload = match request.headers.get(PAYLOAD) {
         Some(chosen) => chosen.clone(),
         _ if request.headers.contains_key("x-amz-trailer") => {
@@ -75,7 +75,7 @@ pub(super) fn sign(
     let pairs = request.parameters.iter();
     let query = joined(pairs.map(|(name, value)| encoded(name) + "=" + &encoded(value)), "&");
     let canonical = [&*request.method, &path, &query, &lines, &names, &payload].join("\n");
-    let scope = format!("{}/{region}/s3/aws4_request", now.strftime("%Y%m%d"));
+    let scope = format!("{}/{region}/s3/aws4_request", &time[.."YYYYMMDD".len()]);
     let text = [ALGORITHM, &time, &scope, &sha256(&canonical)].join("\n");
     let secret = format!("AWS4{}", setting(SECRET).unwrap_or_default()).into_bytes();
     let signature = scope.split('/').chain([&*text]).fold(secret, |key, part| {
@@ -160,7 +160,7 @@ mod tests {
 
     fn signed(settings: &str, request: &S3Request) -> Result<Value, Failure> {
         let (sections, _) = parse(&[SECTION, settings].concat()).unwrap();
-        sign(&sections[0], request, Timestamp::UNIX_EPOCH)
+        sign(&sections[0], request, SystemTime::UNIX_EPOCH)
     }
 
     fn upload() -> S3Request {

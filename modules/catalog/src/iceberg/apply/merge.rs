@@ -12,12 +12,13 @@ use crate::iceberg::state::branches::{BRANCHES, Branch};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::holds::sharing::Sharing;
-use crate::iceberg::state::keys::{self, OBJECTS, OWNERS};
+use crate::iceberg::state::keys::{self, OWNERS};
+use crate::iceberg::state::lifecycle;
 use crate::iceberg::state::merge::plan::Plan;
 use crate::iceberg::state::merge::{MERGES, Merge, Merged, Whole, check_right};
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::Recorder;
-use crate::iceberg::state::owners::{self, Folder, Role};
+use crate::iceberg::state::owners::{Folder, Role};
 use crate::iceberg::state::publication::Edit;
 use crate::iceberg::state::restore;
 use crate::iceberg::state::restore::model::{Reach, Restore};
@@ -190,9 +191,8 @@ impl Change<'_> {
         let who = Claimant { id, kind, place, name, uuid, effects, is_empty: false };
         tenure::fit_keys(&who, &old, &mut owner)?;
         who.check_count(&owner)?;
-        owners::save(self.store, id, Some(&owner));
+        lifecycle::adopted(self.store, &object, &owner);
         self.save_sharing(id, &owner, urls.into_iter().map(|url| (url, Sharing::Own)).collect());
-        OBJECTS.put(self.store, &id, &object);
         Ok(())
     }
 }

@@ -17,7 +17,7 @@ use super::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, OWN
 use super::maintenance::settings::Settings;
 use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
-use super::owners::{self, Holder, migration};
+use super::owners::{self, Holder, Owner, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
 use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bequests, bindings, guards};
@@ -121,6 +121,12 @@ pub fn committed(
     reach::changed(store, id);
     due::committed(store, place, (&object, &after.properties), summary);
     Ok(object)
+}
+
+/// Stores a table that a merge has given the folders of a branch.
+pub fn adopted(store: &mut dyn WriteStore, object: &Object, owner: &Owner) {
+    owners::save(store, object.id, Some(owner));
+    OBJECTS.put(store, &object.id, object);
 }
 
 /// Records a commit among the recent ones of a table or view.
