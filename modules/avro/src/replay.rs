@@ -250,3 +250,46 @@ fn copy(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns a manifest. An entry has status, snapshot, one value for all inherited numbers, and
+    /// rows. The partition field has the id of a sequence number.
+    fn file(entries: &[(i64, Option<i64>, Option<i64>, i64)]) -> Vec<u8> {
+        let field = |id: i64, of: Value| json!({ "field-id": id, "type": of });
+        let optional = |id| field(id, json!(["null", "long"]));
+        let record = |fields: &[Value]| json!({ "type": "record", "name": "r", "fields": fields });
+        let data = [optional(142), field(ROWS, "long".into()), field(102, record(&[optional(3)]))];
+        let mut fields = vec![field(STATUS, "int".into()), optional(1), optional(3), optional(4)];
+        fields.push(field(DATA_FILE, record(&data)));
+        let out = &mut Vec::new();
+        for &(status, snapshot, number, rows) in entries {
+            output::long(out, status);
+            for value in [snapshot, number, number, number] {
+                output::optional(out, value, output::long);
+            }
+            output::long(out, rows);
+            output::optional(out, Some(77), output::long);
+        }
+        let (schema, sync) = (record(&fields).to_string(), &[7; SYNC_BYTES]);
+        [output::header(&schema, &[], sync), output::block(entries.len(), out, sync).unwrap()]
+            .concat()
+    }
+
+    #[test]
+    fn only_the_live_files_of_the_sources_are_copied_and_lose_their_numbers() {
+        let (older, folded) = ((0, Some(1), Some(1), 10), (0, Some(2), Some(2), 20));
+        let old = file(&[older, folded, (DELETED, Some(3), None, 40), (ADDED, None, None, 30)]);
+        let copy = |file: &[u8]| {
+            manifest(file, &mut Budget::small(1 << 20), (&[2, 3].into(), Some(3)), 9, [7; 16])
+        };
+        let Replayed { content, files, rows } = copy(&old).unwrap();
+        assert_eq!(content, file(&[20, 30].map(|rows| (ADDED, Some(9), None, rows))));
+        assert_eq!((files, rows), (2, 50));
+        assert!(copy(&old[..old.len() - 1]).is_err());
+    }
+}
