@@ -3,9 +3,9 @@
 use super::*;
 
 fn checks() -> Value {
-    set(
-        json!({ "rule.rows": "id > 0", "rule.unknown-rows": "refuse", "rule.row-statistics": "on" }),
-    )
+    set(json!({
+        "rule.rows": "id > 0", "rule.unknown-rows": "refuse", "rule.row-statistics": "on",
+    }))
 }
 
 #[test]
