@@ -205,12 +205,13 @@ fn branches_and_their_commands_are_stored_in_these_bytes() {
         creator: 7,
         created,
         began,
+        file_age_us: 13,
         used_us: 10,
         expiry_us: Some(11),
         version: 12,
         merging: None,
     };
     let bytes = b"\x01\x01\x02\x01\x03\x04\x01n\x01h\x01l\x05\x06\x01u\x07\x08\x06\x09\x06\x0a\
-                  \x01\x0b\x0c\x00";
+                  \x01\x0b\x0c\x00\x0d";
     assert_golden(&branch, bytes);
 }
