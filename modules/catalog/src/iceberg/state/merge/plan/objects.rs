@@ -59,8 +59,10 @@ pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool
         definition.properties.retain(|name, _| !is_guard(name));
         Some((definition.columns, definition.properties))
     };
+    // The state lacks the query of a view, and no maintenance writes the document of a view.
     base.metadata == lake.metadata
-        || base.history.0 == lake.history.0
+        || lake.kind == Kind::Table
+            && base.history.0 == lake.history.0
             && have_same_rows(past.present, lake.history.0, base.current, lake.current)
             && refs_at(past, base).is_none()
             && defined(past.present) == defined(past)
@@ -138,11 +140,15 @@ impl Sides<'_> {
                  two"
             ));
         }
+        let is_displaced = |at: &Placed| !at.is_at(lake) && self.holder(self.lake, at).is_some();
         let why = if item.fork.is_none()
             && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
         {
             "the branch has dropped or replaced it, and the lake has changed it. Repeat the work \
              on a new branch"
+        } else if !item.arrives && item.fork.as_ref().is_some_and(is_displaced) {
+            "the branch has changed it, and the lake has given its name to another table or view. \
+             Repeat the work on a new branch"
         } else if item.is_written && item.arrives && self.meets_rules(lake, item.placed()) {
             "the branch has changed it, and moved it to a database with further commit rules. \
              Merge the move and the change one after the other"
@@ -176,6 +182,14 @@ impl Sides<'_> {
         item.replaces = item.base.is_none() && holder.fork.is_none();
         item.predecessor.clone_from(&holder.lake);
         self.conflict(&holder).filter(|_| item.replaces).map_or(Ok(()), Err)?;
+        if let (Some(base), Some(lake), Some(_)) = (&holder.base, &holder.lake, &holder.fork)
+            && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
+        {
+            let why = "the branch has given this name to another table or view, which lacks the \
+                       later changes of the lake. Repeat the work on a new branch, or rename in \
+                       the lake";
+            return Err(why.to_owned());
+        }
         let properties = |id| DEFINITIONS.get(self.lake, &id).unwrap_or_default().properties;
         let lacks_rule = |own: &Placed| {
             let (own, other) = (properties(own.object.id), properties(id));

@@ -152,4 +152,6 @@ fn a_view_takes_the_query_of_the_side_that_has_changed_it() {
     lake.post(&replace("SELECT 3"));
     lake.at(on_dev(&path)).post(&replace("SELECT 4"));
     lake.assert_refused(MERGE, "both changed the query");
+    lake.client.done("DELETE", &on_dev(&path), &Value::Null);
+    lake.assert_refused(MERGE, "dropped or replaced it, and the lake has changed it");
 }

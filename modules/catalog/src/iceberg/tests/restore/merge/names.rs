@@ -16,6 +16,7 @@ fn changes_of_both_sides_that_exclude_each_other_are_refused_with_name_and_reaso
         (alter, &alter.replace("c INT", "d STRING"), "table shop.orders: "),
         (rename, drop, "the lake has renamed shop.orders to shop.t"),
         (rename, &format!("{rename}2"), "given it another name"),
+        (&format!("{rename}; CREATE TABLE @.shop.orders (a INT)"), alter, "its name to another"),
         (create, create, "table shop.t: another table or view has this name"),
         (create, rename, "table shop.t: another table or view has this name"),
         (REBUILD, REBUILD, "table shop.orders: another table or view has this name"),
@@ -92,4 +93,14 @@ fn a_purge_on_the_branch_becomes_one_in_the_lake() {
     let dropped = keys::DROPPED.iter(&client.harness.store);
     let dropped: Vec<_> = dropped.map(|(_, it)| (it.object.name, it.purge)).collect();
     assert_eq!(dropped, [("items".to_owned(), false), ("orders".to_owned(), true)]);
+}
+
+#[test]
+fn no_table_takes_the_name_of_one_that_has_new_rows_in_the_lake() {
+    for heir in ["CREATE TABLE @.shop.orders (a INT)", "ALTER TABLE @.shop.items RENAME orders"] {
+        let mut client = branched();
+        run(&mut client, &format!("ALTER TABLE @.shop.orders RENAME old; {heir}"));
+        insert(&mut client, "lake", "shop.orders");
+        assert_refused(&mut client, errors::CONFLICT, "lacks the later changes of the lake");
+    }
 }
