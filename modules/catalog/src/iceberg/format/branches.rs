@@ -35,6 +35,12 @@ pub fn life(name: &str, number: u64, entropy: &str) -> String {
     format!("{}-{number}-{entropy}", name_digest(name))
 }
 
+/// Returns the number of the life in whose folder a file lies, if the branch `name` had that life.
+pub fn life_of(name: &str, url: &str) -> Option<u64> {
+    let (_, rest) = url.split_once(FOLDER)?.1.split_once(&format!("/{}-", name_digest(name)))?;
+    rest.split_once('-')?.0.parse().ok()
+}
+
 /// Returns eight hexadecimal digits that stand for a name.
 pub fn name_digest(name: &str) -> String {
     digest::text(&digest::digest(name.as_bytes()))[..8].to_owned()

@@ -5,10 +5,11 @@ use std::borrow::Cow;
 use super::Scope;
 use super::metadata::Metadata;
 use crate::iceberg::apply::branches::run::check_properties;
+use crate::iceberg::format::branches::life_of;
 use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::Commit;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches::{self, Branch};
+use crate::iceberg::state::branches::{self, Branch, layer};
 use crate::iceberg::state::keys::SNAPSHOTS;
 use crate::iceberg::state::model::{Object, Warehouse};
 
@@ -29,7 +30,14 @@ impl<'a> Scope<'a> {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
         let is_earlier = |list: &String| !list.contains(&branch.life);
-        branch.previous.is_some()
+        let list = added.first().and_then(|(_, list)| list.as_deref());
+        let life = list.and_then(|it| life_of(&branch.name, it)).filter(|it| *it != branch.number);
+        // A replay gives the rows another snapshot, so only the life of the commit can tell.
+        let requests = life.and_then(|number| layer::requests(self.store, number, table.id));
+        if requests.is_some_and(|all| all.contains(&commit.fingerprint(self.context.caller.id))) {
+            return true;
+        }
+        branch.previous.or(life).is_some()
             && !added.is_empty()
             && added.iter().all(|(one, list)| list.iter().any(is_earlier) && is_known(one.id))
     }

@@ -6,7 +6,9 @@ use quorate_guest::{Indexing, Key, ReadStore, Table, WriteStore};
 
 use super::Branch;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::moments::undo::id_in;
+use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::model::Recent;
+use crate::iceberg::state::moments::undo::{decoded, id_in};
 use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers};
 use crate::shared::grants::Grant;
 use crate::shared::keys::{GRANTS_OF, ID_COUNTER, Tail, tag};
@@ -46,7 +48,9 @@ impl Source {
             | tag::APPENDS
             | tag::STRUCTURES
             | tag::TENURES => Self::Own,
-            tag::WAREHOUSES | tag::MIGRATION | tag::UNDO | tag::LOCKS => Self::Lake,
+            tag::WAREHOUSES | tag::MIGRATION | tag::UNDO | tag::LOCKS | tag::BRANCH_LAYERS => {
+                Self::Lake
+            }
             tag::OUTCOMES | tag::OUTCOME_TIMES => Self::Common,
             tag::NEXT_ID if key[1..] == [ID_COUNTER] => Self::Common,
             _ => Self::Absent,
@@ -62,6 +66,12 @@ impl Source {
 /// Returns the value of a key on a branch, if the life `number` has written or deleted the key.
 pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
     (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
+}
+
+/// Returns the fingerprints of the last commits to a table in a life. The layer of a merged life
+/// stays for as long as clients repeat requests.
+pub fn requests(store: &dyn ReadStore, number: u64, table: u64) -> Option<Vec<u64>> {
+    Some(decoded::<Recent>(&read(store, number, &RECENT.stored_key(&table))??).requests)
 }
 
 /// Stores the writes of a command on a branch. The command reaches the state in no other way.

@@ -119,8 +119,8 @@ impl<'a> Branched<'a> {
     /// Returns the fingerprints of the commits before the last merge. A client that repeats such a
     /// commit must get no conflict, or the client deletes merged files.
     fn merged_requests(&self, key: &[u8]) -> Option<Vec<u8>> {
-        let row = layer::read(self.past.present, self.branch.previous?, key)??;
-        Some(Recent { requests: decoded::<Recent>(&row).requests, ..Recent::default() }.pack())
+        let requests = layer::requests(self.past.present, self.branch.previous?, id_in(key))?;
+        Some(Recent { requests, ..Recent::default() }.pack())
     }
 
     fn is_own_name(&self, key: &[u8]) -> bool {

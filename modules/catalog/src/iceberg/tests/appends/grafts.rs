@@ -2,7 +2,7 @@
 
 use quorate_avro::manifests::{self, ADDED, EXISTING, File};
 
-use super::super::branches::{CREATE, on_dev};
+use super::super::branches::{CREATE, DROP, on_dev};
 use super::super::client::update;
 use super::*;
 
@@ -324,4 +324,19 @@ fn a_table_that_was_registered_anew_is_a_conflict() {
     lake.client.overwrite(&document);
     lake.dev().insert(3);
     lake.assert_refused(WITH_APPENDS, "registered");
+}
+
+#[test]
+fn a_replayed_commit_that_is_repeated_in_any_later_life_adds_no_rows() {
+    let mut lake = Lake::branched(2);
+    let draft = lake.dev().draft(2);
+    let (commit, manifest) = (lake.write(&draft), manifests::sketch(&[file(2)]).unwrap());
+    lake.client.harness.documents.put(&draft.entries[0].path, manifest);
+    lake.post(&commit);
+    lake.main().insert(3);
+    for statements in [&[WITH_APPENDS][..], &[MERGE], &[DROP, CREATE]] {
+        lake.client.run_as_root(statements);
+        lake.dev().post(&commit);
+        assert_eq!(lake.listed().len(), 3, "{statements:?}");
+    }
 }
