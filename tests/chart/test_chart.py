@@ -26,6 +26,7 @@ OWN_SECRETS = {
     "clusterSecret": {"existingSecret": "shared"},
     "storageKeys": {"existingSecret": "storage"},
     "engineKeys": {"existingSecret": "engines"},
+    "webhooks": {"existingSecret": "receivers"},
 }
 INGRESS = {
     "trustedProxies": ["10.8.0.0/24", "fd00::/64"],
@@ -41,6 +42,7 @@ EVERYTHING = INGRESS | {
     "httpHosts": ["catalog.test"],
     "storageKeys": {"values": {"AWS_ENDPOINT_URL": "http://127.0.0.1:1", "AWS_ALLOW_HTTP": True}},
     "engineKeys": {"text": "[read s3://bucket]\ns3.access-key-id = a\n"},
+    "webhooks": {"text": "# No receivers yet.\n"},
     "tls": {"existingSecret": "certificate", "clientCASecret": "clients"},
     "backups": {"location": "file:///backups"},
     "config": {"client_mem_limit": 2147483648, "sys_log_to_console": False},
@@ -204,7 +206,7 @@ class Chart(unittest.TestCase):
         self.refuses("different hosts", **INGRESS | {"publicCatalogUrl": "https://lake.test:8443/"})
         self.refuses("publicConsoleUrl", publicConsoleUrl="lake.test")
         # With --reuse-values, a release of an older chart has none of these values.
-        self.install(**dict.fromkeys(INGRESS))
+        self.install(**dict.fromkeys(INGRESS), webhooks=None)
         self.assertRaisesRegex(Refused, "NotFound", self.get, "ingress")
 
     def test_generated_secrets_outlive_upgrades_and_the_release(self):
@@ -269,6 +271,7 @@ class Chart(unittest.TestCase):
         self.refuses("the chart sets this key", config={"root_password_file": ""})
         self.refuses("sys_log_level", config={"sys_log_level": "info\ntls = off"})
         self.refuses("set either", engineKeys={"text": "a", "existingSecret": "b"})
+        self.refuses("set either", webhooks={"text": "a", "existingSecret": "b"})
         self.refuses("needs TLS", tls={"clientCASecret": "a"})
         self.refuses("could not read /metrics", metrics={"serviceMonitor": {"enabled": True}})
 
@@ -283,6 +286,8 @@ class Chart(unittest.TestCase):
         self.assertEqual(conf["sys_log_to_console"], "false")
         keys = self.secret("quorate-keys", "storage.keys")
         self.assertEqual(keys, "AWS_ALLOW_HTTP=true\nAWS_ENDPOINT_URL=http://127.0.0.1:1\n")
+        self.assertEqual(conf["lake_webhooks_file"], "/etc/quorate/secrets/webhooks.conf")
+        self.assertEqual(self.secret("quorate-keys", "webhooks.conf"), "# No receivers yet.\n")
         wanted = self.get("servicemonitor")["spec"]["selector"]["matchLabels"].items()
         self.assertLessEqual(
             wanted, self.get("service", "quorate-peers")["metadata"]["labels"].items()

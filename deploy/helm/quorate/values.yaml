@@ -69,6 +69,14 @@ engineKeys:
   existingSecret: ""
   key: engine.keys
 
+# The receivers of webhooks: docs/use/webhooks.md. A change needs no restart.
+webhooks:
+  # The text of the file.
+  text: ""
+  # Or a Secret whose entry `key` has that text.
+  existingSecret: ""
+  key: webhooks.conf
+
 # TLS for clients. Frontends always encrypt their own connections, with the cluster's secret.
 tls:
   # A Secret with tls.crt and tls.key, as cert-manager writes it. A renewal needs no restart.

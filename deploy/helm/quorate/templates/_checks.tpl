@@ -50,6 +50,9 @@
 {{- if and .Values.engineKeys.text .Values.engineKeys.existingSecret -}}
   {{- fail "set either engineKeys.text or engineKeys.existingSecret" -}}
 {{- end -}}
+{{- if and (.Values.webhooks).text (.Values.webhooks).existingSecret -}}
+  {{- fail "set either webhooks.text or webhooks.existingSecret" -}}
+{{- end -}}
 {{- if and .Values.tls.clientCASecret (not .Values.tls.existingSecret) -}}
   {{- fail "tls.clientCASecret needs TLS: set tls.existingSecret too" -}}
 {{- end -}}

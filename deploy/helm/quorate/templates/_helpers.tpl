@@ -86,6 +86,9 @@ labels:
 {{- if or .Values.engineKeys.text .Values.engineKeys.existingSecret -}}
   {{- $_ := set $keys "engine_keys_file" "/etc/quorate/secrets/engine.keys" -}}
 {{- end -}}
+{{- if or (.Values.webhooks).text (.Values.webhooks).existingSecret -}}
+  {{- $_ := set $keys "lake_webhooks_file" "/etc/quorate/secrets/webhooks.conf" -}}
+{{- end -}}
 {{- if .Values.backups.location -}}
   {{- $_ := set $keys "backup_location" .Values.backups.location -}}
   {{- $_ := set $keys "backup_interval_seconds" .Values.backups.intervalSeconds -}}

@@ -16,7 +16,7 @@ data:
   {{ $secret.key | quote }}: {{ dig "data" $secret.key (randAlphaNum 40 | b64enc) $kept | quote }}
 {{- end }}
 {{- end }}
-{{- if or .Values.storageKeys.values .Values.engineKeys.text }}
+{{- if or .Values.storageKeys.values .Values.engineKeys.text (.Values.webhooks).text }}
 ---
 apiVersion: v1
 kind: Secret
@@ -32,5 +32,8 @@ data:
   {{- end }}
   {{- with .Values.engineKeys.text }}
   engine.keys: {{ b64enc . | quote }}
+  {{- end }}
+  {{- with (.Values.webhooks).text }}
+  webhooks.conf: {{ b64enc . | quote }}
   {{- end }}
 {{- end }}

@@ -169,11 +169,11 @@ spec:
               - secret:
                   name: {{ .Values.clusterSecret.existingSecret | default (print $name "-cluster") | quote }}
                   items: [{key: {{ quote .Values.clusterSecret.key }}, path: tls/cluster.secret}]
-              {{- range $file, $keys := dict "storage.keys" .Values.storageKeys "engine.keys" .Values.engineKeys }}
+              {{- range $file, $keys := dict "storage.keys" .Values.storageKeys "engine.keys" .Values.engineKeys "webhooks.conf" (.Values.webhooks | default dict) }}
               {{- if $keys.existingSecret }}
               - secret:
                   name: {{ quote $keys.existingSecret }}
-                  items: [{key: {{ quote $keys.key }}, path: {{ $file }}}]
+                  items: [{key: {{ $keys.key | default $file | quote }}, path: {{ $file }}}]
               {{- else if or $keys.values $keys.text }}
               - secret:
                   name: {{ $name }}-keys
