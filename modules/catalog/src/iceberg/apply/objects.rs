@@ -83,6 +83,7 @@ impl Change<'_> {
         )?;
         UNREGISTERED.put(self.store, &object.id, &self.stamp.time_us);
         self.drop(wanted, false)?;
+        self.open_to_others(object.id);
         Ok(object)
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Change;
 use super::folders::Claimant;
+use crate::iceberg::format::branches;
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::Origin;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -56,6 +57,16 @@ impl Change<'_> {
         all.extend(gained);
         all.retain(|url, _| owner.folders.iter().any(|one| one.url == *url));
         TENURES.put(self.store, &id, &all);
+    }
+
+    /// Makes the own folders of a table shared. The catalog that takes the table may still commit
+    /// there when the table has come back.
+    pub(super) fn open_to_others(&mut self, id: u64) {
+        let Some(owner) = owners::find(self.store, id) else { return };
+        let all = sharing::of(self.store, id, &owner).into_iter();
+        let own = all.filter(|(one, it)| *it == Sharing::Own && !branches::is_within(&one.url));
+        let shared = own.map(|(one, _)| (one.url.clone(), Sharing::Shared)).collect();
+        self.save_sharing(id, &owner, shared);
     }
 
     /// Returns [`Folder::chosen_us`] for a folder that an owner is about to get. A folder keeps its

@@ -57,6 +57,9 @@ fn the_folder_is_held_until_the_table_is_registered_again() {
     client.check();
     client.register("orders", left.text("/metadata-location"));
     assert_eq!(states(&client), ["LIVE"]);
+    let folders = client.harness.rows("quorate.warehouse_folders", &[]).unwrap();
+    let own = folders.iter().find(|row| row.contains(&"lake.shop.orders".into())).unwrap();
+    assert!(own.contains(&"SHARED".into()), "the other catalog may still commit: {own:?}");
     client.check();
 }
 
