@@ -135,6 +135,7 @@ pub mod tag {
     // The tables of `iceberg/state/webhooks.rs`.
     pub const WEBHOOKS: u8 = 230;
     pub const CHANGE_PARTS: u8 = 231;
+    pub const CHANGE_WHOLES: u8 = 232;
 
     // The table in `iceberg/state/appends.rs`.
     pub const APPENDS: u8 = 56;

@@ -202,7 +202,7 @@ impl Change<'_> {
         self.give_up_moment(warehouse.id, &name, at.lsn);
         self.tell_of_tag(warehouse, &name, "drop tag");
         if let Some(first) = first {
-            parts::end(self.store, first);
+            parts::end(self.store, first, None);
         }
         Ok(())
     }

@@ -16,6 +16,7 @@ use crate::iceberg::state::publication::layer::{
     self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN,
 };
 use crate::iceberg::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
+use crate::iceberg::state::webhooks::parts::{self, WHOLES};
 use crate::shared::changes;
 use crate::shared::draft::Draft;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, tag};
@@ -121,7 +122,7 @@ impl Change<'_> {
     }
 
     /// Makes all tried changes visible. It settles the first batch at once, so that the times of
-    /// moments find this position.
+    /// moments find this position. The last change must have told of the whole.
     pub(super) fn publish(&mut self, lock: Lock, publication: Publication) -> Result<(), Refusal> {
         // After an outage, the statement may come before the job that gives the publication up.
         if self.stamp.time_us > publication.began_us + PREPARED_US_MAX {
@@ -129,6 +130,7 @@ impl Change<'_> {
         }
         let lock = Lock { visible: Some(self.stamp), ..lock };
         Lock::save(self.store, lock.number, Some(lock.clone()));
+        parts::publish(self.store, lock.number);
         self.settle_batch(&lock, publication, TAKE_UP_US)
     }
 
@@ -158,7 +160,10 @@ impl Change<'_> {
                 let recorder = &mut Recorder::new(store, at);
                 let mut change = Change::new(&context, recorder, self.seen);
                 change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+                let first = parts::begin(change.store);
                 change.edit(lock.warehouse, edits, Mode::Tried)?;
+                let whole = WHOLES.get(change.store, &lock.number);
+                parts::end(change.store, first, whole);
                 change.hearing.get_mut().warnings = warnings;
                 Ok::<_, Refusal>(change.warned(Reply::done(), false))
             })?;
@@ -252,6 +257,7 @@ fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us)
         None => {
             PUBLICATIONS.delete(store, &number);
             MERGES.delete(store, &number);
+            WHOLES.delete(store, &number);
         }
     }
 }

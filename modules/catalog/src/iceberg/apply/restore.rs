@@ -174,7 +174,7 @@ impl Change<'_> {
         let name = of.free_tag(self.store, warehouse, noun);
         let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;
-        parts::end(self.store, first);
+        parts::end(self.store, first, None);
         let key = (warehouse, self.context.caller.name.clone(), name);
         RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
         Ok(key.2)

@@ -16,6 +16,7 @@ use crate::iceberg::state::model::{
 use crate::iceberg::state::outcome::Outcome;
 use crate::iceberg::state::restore::model::{RESTORES, Restore, Stored};
 use crate::iceberg::state::webhooks::Webhook;
+use crate::iceberg::state::webhooks::parts::Run;
 use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown_tag};
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
@@ -92,7 +93,8 @@ impl<'a> Check<'a> {
             }
             tag::BINDINGS..=tag::BEQUESTS => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
-            tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop),
+            tag::CHANGE_WHOLES => decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop),
+            tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<Run>(value)).map(drop),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
             tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),

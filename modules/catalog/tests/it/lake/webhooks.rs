@@ -97,6 +97,39 @@ fn a_tag_and_a_restore_of_any_size_are_one_event_each() {
 }
 
 #[test]
+fn a_merge_of_any_size_is_one_event_or_else_its_parts() {
+    let altered = ["alter lake.shop.orders"];
+    for (events, wanted) in [("", ["merge branch lake@dev"]), ("EVENTS (alter, drop_tag)", altered)]
+    {
+        for (tables, publications) in [(1, 0), (9, 1)] {
+            let mut client = hooked(&format!("CATALOG lake TO r {events}"));
+            client.run("ALTER CATALOG lake SET ('restore.step-size' = '4')");
+            client.run("CREATE BRANCH dev ON CATALOG lake");
+            deliver(&mut client);
+            client.run("ALTER TABLE `lake@dev`.shop.orders SET ('a' = 'b')");
+            for number in 0..tables {
+                client.run(&format!("CREATE TABLE `lake@dev`.shop.t{number} (id INT)"));
+            }
+            assert_eq!(deliver(&mut client), NONE);
+            client.harness.text_to_end("MERGE BRANCH dev INTO lake").unwrap();
+            assert_eq!(client.harness.rows("quorate.restores", &[]).unwrap().len(), publications);
+            assert_eq!(deliver(&mut client), wanted);
+        }
+    }
+}
+
+#[test]
+fn a_webhook_hears_of_a_restore_that_takes_its_table_away() {
+    let mut client = hooked("TABLE lake.shop.orders TO r");
+    client.run("ALTER TABLE lake.shop.orders RENAME draft");
+    client.run("CREATE TAG early ON CATALOG lake");
+    client.run("ALTER TABLE lake.shop.draft RENAME orders");
+    deliver(&mut client);
+    client.harness.text_to_end("RESTORE TABLE lake.shop.draft TO 'early'").unwrap();
+    assert_eq!(deliver(&mut client), ["rename lake.shop.draft"]);
+}
+
+#[test]
 fn the_present_privileges_of_the_owner_limit_the_events() {
     let mut client = hooked("CATALOG lake TO r FOR USER ann");
     client.run("GRANT SELECT ON TABLE lake.shop.orders TO ROLE analyst");

@@ -7,12 +7,12 @@ use crate::iceberg::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, n
 use crate::iceberg::state::model::Place;
 use crate::iceberg::state::publication::{Deed, Edit};
 use crate::iceberg::state::removal::content;
-use crate::iceberg::state::webhooks::parts;
+use crate::iceberg::state::webhooks::{next_change, parts};
 
 /// The occasion on which edits run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// One command has all of them.
+    /// One command has all of them, and tells of the whole in its next change.
     Whole,
     /// A publication tries them.
     Trial,
@@ -35,7 +35,10 @@ impl Change<'_> {
             self.run_deed(warehouse, deed, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
         })?;
-        parts::end(self.store, first);
+        if mode == Mode::Whole {
+            let whole = next_change(self.store);
+            parts::end(self.store, first, Some(whole));
+        }
         Ok(())
     }
 

@@ -41,7 +41,13 @@ impl Backlog {
             more_us: None,
         };
         let mut runs = PARTS.scan_from(store, &first, &[tag::CHANGE_PARTS]).peekable();
-        let (mut bytes, mut seen) = (0, BTreeMap::new());
+        let (mut bytes, mut seen, mut wholes) = (0, BTreeMap::new(), BTreeMap::new());
+        let mut gets = |change: &Change| {
+            webhook.subscription.filter.wants(change)
+                && *seen
+                    .entry((change.on, change.action.clone()))
+                    .or_insert_with(|| is_visible(access, change))
+        };
         let changes = CHANGES.scan_from(store, &first, &[tag::CHANGES]);
         for (count, (number, change)) in changes.enumerate() {
             if count == CHANGES_EXAMINED || bytes > BYTES_EXAMINED {
@@ -51,12 +57,13 @@ impl Backlog {
             bytes += change.object.len() + change.details.len();
             backlog.end = number + 1;
             runs.next_if(|(last, _)| *last < number);
-            if runs.peek().is_none_or(|(_, first)| number < *first)
-                && webhook.subscription.filter.wants(&change)
-                && *seen
-                    .entry((change.on, change.action.clone()))
-                    .or_insert_with(|| is_visible(access, &change))
-            {
+            let gets_whole = |whole: u64| {
+                let decide = || CHANGES.get(store, &whole).is_some_and(|it| gets(&it));
+                *wholes.entry(whole).or_insert_with(decide)
+            };
+            let run = runs.peek().filter(|(_, run)| run.first <= number);
+            let is_told = run.is_some_and(|(_, run)| run.whole.is_none_or(gets_whole));
+            if !is_told && gets(&change) {
                 backlog.changes.push((number, change));
             }
         }

@@ -1,15 +1,35 @@
-//! Marks the changes that are parts of a restore or a merge. Webhooks send only the whole.
+//! Marks the changes that are parts of a restore or a merge. A webhook that sends the whole skips
+//! the parts.
 
-use quorate_guest::{ReadStore, Table, WriteStore};
+use quorate_guest::{ReadStore, Table, WriteStore, codec};
 
 use super::{WEBHOOKS, next_change};
 use crate::shared::changes::CHANGES_MAX;
 use crate::shared::keys::tag;
 
-/// The number of the first change of each run of parts, by the number of its last change.
-pub const PARTS: Table<u64, u64> = Table::new(tag::CHANGE_PARTS);
+/// The runs of parts, each by the number of its last change.
+pub const PARTS: Table<u64, Run> = Table::new(tag::CHANGE_PARTS);
+/// The number of the change that has told of a publication, by the number of the publication.
+pub const WHOLES: Table<u64, u64> = Table::new(tag::CHANGE_WHOLES);
 /// The number of outdated runs that a new run removes.
 const REMOVED_MAX: usize = 2;
+
+/// Parts with consecutive numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Run {
+    pub first: u64,
+    /// The number of the change that tells of the whole. `None` for parts that no webhook sends.
+    pub whole: Option<u64>,
+}
+codec!(struct Run { first, whole });
+
+/// Notes the last change as the whole of a publication, whose parts follow.
+pub fn publish(store: &mut dyn WriteStore, publication: u64) {
+    if WEBHOOKS.iter(store).next().is_some() {
+        let last = next_change(store).saturating_sub(1);
+        WHOLES.put(store, &publication, &last);
+    }
+}
 
 /// Returns the argument for [`end`].
 pub fn begin(store: &dyn ReadStore) -> u64 {
@@ -17,7 +37,7 @@ pub fn begin(store: &dyn ReadStore) -> u64 {
 }
 
 /// Marks the changes since [`begin`].
-pub fn end(store: &mut dyn WriteStore, first: u64) {
+pub fn end(store: &mut dyn WriteStore, first: u64, whole: Option<u64>) {
     let next = next_change(store);
     if next == first || WEBHOOKS.iter(store).next().is_none() {
         return;
@@ -28,5 +48,5 @@ pub fn end(store: &mut dyn WriteStore, first: u64) {
     for last in Vec::from_iter(outdated.chain(nested)) {
         PARTS.delete(store, &last);
     }
-    PARTS.put(store, &(next - 1), &first);
+    PARTS.put(store, &(next - 1), &Run { first, whole });
 }
