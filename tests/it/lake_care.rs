@@ -273,6 +273,7 @@ large.write_text(large.read_text() + ' ' * (257 << 20))",
     let trial = site.import(&[]).expect(1, &skipped);
     let real = site.import(&["--yes"]).expect(1, &["2 taken over, 0 taken over before, 2 skipped"]);
     assert_eq!(trial.replace("to take over", "taken over"), real);
+    assert_eq!(real.lines().count(), 3, "scripts get the skipped tables and the counts: {real}");
     site.quorate("clean", &["--delete"]).expect(0, &["0 files with 0 B were", "not know 2 tables"]);
     let found = site.quorate("check", &[]).expect(0, &[]);
     assert_eq!(found.matches("UNKNOWN").count(), 2, "{found}");

@@ -70,14 +70,17 @@ class Migration(unittest.TestCase):
             f"'iceberg.catalog.warehouse' = '{near}', 'maintenance' = 'on')"
         )
         lake = pyiceberg(0)
-        plan = self.take("", 1, "to take over: lake.shop.orders", "skipped shop.visits", *told)
+        plan = self.take("", 1, "new: lake.shop.orders", "skipped shop.visits", *told)
         self.assertEqual(lake.list_namespaces(), [])
         self.take("--database shpo", 1, "shpo", "--database")
         sql(re.search("CREATE EXTERNAL CATALOG lake2 .*", plan)[0])
         both = "--also lake2 --database shop --yes"
-        self.take(both, 0, "2 taken over, 0 taken over before, 0 skipped", *told)
+        done = self.take(both, 0, "2 taken over, 0 taken over before, 0 skipped", *told)
         self.assertEqual(ids(pyiceberg(0, "lake2"), "shop.visits"), [1])
         health = "SELECT Maintenance FROM quorate.table_health WHERE `Catalog` = 'lake'"
+        self.assertEqual(sql(health), [{"Maintenance": "ON"}])
+        [advice] = re.findall("ALTER DATABASE .*", done)
+        sql(advice)
         self.assertEqual(sql(health), [{"Maintenance": "OFF"}])
 
         for number in 2, 3:
@@ -91,11 +94,10 @@ class Migration(unittest.TestCase):
         self.assertRegex(moved, "shop.visits: the old catalog has changed .* Drop it here")
         self.lake(["clean", "lake", "--older-than", "0s"], 0, "these 0 files")
 
-        sql("DROP TABLE lake2.shop.visits", re.search("ALTER DATABASE .*", plan)[0])
+        sql("DROP TABLE lake2.shop.visits")
         self.take(both, 1, "1 taken over, 0 taken over before, 1 skipped")
         self.assertEqual(ids(pyiceberg(0, "lake2"), "shop.visits"), [1, 9])
         self.assertEqual(ids(lake, "shop.orders"), [1, 2, 3])
-        self.assertEqual(sql(health), [{"Maintenance": "ON"}])
 
 
 class Export(Migration):

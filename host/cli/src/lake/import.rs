@@ -1,7 +1,8 @@
 //! `quorate lake import`: takes tables over from another catalog.
 //!
 //! No file is copied or changed: this catalog gets the documents to which the other one points. The
-//! command can be interrupted and repeated.
+//! command can be interrupted and repeated. Scripts read the standard output, which has only the
+//! tables that stay behind, and the counts.
 
 mod file;
 mod glue;
@@ -84,8 +85,6 @@ struct Plan {
     rest: Rest,
     share: Content,
     decisions: BTreeMap<Object, Decision>,
-    /// The namespaces that are created with maintenance off.
-    spared: BTreeSet<Namespace>,
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
@@ -120,19 +119,18 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     }
     let warehouses: Vec<_> = catalogs.iter().map(|catalog| catalog.warehouse.clone()).collect();
     shares::advise(&content, &warehouses, &catalogs[0]).await?;
-    let mut plans = Vec::new();
+    let (mut plans, cluster) = (Vec::new(), catalogs[0].statements());
     for (mut catalog, share) in catalogs.into_iter().zip(shares::divide(&content, &warehouses)) {
         let rest = catalog.rest().await?;
         let decisions = plan(&rest, &mut catalog, &share).await?;
-        let spared = upkeep::namespaces_to_spare((&catalog, &rest), &share, &decisions).await?;
-        plans.push(Plan { catalog: catalog.name, rest, share, decisions, spared });
+        plans.push(Plan { catalog: catalog.name, rest, share, decisions });
     }
     if !yes {
         foretell(&plans)?;
         table::print_error(
             "first stop everything that writes to these tables through the old catalog, and then use \
              only this one: later commits to the old catalog would be lost here, and each catalog \
-             could delete files that only the other one needs",
+             could delete files that only the other one needs. Keep maintenance off until then",
         );
         return Err(anyhow!("nothing was done; repeat it with --yes").into());
     }
@@ -142,6 +140,9 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let outcomes = outcomes.try_collect::<Vec<_>>().await;
     bar.finish_and_clear();
     let outcomes = outcomes.context("interrupted; repeat the command to take over the rest")?;
+    for Plan { catalog, share, .. } in &plans {
+        upkeep::warn(&cluster, catalog, share).await;
+    }
     let skipped = tell(&plans, &outcomes)?;
     if matches!(old, Old::List(_)) {
         table::print_error(
@@ -215,7 +216,7 @@ fn foretell(plans: &[Plan]) -> std::io::Result<()> {
         match decision {
             Decision::Take(document) | Decision::Try(document, _) => {
                 new += 1;
-                table::print(&format!("to take over: {catalog}.{object} from {document}"))?;
+                table::print_error(&format!("new: {catalog}.{object} from {document}"));
                 if let Decision::Try(_, reason) = decision {
                     unread.push(reason);
                 }
@@ -266,9 +267,6 @@ async fn import(plan: &Plan, progress: &ProgressBar) -> anyhow::Result<BTreeMap<
 /// Creates a namespace, or adds the properties that it lacks.
 async fn create(plan: &Plan, namespace: &Namespace, progress: &ProgressBar) -> anyhow::Result<()> {
     let (new, mut properties) = (&plan.rest, plan.share.namespaces[namespace].clone());
-    if plan.spared.contains(namespace) {
-        properties.insert(upkeep::SWITCH.to_owned(), "off".to_owned());
-    }
     let mut created = new.create(namespace, &properties).await;
     // The old catalog may place new tables in a folder that a namespace cannot have here.
     if let Err(error) = &created
@@ -315,7 +313,7 @@ fn tell(plans: &[Plan], outcomes: &[BTreeMap<Object, Outcome>]) -> std::io::Resu
         match outcome {
             Outcome::Taken(document) => {
                 taken += 1;
-                table::print(&format!("taken over: {catalog}.{object} from {document}"))?;
+                table::print_error(&format!("registered: {catalog}.{object} from {document}"));
             }
             Outcome::Known => known += 1,
             Outcome::Skipped(reason) => {
