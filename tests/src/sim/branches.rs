@@ -7,6 +7,8 @@
 
 mod reading;
 mod record;
+mod removals;
+mod undoing;
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -17,6 +19,7 @@ use quorate_wire::{Body, Reply, Value as Cell, errors};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+pub(super) use self::reading::stored_files;
 use self::record::Mark;
 pub(super) use self::record::Record;
 use super::cleaning::DAY_MS;
@@ -39,9 +42,11 @@ const OPERATOR_MS: RangeInclusive<u64> = 100..=3_500;
 const PAUSE: Duration = Duration::from_millis(200);
 /// Probability that an operator drops a branch instead of merging it, in millionths.
 const DROP_RATE: u64 = 250_000;
+/// Time after which the tags of merges and restores are gone, in milliseconds.
+const UNDO_MS: u64 = 8 * DAY_MS;
 
 /// The events that the scenario must reach.
-pub(super) const EVENTS: [&str; 11] = [
+pub(super) const EVENTS: [&str; 20] = [
     "branches: commits acknowledged",
     "branches: small merges",
     "branches: large merges",
@@ -51,6 +56,15 @@ pub(super) const EVENTS: [&str; 11] = [
     "branches: merged marks read in the lake",
     "branches: merged new tables read",
     "branches: unmerged files gone",
+    "branches: merged renames read",
+    "branches: merged purges read",
+    "branches: renames and purges in the lake read",
+    "branches: purges that are never merged",
+    "branches: restored tables read",
+    "branches: whole merges undone",
+    "branches: maintained by an engine",
+    "engines: files of expired snapshots deleted",
+    "engines: orphans deleted",
     "workers: merges",
     "workers: files deleted",
 ];
@@ -71,20 +85,27 @@ fn table_of(mark: u64) -> String {
     format!("new{mark}")
 }
 
+fn renamed_table_of(mark: u64) -> String {
+    format!("renamed{mark}")
+}
+
 impl World {
-    /// Starts the operators and the writers.
+    /// Starts the clients.
     pub(super) fn begin_branches(&mut self) {
         self.oracle.lock().model.tables.is_off = true;
         let alter = format!("ALTER CATALOG lake SET ('restore.step-size' = '{STEP_SIZE}')");
         self.demand("merges get small steps", |it| async move { insist(&it, &alter).await });
         (0..OPERATORS).for_each(|_| self.start_client(self.writer().run_operator()));
         (0..WRITERS).for_each(|_| self.start_client(self.writer().run_on_branches()));
+        self.start_client(self.writer().run_removals());
+        self.start_client(self.writer().run_restores());
     }
 
     /// Checks that branches outlast a day of maintenance, and that their garbage goes after them.
     pub(super) fn check_branches(&mut self) {
         let is_idle = self.pass(DAY_MS)
             && self.demand("all branches are read and dropped", end_all)
+            && self.pass(UNDO_MS)
             && self.pass_until_idle(DAY_MS)
             && self
                 .demand("the lake is read", |it| async move { it.insist_on_reading(None).await });
@@ -97,10 +118,11 @@ impl World {
 async fn end_all(client: Writer) -> bool {
     let (open, all) = client.record(|record| (record.open.clone(), record.names.clone()));
     for branch in &open {
-        if !client.insist_on_reading(Some(branch)).await {
+        if !client.insist_on_reading(Some(branch)).await
+            || client.merge_and_undo(branch).await.is_none()
+        {
             return false;
         }
-        client.merge(branch).await;
     }
     for branch in all {
         if !insist(&client, &format!("DROP BRANCH IF EXISTS {branch} ON CATALOG lake")).await {
@@ -135,6 +157,11 @@ impl Writer {
                 return;
             }
             self.record(|record| record.open.retain(|other| *other != branch));
+            if !self.record(|record| record.may_be_merged(&branch, u64::MAX))
+                && self.purge(Some(&branch), PAIR[0]).await == Outcome::Done
+            {
+                self.context.count("branches: purges that are never merged");
+            }
             if self.execute(&format!("DROP BRANCH {branch} ON CATALOG lake")).await {
                 self.context.count("branches: dropped");
             }
@@ -150,10 +177,18 @@ impl Writer {
                 return false;
             }
         }
-        self.record(|record| record.names.push(branch.to_owned()));
-        let is_done = self.execute(&format!("CREATE BRANCH {branch} ON CATALOG lake")).await;
+        let is_done = self.begin_branch(branch).await;
         self.record(|record| record.open.extend(is_done.then(|| branch.to_owned())));
         is_done
+    }
+
+    async fn begin_branch(&self, branch: &str) -> bool {
+        self.record(|record| record.names.push(branch.to_owned()));
+        self.execute(&format!("CREATE BRANCH {branch} ON CATALOG lake")).await
+    }
+
+    fn is_open(&self, side: Side<'_>) -> bool {
+        side.is_none_or(|branch| self.record(|record| record.open.iter().any(|it| it == branch)))
     }
 
     async fn create_table(&self, side: Side<'_>, name: &str) -> Outcome {
@@ -176,12 +211,17 @@ impl Writer {
 
     async fn merge(&self, branch: &str) -> Outcome {
         let statement = format!("MERGE BRANCH {branch} INTO lake WITH APPENDS");
-        let due = self.record(|record| record.begin_merge(branch));
+        let began = self.context.moment();
+        self.record(|record| record.begin_merge(branch));
         let answer = self.ask(Request::Text(statement.clone()), true).await;
         self.context.say(&format!("{statement}: {answer:?}"));
         let (event, outcome) = match answer {
             Some(Ok(Reply { body: Body::Rows(found), .. })) => {
-                self.record(|record| record.end_merge(branch, due, self.context.moment()));
+                self.record(|record| record.end_merge(branch, began, self.context.moment()));
+                if let [_, Cell::Text(before), _, Cell::Text(undo)] = &found.rows[0][..] {
+                    let undo = (before.clone(), undo.clone());
+                    self.record(|record| record.undos.insert(branch.to_owned(), undo));
+                }
                 let event = match found.rows[0][0] {
                     Cell::Int(0) => "branches: merges without a change",
                     Cell::Int(1..=STEP_SIZE) => "branches: small merges",
@@ -265,8 +305,7 @@ impl Writer {
         };
         let outcome = self.change("POST", &path, &body).await;
         // A dropped branch also refuses the repetition of a commit that was made and merged.
-        let is_open = |branch| self.record(|record| record.open.iter().any(|it| it == branch));
-        if outcome == Outcome::Unknown || outcome == Outcome::Refused && !side.is_none_or(is_open) {
+        if outcome == Outcome::Unknown || outcome == Outcome::Refused && !self.is_open(side) {
             return Outcome::Unknown;
         }
         let written = &mut self.oracle.lock().model.tables.moments.written;

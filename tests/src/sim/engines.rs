@@ -8,6 +8,7 @@ use quorate_lake::metadata::document_number;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use super::branches::stored_files;
 use super::maintenance::FILE_AGE_MS;
 use super::writer::{Writer, path};
 
@@ -33,7 +34,7 @@ impl Writer {
 
     /// Removes all snapshots without a branch or tag. Then loads the table again, and deletes the
     /// files that it has lost.
-    async fn expire(&self, path: &str, before: &Value) {
+    pub(super) async fn expire(&self, path: &str, before: &Value) {
         let (metadata, uuid) = (&before["metadata"], &before["metadata"]["table-uuid"]);
         let refs = metadata["refs"].as_object().into_iter().flat_map(|refs| refs.values());
         let heads: Vec<_> = refs.filter_map(|one| one["snapshot-id"].as_i64()).collect();
@@ -59,7 +60,8 @@ impl Writer {
             self.context.count("engines: expiries that the catalog has held back");
         }
         let culprit = format!("an engine that expires {old:?} of version {}", version(before));
-        for file in self.files_of(before).difference(&self.files_of(&after)) {
+        let Some((had, has)) = self.files_of(before).zip(self.files_of(&after)) else { return };
+        for file in had.difference(&has) {
             self.context.count("engines: files of expired snapshots deleted");
             self.delete_file(&culprit, file);
         }
@@ -67,11 +69,11 @@ impl Writer {
 
     /// Deletes the old files in the folder of a table that its metadata does not name. The engine
     /// has asked for that metadata at `began_ms`.
-    fn remove_orphans(&self, table: &Value, began_ms: u64) {
+    pub(super) fn remove_orphans(&self, table: &Value, began_ms: u64) {
         let metadata = &table["metadata"];
         let log = metadata["metadata-log"].as_array().into_iter().flatten();
         let documents = log.map(|one| &one["metadata-file"]).chain([&table["metadata-location"]]);
-        let mut named = self.files_of(table);
+        let Some(mut named) = self.files_of(table) else { return };
         named.extend(documents.filter_map(Value::as_str).map(str::to_owned));
         let before_us = (began_ms.cast_signed() - FILE_AGE_MS.cast_signed()) * 1000;
         let culprit = format!("an engine that removes the orphans of version {}", version(table));
@@ -84,11 +86,16 @@ impl Writer {
         }
     }
 
-    /// Returns the files of all snapshots of a loaded table.
-    fn files_of(&self, table: &Value) -> BTreeSet<String> {
+    /// Returns the files of all snapshots of a loaded table, or `None` if they cannot be read.
+    pub(super) fn files_of(&self, table: &Value) -> Option<BTreeSet<String>> {
+        // Without a model, only the warehouse knows the files that merges have written.
+        if self.has_branches {
+            return stored_files(&self.context.documents.all(), &table["metadata"]);
+        }
         let oracle = self.oracle.lock();
         let written = &oracle.model.tables.moments.written;
-        snapshots(table).into_iter().flat_map(|id| written.files(id)).map(str::to_owned).collect()
+        let files = snapshots(table).into_iter().flat_map(|id| written.files(id));
+        Some(files.map(str::to_owned).collect())
     }
 }
 

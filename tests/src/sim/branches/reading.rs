@@ -1,6 +1,6 @@
 //! Reads the marks of tables from their files, and checks them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use quorate::documents::Location;
@@ -17,6 +17,8 @@ use crate::sim::writer::{Writer, listing};
 
 /// The content of the warehouse.
 type Stored = BTreeMap<Location, Bytes>;
+/// The sorted marks of each table.
+pub(super) type Lake = BTreeMap<String, Vec<u64>>;
 
 /// Returns the manifests and data files of a snapshot, or the first file that is missing.
 pub(super) fn parts(stored: &Stored, snapshot: &Value) -> Result<Vec<Part>, String> {
@@ -36,6 +38,17 @@ pub(super) fn parts(stored: &Stored, snapshot: &Value) -> Result<Vec<Part>, Stri
         parts.push(Part { entry, data });
     }
     Ok(parts)
+}
+
+/// Returns the files of all snapshots of a table, or `None` if one is missing.
+pub(in crate::sim) fn stored_files(stored: &Stored, metadata: &Value) -> Option<BTreeSet<String>> {
+    let mut files = BTreeSet::new();
+    for snapshot in metadata["snapshots"].as_array().into_iter().flatten() {
+        let parts = parts(stored, snapshot).ok()?;
+        files.extend(parts.into_iter().flat_map(|part| [part.entry.path, part.data]));
+        files.insert(snapshot["manifest-list"].as_str()?.to_owned());
+    }
+    Some(files)
 }
 
 impl Writer {
@@ -98,9 +111,16 @@ impl Writer {
         Some(Ok(vec!["branches: read"]))
     }
 
-    /// Reads all tables of the lake at one position of the log.
     async fn read_lake(&self) -> Option<Result<Vec<&'static str>, String>> {
         let due = self.record(|record| record.published.clone());
+        let began = self.context.moment();
+        let lake = self.lake().await?;
+        let checked = self.record(|record| record.check_lake(&lake, &due, began));
+        Some(checked.map_err(|what| format!("the lake {what}: {lake:?}")))
+    }
+
+    /// Reads all tables of the lake at one position of the log.
+    pub(super) async fn lake(&self) -> Option<Lake> {
         let answer = self.ask(Request::Bytes(CATALOG.to_vec()), true).await?;
         let Ok(Reply { body: Body::Bytes(packed), .. }) = answer else { return None };
         let (stored, mut lake) = (self.context.documents.all(), BTreeMap::new());
@@ -114,7 +134,6 @@ impl Writer {
             };
             lake.insert(name.to_owned(), marks);
         }
-        let checked = self.record(|record| record.check_lake(&lake, &due));
-        Some(checked.map_err(|what| format!("the lake {what}: {lake:?}")))
+        Some(lake)
     }
 }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{PAIR, Side, table_of};
+use super::reading::Lake;
+use super::{PAIR, Side, renamed_table_of, table_of};
 
 /// A commit that was not refused.
 pub(super) struct Mark {
@@ -14,6 +15,22 @@ pub(super) struct Mark {
     pub has_table: bool,
     /// The time of the acknowledgement.
     pub acknowledged: Option<u64>,
+}
+
+/// A rename or a purge of the table of a mark that was not refused.
+pub(super) struct Removal {
+    pub branch: Option<String>,
+    pub is_rename: bool,
+    pub began: u64,
+    pub acknowledged: Option<u64>,
+    /// The time from which the lake must show the removal.
+    pub published: Option<u64>,
+}
+
+impl Removal {
+    fn precedes(&self, side: Side<'_>, time: u64) -> bool {
+        self.branch.as_deref() == side && self.acknowledged.is_some_and(|at| at < time)
+    }
 }
 
 /// The merges of one branch.
@@ -38,6 +55,12 @@ pub(in crate::sim) struct Record {
     pub(super) files: BTreeMap<String, Vec<u64>>,
     /// The files that must go with their branch unless they are merged.
     pub(super) mortal: BTreeSet<String>,
+    /// The removals by their marks.
+    pub(super) removals: BTreeMap<u64, Removal>,
+    /// `Before` and `Undo` of the last merge of each branch.
+    pub(super) undos: BTreeMap<String, (String, String)>,
+    /// The time of each acknowledged restore, its table, and the only mark of that table.
+    pub(super) restored: Vec<(u64, String, u64)>,
     merges: BTreeMap<String, Merges>,
 }
 
@@ -65,6 +88,26 @@ impl Record {
         self.published.extend(mark.branch.is_none().then_some(number));
     }
 
+    /// Returns the last mark whose table is written, and may be on this side.
+    pub(super) fn removable(&self, side: Side<'_>) -> Option<u64> {
+        self.marks.iter().rev().find_map(|(number, mark)| {
+            let is_own = mark.branch.as_deref() == side && mark.acknowledged.is_some();
+            let has_table = mark.has_table && !self.removals.contains_key(number);
+            (has_table && (is_own || self.published.contains(number))).then_some(*number)
+        })
+    }
+
+    pub(super) fn acknowledge_removal(&mut self, number: u64, now: u64) {
+        let removal = self.removals.get_mut(&number).expect("a removal begins before its answer");
+        removal.acknowledged = Some(now);
+        removal.published = removal.branch.is_none().then_some(now);
+    }
+
+    /// Returns whether a merge so far may publish a change that begins on a branch at this time.
+    pub(super) fn may_be_merged(&self, branch: &str, time: u64) -> bool {
+        self.merges.get(branch).is_some_and(|merges| merges.open > 0 || merges.last > time)
+    }
+
     /// Returns the marks that were acknowledged on a branch.
     pub(super) fn acknowledged_on(&self, branch: &str) -> BTreeSet<u64> {
         self.acknowledged_before(branch, u64::MAX).collect()
@@ -75,17 +118,19 @@ impl Record {
         own.filter(move |(_, it)| it.acknowledged.is_some_and(|at| at < time)).map(|(at, _)| *at)
     }
 
-    /// Returns the marks that the merge must publish.
-    pub(super) fn begin_merge(&mut self, branch: &str) -> BTreeSet<u64> {
+    pub(super) fn begin_merge(&mut self, branch: &str) {
         self.merges.entry(branch.to_owned()).or_default().open += 1;
-        self.acknowledged_on(branch)
     }
 
     /// Records the acknowledgement of a merge.
-    pub(super) fn end_merge(&mut self, branch: &str, due: BTreeSet<u64>, now: u64) {
+    pub(super) fn end_merge(&mut self, branch: &str, began: u64, now: u64) {
         let merges = self.merges.get_mut(branch).expect("a merge begins before its answer");
         *merges = Merges { open: merges.open - 1, last: now };
+        let due: Vec<_> = self.acknowledged_before(branch, began).collect();
         self.published.extend(due);
+        for removal in self.removals.values_mut().filter(|it| it.precedes(Some(branch), began)) {
+            removal.published = removal.published.or(Some(now));
+        }
     }
 
     /// Checks the sorted marks of a table of the pair. `due` was known when the read began.
@@ -105,8 +150,7 @@ impl Record {
             let mark = self.marks.get(number);
             let mark = mark.ok_or_else(|| format!("has the refused mark {number}"))?;
             let Some(branch) = mark.branch.as_deref() else { continue };
-            let may_be_merged = |merges: &Merges| merges.open > 0 || merges.last > *number;
-            if side != Some(branch) && !self.merges.get(branch).is_some_and(may_be_merged) {
+            if side != Some(branch) && !self.may_be_merged(branch, *number) {
                 return Err(format!("has the mark {number} of {branch}, which nobody has merged"));
             } else if let Some(earlier) = self.acknowledged_before(branch, *number).find(lacks) {
                 return Err(format!("has the mark {number} of {branch}, but not {earlier}"));
@@ -118,8 +162,9 @@ impl Record {
     /// Checks the marks of all tables of the lake at one position. Returns events for the report.
     pub(super) fn check_lake(
         &mut self,
-        lake: &BTreeMap<String, Vec<u64>>,
+        lake: &Lake,
         due: &BTreeSet<u64>,
+        began: u64,
     ) -> Result<Vec<&'static str>, String> {
         let marks_of = |name: &str| lake.get(name).cloned().unwrap_or_default();
         let (marks, mut events) = (marks_of(PAIR[0]), BTreeSet::new());
@@ -128,11 +173,46 @@ impl Record {
         for (number, mark) in self.marks.iter().filter(|(_, mark)| mark.branch.is_some()) {
             let is_merged = marks.contains(number);
             let own = (is_merged && mark.has_table).then_some(*number);
-            is_whole &= marks_of(&table_of(*number)) == own.as_slice();
+            let (table, mut renamed) = (table_of(*number), None);
+            match self.removals.get(number).filter(|_| is_merged) {
+                Some(removal) if !lake.contains_key(&table) => {
+                    events.insert(self.check_removed(&table, removal)?);
+                    renamed = own.filter(|_| removal.is_rename);
+                }
+                Some(removal) if self.is_due(removal, &marks, began) => {
+                    return Err(format!("still has {table}, which was renamed or dropped"));
+                }
+                _ => is_whole &= marks_of(&table) == own.as_slice(),
+            }
+            is_whole &= marks_of(&renamed_table_of(*number)) == renamed.as_slice();
             events.extend(is_merged.then_some("branches: merged marks read in the lake"));
             events.extend(own.map(|_| "branches: merged new tables read"));
         }
+        for (_, table, mark) in self.restored.iter().filter(|(at, ..)| *at < began) {
+            if marks_of(table) != [*mark] {
+                return Err(format!("has not just the mark {mark} in the restored table {table}"));
+            }
+            events.insert("branches: restored tables read");
+        }
         self.published.extend(marks);
         is_whole.then(|| Vec::from_iter(events)).ok_or_else(|| "has a part of a merge".to_owned())
+    }
+
+    /// Checks that the lake may show a removal. Returns an event for the report.
+    fn check_removed(&self, table: &str, removal: &Removal) -> Result<&'static str, String> {
+        match &removal.branch {
+            None => Ok("branches: renames and purges in the lake read"),
+            Some(branch) if !self.may_be_merged(branch, removal.began) => {
+                Err(format!("has lost {table} by {branch}, which nobody has merged"))
+            }
+            Some(_) if removal.is_rename => Ok("branches: merged renames read"),
+            Some(_) => Ok("branches: merged purges read"),
+        }
+    }
+
+    /// Returns whether a read of the lake that has found these marks must show a removal.
+    fn is_due(&self, removal: &Removal, marks: &[u64], began: u64) -> bool {
+        removal.published.is_some_and(|at| at < began)
+            || marks.iter().any(|it| removal.precedes(self.marks[it].branch.as_deref(), *it))
     }
 }
