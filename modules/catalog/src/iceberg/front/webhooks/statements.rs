@@ -24,6 +24,7 @@ const TEXT_CHARS_MAX: usize = 1000;
 const ITEMS_MAX: usize = 10_000;
 /// The time for which `CREATE WEBHOOK` waits for a worker to find the receiver.
 const PATIENCE_US: u64 = 3 * SECOND_US;
+const NO_LAKE: &str = "Webhooks need an Iceberg catalog: name one, without a branch or moment";
 
 type Evaluated = Result<Evaluation<WebhookCommand>, Failure>;
 type Evaluate = fn(&Scope<'_>, &mut Tokens<'_>) -> Evaluated;
@@ -99,9 +100,7 @@ fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> 
     let (warehouse, place) =
         find(&scope.access(), &qualified(scope, target)?).map_err(
             |why| match errors::UNSUPPORTED.is(&why) {
-                true => {
-                    Failure::of(errors::UNSUPPORTED, "Webhooks need an Iceberg catalog: name one")
-                }
+                true => Failure::of(errors::UNSUPPORTED, NO_LAKE),
                 false => why,
             },
         )?;
