@@ -53,6 +53,8 @@ const CATALOG_PROPERTIES: &[&str] = &[
     "history.retention",
     "iceberg.catalog.warehouse",
     "iceberg.catalog.vended-credentials-enabled",
+    "iceberg.catalog.remote-signing-enabled",
+    "restore.step-size",
     "aws.s3.region",
     "aws.s3.endpoint",
     "aws.s3.enable_path_style_access",

@@ -7,7 +7,6 @@ use crate::iceberg::state::command::Action;
 use crate::iceberg::state::given::{for_tables, switches_on};
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
 use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
-use crate::iceberg::state::restore::large::STEP_SIZE;
 
 /// The maximum number of warnings about the properties of one statement, as in MySQL.
 const WARNINGS_MAX: usize = 64;
@@ -48,7 +47,6 @@ fn outer(key: &str, value: &str) -> Option<String> {
         return Some(doubt.warning(key));
     }
     let why = match for_tables(key) {
-        _ if key == STEP_SIZE => return None,
         _ if !is_catalog_property(key) => "docs/reference/sql.md lists the properties of a catalog",
         Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",
         name => return inner(name?, value),

@@ -12,7 +12,7 @@ use crate::iceberg::state::publication::{Edit, PUBLICATIONS, Publication};
 use crate::shared::grants::Securable;
 
 /// The property of a catalog that limits the objects which one command of a restore changes.
-pub(crate) const STEP_SIZE: &str = "restore.step-size";
+const STEP_SIZE: &str = "restore.step-size";
 
 /// The [`work`](Publication::work) of a large restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
