@@ -24,6 +24,7 @@ use crate::iceberg::state::moments::shown::Shown;
 use crate::iceberg::state::outcome::Outcome;
 use crate::shared::grants::Securable;
 
+mod acting;
 mod batch;
 pub(crate) mod branches;
 mod config;

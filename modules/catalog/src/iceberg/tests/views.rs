@@ -78,3 +78,23 @@ fn a_view_is_replaced_renamed_and_dropped() {
     assert_eq!(client.done("POST", path, &register).body, replaced.body);
     client.check();
 }
+
+#[test]
+fn an_engine_that_acts_for_users_runs_no_view_as_its_stated_owner() {
+    let (mut client, mut body) = (Client::with_table(), view("v"));
+    body["properties"]["trino.run-as-owner"] = json!("bob");
+    client.done("POST", VIEWS, &body);
+    client.run_as_root(&["CREATE TAG past ON CATALOG lake", "CREATE BRANCH dev ON CATALOG lake"]);
+    body["name"] = json!("w");
+    client.done("POST", &VIEWS.replace("lake", "lake@dev"), &body);
+    for (catalog, name) in [("lake", "v"), ("lake@past", "v"), ("lake@dev", "v"), ("lake@dev", "w")]
+    {
+        let path = format!("{}/{name}", VIEWS.replace("lake", catalog));
+        client.run_as_root(&[]);
+        let mut wanted = client.get(&path).body;
+        let properties = wanted["metadata"]["properties"].as_object_mut().unwrap();
+        assert_eq!(properties.remove("trino.run-as-owner"), Some(json!("bob")));
+        client.harness.caller.roles.push(quorate_guest::roles::actor_mark(700));
+        assert_eq!(client.get(&path).body, wanted, "{path}");
+    }
+}

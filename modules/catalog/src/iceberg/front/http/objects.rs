@@ -50,7 +50,7 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
-        if let Some(evaluated) = self.inherited(&object) {
+        if let Some(evaluated) = self.view_for_actor(&object).or_else(|| self.inherited(&object)) {
             return evaluated;
         }
         if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {

@@ -1,0 +1,45 @@
+//! Hides the owner of a view from an engine that acts for its users.
+//!
+//! Trino runs a view as the user in one of the view's properties. Each writer of the view can name
+//! any user there, and the engine would get the privileges of that user.
+
+use quorate_guest::Evaluation;
+use quorate_guest::roles::actor;
+
+use super::{Call, Evaluated, reply};
+use crate::iceberg::format::metadata::View;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::SHOWN_BYTES_MAX;
+use crate::iceberg::state::answer;
+use crate::iceberg::state::model::{Kind, Object};
+
+const OWNER: &str = "trino.run-as-owner";
+
+impl Call<'_> {
+    /// Answers such an engine with a view. Returns `None` for a table, and for other clients.
+    pub(super) fn view_for_actor(&self, object: &Object) -> Option<Evaluated> {
+        let acts = actor(&self.scope.context.caller.roles).is_some();
+        (acts && object.kind == Kind::View).then(|| self.load_without_owner(object))
+    }
+
+    fn load_without_owner(&self, object: &Object) -> Evaluated {
+        let location = &object.metadata.location;
+        let document = match self.branch {
+            Some(branched) => self.scope.shown_metadata(&branched.warehouse, object)?,
+            None => self.scope.metadata(&object.metadata)?,
+        };
+        let Some(document) = document else { return Ok(Evaluation::Read(vec![location.clone()])) };
+        let mut view = View::parse(&document)?;
+        view.properties.remove(OWNER);
+        let json = String::from_utf8(view.to_json()).expect("metadata is written as UTF-8");
+        if json.len() > SHOWN_BYTES_MAX {
+            let message = format!(
+                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata. Drop the view, and create \
+                 it again",
+                object.name
+            );
+            return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        Ok(reply(answer::shown(Some(location), &json, None, None)))
+    }
+}
