@@ -17,6 +17,7 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
+use super::holds::UNREGISTERED;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
@@ -143,10 +144,11 @@ impl Keys {
         keys.folders.extend(owners::own_paths(access.store, object.id, &home));
         let all = Securable::object(place.warehouse.id, ALL, Kind::Table, ALL);
         if keys.is_on_branch && !access.may(ObjectPrivilege::Select, all) {
-            // The lake may have dropped the table, and given a folder to a later table.
+            // The lake may have given a folder to a later table, or to another catalog.
+            let has_left = UNREGISTERED.contains(access.store, &object.id);
             let others = |url: &str| owners::overlapping(access.store, Part::Locations, url, "");
             let is_own = |url: &str| others(url).iter().all(|id| *id <= object.id);
-            keys.folders.retain(|url| *url == object.location || is_own(url));
+            keys.folders.retain(|url| *url == object.location || !has_left && is_own(url));
         }
         let is_only_read = |url: &&String| keys.is_on_branch || is_in(url, &root(&home));
         keys.only_read = keys.folders[1..].iter().filter(is_only_read).cloned().collect();
@@ -233,8 +235,8 @@ impl Keys {
         }
     }
 
-    /// Returns the keys for a table at a moment, which only read. Another table may have got one of
-    /// its folders since, so only a reader of all tables gets keys for such a one.
+    /// Returns the keys for a table at a moment, which only read. Another table or catalog may have
+    /// got one of its folders, so only a reader of all tables gets keys for such a one.
     pub fn for_moment(
         mut self,
         access: &Access<'_>,
@@ -245,6 +247,9 @@ impl Keys {
         let all = Securable::object(warehouse, ALL, Kind::Table, ALL);
         if access.may(ObjectPrivilege::Select, all) {
             return Some(self);
+        }
+        if UNREGISTERED.contains(access.store, &then.id) {
+            return None;
         }
         let owner = OWNERS.get(access.store, &then.id)?;
         let is_alone = |url: &str| {

@@ -7,6 +7,7 @@
 
 use quorate_sql::ObjectPrivilege;
 
+use super::holds::UNREGISTERED;
 use super::holds::sharing::{self, Sharing};
 use super::keys::OWNERS;
 use super::model::{Kind, Object, Warehouse};
@@ -51,6 +52,7 @@ pub(crate) fn check(
         others.all(|other| other.warehouse == warehouse.id || reads_all(other.warehouse))
     } else {
         migration::is_complete(store)
+            && !UNREGISTERED.contains(store, &table.id)
             && around.len() < OVERLAPS_MAX
             && others.next().is_none()
             && owner.as_ref().is_some_and(|owner| is_own(access, root, (table.id, owner), file))

@@ -48,9 +48,12 @@ impl Source {
             | tag::APPENDS
             | tag::STRUCTURES
             | tag::TENURES => Self::Own,
-            tag::WAREHOUSES | tag::MIGRATION | tag::UNDO | tag::LOCKS | tag::BRANCH_LAYERS => {
-                Self::Lake
-            }
+            tag::WAREHOUSES
+            | tag::MIGRATION
+            | tag::UNDO
+            | tag::LOCKS
+            | tag::UNREGISTERED
+            | tag::BRANCH_LAYERS => Self::Lake,
             tag::OUTCOMES | tag::OUTCOME_TIMES => Self::Common,
             tag::NEXT_ID if key[1..] == [ID_COUNTER] => Self::Common,
             _ => Self::Absent,

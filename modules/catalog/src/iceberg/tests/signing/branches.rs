@@ -107,3 +107,23 @@ fn after_a_merge_both_sides_only_read_the_merged_files() {
     let scope = keys(&mut client, ORDERS);
     assert_eq!((scope.written, scope.is_confined), (vec![format!("{LAKE}/shop/orders")], false));
 }
+
+#[test]
+fn only_a_reader_of_all_tables_reaches_the_folder_of_an_unregistered_table() {
+    let mut client = client();
+    let opened = |client: &mut Client, statements: &[&str]| {
+        client.run_for_jack(statements);
+        [on_dev(ORDERS), ORDERS.replace("lake", "lake@past")].map(|table| {
+            let file = client.get(&format!("{table}/file-access?location=s3://{FILE}.parquet"));
+            (sign(client, &table, &wish("GET", FILE)).is_ok(), file.status)
+        })
+    };
+    assert_eq!(
+        opened(&mut client, &[CREATE, READ, "CREATE TAG past ON CATALOG lake"]),
+        [(true, 204); 2]
+    );
+    client.run_as_root(&[]);
+    client.done("POST", &format!("{ORDERS}/unregister"), &Value::Null);
+    assert_eq!(opened(&mut client, &[]), [(false, 403); 2]);
+    assert_eq!(opened(&mut client, &["GRANT READER ON CATALOG lake TO jack"]), [(true, 204); 2]);
+}
