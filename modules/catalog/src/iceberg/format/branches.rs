@@ -51,6 +51,11 @@ pub fn is_within(url: &str) -> bool {
     url.split('/').any(|part| part == FOLDER)
 }
 
+/// Returns whether a URL lies among the forks of the lake's tables.
+pub fn is_in_fork(url: &str) -> bool {
+    url.contains(&format!("/{FOLDER}/tables/"))
+}
+
 /// Checks that a client may choose a folder for something in a warehouse.
 pub fn check_outside(warehouse: &str, url: &str) -> Result<(), Refusal> {
     if !is_within(url.strip_prefix(warehouse).unwrap_or(url)) {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::Scope;
+use crate::iceberg::format::branches;
 use crate::iceberg::format::folders::{self, is_in};
 use crate::iceberg::format::metadata::properties::METADATA_PATH;
 use crate::iceberg::format::metadata::{Commit, Table};
@@ -24,10 +25,18 @@ impl Scope<'_> {
         let mut own: Vec<_> = named.filter_map(|url| folders::resolve(url).ok()).collect();
         let owner = id.and_then(|id| OWNERS.get(self.store, &id));
         own.extend(owner.into_iter().flat_map(|owner| owner.folders).map(|one| one.url));
+        // Forks have no owners. A writer may have begun in an earlier life of its branch.
+        let forks =
+            own.first().filter(|url| branches::is_in_fork(url)).map(|it| folders::parent(it));
+        let is_foreign = |url: &str| {
+            let mut all = own.iter().map(String::as_str).chain(forks);
+            self.is_foreign(url, &own)
+                || branches::is_in_fork(url) && !all.any(|one| is_in(url, one))
+        };
         let mut seen = BTreeSet::new();
         for (snapshot, _, file) in commit.named_files() {
             let folder = folder_of(&file).filter(|folder| seen.insert(folder.clone()));
-            if folder.is_some_and(|folder| self.is_foreign(&format!("{folder}/"), &own)) {
+            if folder.is_some_and(|folder| is_foreign(&format!("{folder}/"))) {
                 let message = format!(
                     "The manifest list of snapshot {snapshot} lies in the folder of another table. \
                      Nothing was changed. Load the table again, and write the list into its folder"

@@ -132,3 +132,15 @@ fn the_console_reads_the_files_of_a_table_on_both_sides_and_no_others() {
     assert_eq!(statuses(&on_dev(ORDERS)), [204, 204, 403, 403, 403]);
     assert_eq!(statuses(&own), [403, 403, 403, 403, 204]);
 }
+
+#[test]
+fn no_snapshot_names_a_list_in_the_fork_of_another_table() {
+    let mut client = jack(&["GRANT WRITER ON CATALOG lake TO jack", OPEN]);
+    let fork = client.get(&on_dev(WAGES)).text("/metadata/location").to_owned();
+    let mut commit = append(None, 1);
+    commit["updates"][0]["snapshot"]["manifest-list"] = json!(format!("{fork}/metadata/1.avro"));
+    for table in [ORDERS, &on_dev(ORDERS)] {
+        assert!(client.refused("POST", table, &commit).2.contains("folder of another table"));
+    }
+    client.done("POST", &on_dev(WAGES), &commit);
+}
