@@ -9,7 +9,7 @@ use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, Sy
 use super::batch::Batch;
 use super::{Command, views};
 use crate::iceberg::apply::publication::gate;
-use crate::iceberg::state::branches;
+use crate::iceberg::state::{branches, keys};
 use crate::shared::grants::{
     ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,
 };
@@ -26,6 +26,8 @@ const OBJECTS_MAX: usize = 1000;
 /// table can move to another database in one command: see
 /// [`relocate`](crate::shared::grants::relocate).
 const GRANTEES_MAX: usize = 1000;
+/// The maximum number of dropped tables and views that one `REVOKE` visits.
+const NAMESAKES_MAX: usize = OBJECTS_MAX;
 /// The warning about a privilege on information_schema.
 const PUBLIC: &str = "Nothing was changed: every user may read information_schema, and sees there \
                       the objects on which it has a privilege";
@@ -163,13 +165,41 @@ pub fn apply(
         }
         access.check_grant(change.privileges, *on)?;
     }
-    for (on, name) in &change.objects {
+    let (namesakes, reply) = change.namesakes(&access);
+    for (on, name) in change.objects.iter().chain(&namesakes) {
         change.set(context, store, *on, name)?;
     }
-    Ok(Reply::done())
+    Ok(reply)
 }
 
 impl Change {
+    /// Returns the dropped tables and views that a `REVOKE` also concerns, and the answer. A merge
+    /// replaces a table, and moments, branches and a restore still lead to the earlier one.
+    fn namesakes(&self, access: &Access<'_>) -> (Vec<(Securable, String)>, Reply) {
+        let (mut found, mut reply) = (Vec::new(), Reply::done());
+        let is_in_lake = |on: &Securable| on.catalog != INTERNAL && on.object != ALL;
+        let is_revoked = |on: &Securable| {
+            GRANTS.contains(access.store, &(*on, self.grantee))
+                && access.check_grant(self.privileges, *on).is_ok()
+        };
+        for (on, name) in self.objects.iter().filter(|(on, _)| self.revoke && is_in_lake(on)) {
+            let share = (NAMESAKES_MAX / self.objects.len()) as u32;
+            let (dropped, is_cut) =
+                keys::dropped_namesakes(access.store, on.object, share).unwrap_or_default();
+            let (count, dropped) =
+                (dropped.len(), dropped.iter().map(|it| it.securable(on.catalog)));
+            found.extend(dropped.clone().filter(is_revoked).map(|it| (it, name.clone())));
+            if is_cut && dropped.rev().take(1).any(|oldest| is_revoked(&oldest)) {
+                let text = format!(
+                    "Only the last {count} dropped tables named '{name}' have lost the privileges. \
+                     Name fewer tables in one statement, or keep fewer moments"
+                );
+                reply = reply.with_warning(errors::TOO_LARGE.number, text);
+            }
+        }
+        (found, reply)
+    }
+
     fn set(
         &self,
         context: &Context,

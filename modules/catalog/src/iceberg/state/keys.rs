@@ -30,7 +30,10 @@
 //! record of the dropped place, and the first objects in it. Nobody finds the others from then on,
 //! and a new place with the same name has another id. So jobs can remove them later.
 
-use quorate_guest::{DecodeError, Index, IndexedTable, Key, ReadStore, Table, WriteStore};
+use quorate_guest::store::prefix_end;
+use quorate_guest::{
+    Codec as _, DecodeError, Index, IndexedTable, Key, ReadStore, Table, WriteStore,
+};
 
 use super::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
@@ -279,6 +282,21 @@ pub(crate) fn new_id(store: &mut dyn WriteStore) -> u64 {
     let id = NEXT_ID.get(store, &ID_COUNTER).unwrap_or(FIRST_ID);
     NEXT_ID.put(store, &ID_COUNTER, &(id + 1));
     id
+}
+
+/// Returns the newest dropped tables and views with the name of a live one, and whether older ones
+/// may exist.
+pub(crate) fn dropped_namesakes(
+    store: &dyn ReadStore,
+    id: u64,
+    limit: u32,
+) -> Option<(Vec<Object>, bool)> {
+    let object = OBJECTS.get(store, &id)?;
+    let namespace = NAMESPACES.get(store, &object.namespace)?;
+    let prefix = DROPPED.prefix(&(namespace.warehouse, Levels(namespace.levels), object.name));
+    let page = store.scan(&prefix, &prefix_end(&prefix), true, limit);
+    let all = page.pairs.iter().map(|(_, row)| Dropped::unpack(row).expect("stored rows decode"));
+    Some((all.map(|dropped| dropped.object).collect(), page.next.is_some()))
 }
 
 #[cfg(test)]

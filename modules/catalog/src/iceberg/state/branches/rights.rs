@@ -4,7 +4,9 @@
 //! privileges. So grants on the database that a table has on the branch do not open the table.
 
 use quorate_guest::{Context, Indexing, Key};
-use quorate_sql::ObjectPrivilege::{CreateDatabase, CreateTable, CreateView, Select, Usage};
+use quorate_sql::ObjectPrivilege::{
+    Alter, CreateDatabase, CreateTable, CreateView, Drop, Select, Usage,
+};
 
 use super::Branched;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -60,7 +62,11 @@ impl<'a> Branched<'a> {
 
     fn privileges(&self, Caller { lake, may_write }: &Caller<'_>, on: Securable) -> Privileges {
         let today = self.today(on);
-        let held = lake.held(today.unwrap_or(on));
+        let mut held = lake.held(today.unwrap_or(on));
+        // A merge gives a new table the grants of its name, so only a reader chooses that name.
+        if today.is_none() && on.object != ALL && !held.has(Select) {
+            held = held.without([Alter, Drop].into_iter().collect());
+        }
         if !may_write {
             return held.iter().filter(|one| [Select, Usage].contains(one)).collect();
         }

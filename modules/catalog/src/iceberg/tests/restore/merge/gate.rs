@@ -136,3 +136,37 @@ fn explain_has_a_verdict_for_each_table_and_the_merge_passes_after_the_repair() 
     run(&mut client, "ALTER TABLE @.shop.a SET ('owner' = 'ann')");
     assert!(warnings(&merge_all(&mut client))[0].contains("rule.no-drop"));
 }
+
+#[test]
+fn a_revoke_also_holds_for_the_tables_that_merges_have_replaced() {
+    let mut client = branched();
+    run(&mut client, "CREATE TAG past ON CATALOG lake; CREATE BRANCH other ON CATALOG lake");
+    run(&mut client, "GRANT SELECT, INSERT ON TABLE lake.shop.orders TO jack");
+    run(&mut client, &format!("{REBUILD}; {MERGE}; {REBUILD}; {MERGE}"));
+    for (statement, status) in [
+        ("GRANT USAGE ON CATALOG lake TO jack", 200),
+        ("REVOKE INSERT ON TABLE lake.shop.orders FROM jack", 200),
+        ("REVOKE SELECT ON TABLE lake.shop.orders FROM jack", 403),
+        ("RESTORE CATALOG lake TO 'past'", 403),
+    ] {
+        client.run_for_jack(&[statement]);
+        let paths = ["lake", "lake@past", "lake@other"].map(|it| path(it, "tables", "shop.orders"));
+        assert_eq!(paths.map(|path| client.get(&path).status), [status; 3], "{statement}");
+    }
+    client.check();
+}
+
+#[test]
+fn only_a_reader_gives_a_new_table_the_name_and_so_the_grants_of_another() {
+    let mut client = branched();
+    run(&mut client, "CREATE DATABASE @.hr; CREATE TABLE @.hr.wages (a INT)");
+    run(&mut client, "CREATE TABLE @.shop.wages (a INT); DROP TABLE @.shop.items");
+    client.run_for_jack(&[RIGHT, "GRANT ALTER, DROP ON ALL TABLES IN CATALOG lake TO jack"]);
+    let rename = |client: &mut Client, database| {
+        let names = renaming([database, "wages"], ["shop", "items"]);
+        client.ask("POST", "/v1/lake@dev/tables/rename", &names).status
+    };
+    assert_eq!(["shop", "hr"].map(|database| rename(&mut client, database)), [403, 403]);
+    client.run_for_jack(&["GRANT READER ON DATABASE lake.shop TO jack"]);
+    assert_eq!(rename(&mut client, "shop"), 204);
+}
