@@ -1,13 +1,22 @@
 //! The document with which a table begins on a branch of its catalog.
 
+use std::collections::BTreeMap;
+
+use super::error::Result;
 use super::holds::is_reserved;
+use super::json::{Object, Output};
+use super::streaming::progress;
 use super::table::Table;
 use crate::iceberg::format::branches::fence;
+
+/// The number of snapshots of `main` in which a base seeks the progress of streaming writers.
+const SEARCHED_MAX: usize = 1000;
 
 impl Table<'_> {
     /// Returns the table in another folder, and without all files that the lake may delete while a
     /// tag holds this state: older snapshots, statistics, and earlier documents.
-    pub(crate) fn into_base(mut self, location: String) -> Self {
+    pub(crate) fn into_base(mut self, location: String) -> Result<Self> {
+        self.keep_progress()?;
         self.refs.retain(|name, _| !is_reserved(name));
         let mut base = Self { location, ..self.without_history() };
         let ids = base.snapshots.iter().map(|snapshot| snapshot.id).collect();
@@ -16,7 +25,30 @@ impl Table<'_> {
         base.partition_statistics.clear();
         base.clear_metadata_log();
         fence(&mut base.properties);
-        base
+        Ok(base)
+    }
+
+    /// Copies the progress of streaming writers into the head of `main`. After a restart, a writer
+    /// seeks its progress among the ancestors, and else commits its last rows again.
+    fn keep_progress(&mut self) -> Result<()> {
+        let places: BTreeMap<_, _> =
+            self.snapshots.iter().map(|one| one.id).zip(0_usize..).collect();
+        let line = self.lineage(self.current_snapshot_id).take(SEARCHED_MAX);
+        let line: Vec<_> = line.map_while(|id| places.get(&id).copied()).collect();
+        let mut summary = progress(line.iter().map(|at| &*self.snapshots[*at].json))?;
+        let Some(at) = line.first().filter(|_| !summary.is_empty()) else { return Ok(()) };
+        let (head, mut out) = (&mut self.snapshots[*at], Output::default());
+        // Format 1 allows a snapshot without a summary, but no summary without an operation.
+        summary.insert("operation".to_owned(), "overwrite".to_owned());
+        summary.extend(head.facts()?.summary);
+        out.open('{');
+        for (name, json) in Object::parse(&head.json)?.others(&["summary"]) {
+            out.field(&name).raw(&json);
+        }
+        out.field("summary").map(&summary);
+        out.close('}');
+        head.json = out.finish().into();
+        Ok(())
     }
 
     /// Empties the metadata log.

@@ -1,6 +1,6 @@
 //! Recognises the snapshots of streaming writers by their summaries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::value::RawValue;
 
@@ -13,6 +13,8 @@ use crate::shared::digest;
 const WRITER_IDS: [&str; 3] = ["flink.job-id", "flink.operator-id", "spark.sql.streaming.queryId"];
 /// The beginning of the field with the offsets of Kafka Connect. Its end names the connector.
 const OFFSETS: &str = "kafka.connect.offsets";
+/// For each engine, the beginning of the fields that name a writer and tell its progress.
+const ENGINES: [&str; 3] = ["flink.", "spark.sql.streaming.", "kafka.connect."];
 /// The length of the name of a writer, in bytes. A digest stands for the rest.
 const NAME_BYTES_MAX: usize = 200;
 /// The number of snapshots of writers that count in one request.
@@ -39,6 +41,23 @@ pub(super) fn writer(snapshot: &str) -> Result<Option<String>> {
         name += &digest::text(&digest::digest(rest.as_bytes()));
     }
     Ok(Some(name).filter(|name| !name.is_empty()))
+}
+
+/// Returns the fields with the progress of each engine's last writer. `line` begins with the newest
+/// snapshot. One summary has no room for two writers of an engine.
+pub(super) fn progress<'s>(
+    line: impl Iterator<Item = &'s str>,
+) -> Result<BTreeMap<String, String>> {
+    let (mut sought, mut fields) = (ENGINES.to_vec(), BTreeMap::new());
+    for snapshot in line {
+        if sought.iter().any(|engine| snapshot.contains(engine)) && may_name_writer(snapshot) {
+            let mut summary = SnapshotFacts::parse(snapshot)?.summary;
+            summary.retain(|name, _| sought.iter().any(|engine| name.starts_with(engine)));
+            sought.retain(|engine| !summary.keys().any(|name| name.starts_with(engine)));
+            fields.extend(summary);
+        }
+    }
+    Ok(fields)
 }
 
 /// Returns the last snapshot of each streaming writer in each table of a request or document,

@@ -20,7 +20,7 @@ pub fn base<'a>(
     newest: Table<'a>,
 ) -> Result<Table<'a>, Refusal> {
     let past = Past::new(store, branch.warehouse, branch.at.lsn);
-    Ok(table_at(&past, then, newest)?.into_base(location(branch, then)))
+    Ok(table_at(&past, then, newest)?.into_base(location(branch, then))?)
 }
 
 /// Returns the JSON of a table or view, given the `document` that its record names. Both differ

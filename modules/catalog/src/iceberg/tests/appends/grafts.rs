@@ -340,3 +340,21 @@ fn a_replayed_commit_that_is_repeated_in_any_later_life_adds_no_rows() {
         assert_eq!(lake.listed().len(), 3, "{statements:?}");
     }
 }
+
+#[test]
+fn streaming_writers_on_the_branch_find_their_progress_after_a_merge() {
+    let (mut lake, query, offsets) =
+        (Lake::branched(2), "spark.sql.streaming.queryId", "kafka.connect.offsets.control.sink");
+    for (id, key, value) in [(2, query, "q"), (3, offsets, "3"), (4, offsets, "4")] {
+        lake.dev().insert_with(id, key, value);
+    }
+    for id in [5, 6] {
+        lake.dev().insert(id);
+        lake.merge(MERGE);
+        let mut summary = lake.line()[0]["summary"].take();
+        assert_eq!(summary.get(query), None);
+        summary[query] = "q".into();
+        summary[offsets] = "4".into();
+        assert_eq!(lake.dev().line()[0]["summary"], summary);
+    }
+}
