@@ -59,10 +59,8 @@ pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool
         definition.properties.retain(|name, _| !is_guard(name));
         Some((definition.columns, definition.properties))
     };
-    // The state lacks the query of a view, and no maintenance writes the document of a view.
     base.metadata == lake.metadata
-        || lake.kind == Kind::Table
-            && base.history.0 == lake.history.0
+        || base.history.0 == lake.history.0
             && have_same_rows(past.present, lake.history.0, base.current, lake.current)
             && refs_at(past, base).is_none()
             && defined(past.present) == defined(past)
