@@ -126,7 +126,10 @@ test("a merge replays appends only if asked, and its answer undoes it", async ()
   await tab.answer({}, "Merge", "4 objects changed");
   const counts = "SELECT count(*), (SELECT count(*) FROM offers) FROM products";
   assert.equal(await duckdb("lake", counts), "10 2");
-  await cluster.sql(await tab.dialog.locator("pre").innerText());
+  const undo = await tab.dialog.locator("pre").innerText();
+  await tab.go("lake", "lake", "shop", "products", "rows");
+  await tab.sees("Milk jug");
+  await cluster.sql(undo);
   assert.equal(await duckdb("lake", "SELECT count(*) FROM products"), "9");
   await tab.go("changes");
   await tab.sees("lake@dev", tab.row("merge branch"));

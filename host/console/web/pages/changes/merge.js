@@ -62,17 +62,18 @@ function columns(catalog, branch) {
   const rowsIn =
     (/** @type {string} */ place, /** @type {string} */ key) => (/** @type {Row} */ row) =>
       row[key] ? anchor(count(row[key]), lakeLink(place, ...namesOf(row), "rows")) : "–";
+  const object = (/** @type {Row} */ row) =>
+    html`<b>${namesOf(row).join(".")}</b> ${muted(row.Details)}<div>${verdictOf(row).reason}</div>`;
   const verdict = (/** @type {Row} */ row) => {
     const { kind } = verdictOf(row);
     return badge(kind || "not judged", TONES[kind]);
   };
   return {
-    object: ["Object", (row) => html`<b>${namesOf(row).join(".")}</b>`, "name"],
+    object: ["Object", object, "wide"],
     change: ["Change", (row) => actionBadge(`${row.Change} ${row.Kind}`)],
     inLake: ["Rows in lake", rowsIn(catalog, "RowsInLake"), "number"],
     onBranch: ["On branch", rowsIn(atMoment(catalog, branch), "RowsOnBranch"), "number"],
     verdict: ["Verdict", verdict],
-    details: ["Details", (row) => verdictOf(row).reason || muted(row.Details), "wide"],
   };
 }
 
@@ -83,7 +84,7 @@ function columns(catalog, branch) {
 export function merge(catalog, branch) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
-    text: "The lake gets all changes of the branch at once, also those that follow this plan.",
+    text: "The lake gets all changes of the branch at once, including any made after this plan.",
     verb: "Merge",
     fields: [
       {
@@ -129,7 +130,12 @@ function definitionButton(catalogs, row) {
     row: { TABLE_TYPE: row.Kind.toUpperCase() },
   }));
   const both = [row.Change !== "create" && inLake, row.Change !== "drop" && onBranch];
-  const open = () => inform(namesOf(row).join("."), html`<${Definitions} sides=${both} />`);
+  const note = "The location and gc.enabled of a branch protect the lake, and are not merged.";
+  const open = () =>
+    inform(
+      namesOf(row).join("."),
+      html`<p class="muted">${note}</p><${Definitions} sides=${both} />`,
+    );
   return button("Definition", open, "small");
 }
 
@@ -163,7 +169,7 @@ export function BranchDifferences({ catalog, branch }) {
             title: `Changed only in ${catalog}`,
             note: "The branch still reads the older state. A merge leaves these as they are.",
           },
-          grid(ofLake, [all.object, all.inLake, all.onBranch, all.details]),
+          grid(ofLake, [all.object, all.inLake, all.onBranch]),
         ),
     ];
   });
