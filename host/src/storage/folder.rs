@@ -1,12 +1,21 @@
 //! Helpers for files and folders, and a folder that is removed when its last user drops it.
 
+use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::mem;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 
 use tokio::runtime::Handle;
+
+use super::sync_directory;
+
+/// Prefix of a folder that is being built or removed. No program reads such a folder.
+pub(super) const TEMPORARY: &str = "tmp-";
+
+/// [`remove`] or [`discard`].
+type Removal = fn(&Path) -> io::Result<()>;
 
 /// A folder in use, with the database that is open in it, if any. After [`retire`](Self::retire),
 /// dropping this value also removes the folder. A tokio task may drop it, and the removal of
@@ -17,12 +26,12 @@ pub(super) struct Folder<T: Send + 'static = ()> {
     path: PathBuf,
     /// `None` only while this value is dropped.
     database: Option<T>,
-    retired: AtomicBool,
+    retired: OnceLock<Removal>,
 }
 
 impl<T: Send + 'static> Folder<T> {
     pub fn new(path: PathBuf, database: T) -> Self {
-        Self { path, database: Some(database), retired: AtomicBool::new(false) }
+        Self { path, database: Some(database), retired: OnceLock::new() }
     }
 
     pub fn path(&self) -> &Path {
@@ -35,19 +44,22 @@ impl<T: Send + 'static> Folder<T> {
 
     /// Makes dropping this value remove the folder.
     pub fn retire(&self) {
-        self.retired.store(true, Ordering::Relaxed);
+        let _ = self.retired.set(remove);
+    }
+
+    /// Makes dropping this value [`discard`] the folder.
+    pub fn retire_atomically(&self) {
+        let _ = self.retired.set(discard);
     }
 }
 
 impl<T: Send + 'static> Drop for Folder<T> {
     fn drop(&mut self) {
-        if !self.retired.load(Ordering::Relaxed) {
-            return;
-        }
+        let Some(removal) = self.retired.take() else { return };
         let (path, database) = (mem::take(&mut self.path), self.database.take());
         let clear = move || {
             drop(database);
-            if let Err(error) = remove(&path) {
+            if let Err(error) = removal(&path) {
                 // The folder only takes up space until the next start removes it.
                 tracing::warn!("cannot remove {}: {error}", path.display());
             }
@@ -70,6 +82,23 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
     match removed {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,
+    }
+}
+
+/// Works as [`remove`], for a folder whose name promises a complete content. After a crash, the
+/// folder is either whole, or its remains have the prefix [`TEMPORARY`].
+pub(crate) fn discard(path: &Path) -> io::Result<()> {
+    let (parent, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
+    let mut temporary = OsString::from(TEMPORARY);
+    temporary.push(name);
+    let remains = parent.join(temporary);
+    remove(&remains)?;
+    match fs::rename(path, &remains) {
+        Ok(()) => sync_directory(parent).and_then(|()| remove(&remains)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        // A disk without room for one more name needs the space most.
+        Err(error) if error.kind() == io::ErrorKind::StorageFull => remove(path),
+        Err(error) => Err(error),
     }
 }
 

@@ -33,7 +33,7 @@ use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::recovery::survey::DirectoryAtRest;
 use crate::maintenance::thread::run_on_apply_thread;
 use crate::state_machine::{Applier, Machine, is_address};
-use crate::storage::{Identity, Log, Note, Notes, StateStore};
+use crate::storage::{Identity, Log, Note, Notes, StateStore, discard};
 use crate::types::{
     Action, Batch, BatchHeader, Caller, ClusterId, Command, Entry, EntryPayload, Frontend,
     FrontendKind, Generation, HostCommand, LeaderId, LogId, Lsn, Membership, NodeId, Outcome, Peer,
@@ -244,7 +244,7 @@ fn log_term(log: &Log) -> u64 {
 fn remove_all(path: &Path) -> Result<(), MaintenanceError> {
     let failed = |source| MaintenanceError::Unwritable { path: path.to_owned(), source };
     for entry in std::fs::read_dir(path).map_err(failed)? {
-        std::fs::remove_dir_all(entry.map_err(failed)?.path()).map_err(failed)?;
+        discard(&entry.map_err(failed)?.path()).map_err(failed)?;
     }
     Ok(())
 }

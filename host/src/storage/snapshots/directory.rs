@@ -3,7 +3,7 @@
 //! ```text
 //! snapshots/
 //!   snap-<lsn>-<term>-<node>/       a snapshot: complete, durable, not newer than the state
-//!   tmp-<..>                        a snapshot that is being built; removed at open
+//!   tmp-<..>                        a snapshot that is being built or removed; removed at open
 //!   incoming-<lsn>-<term>-<node>/   a snapshot that is being received, or is not installed yet
 //! ```
 //!
@@ -29,7 +29,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::faults::crash_point;
-use crate::storage::folder::{names, remove};
+use crate::storage::folder::{TEMPORARY, discard, names, remove};
 use crate::storage::space::{Space, Watermarks};
 use crate::storage::state::{RocksState, RocksStateOptions, StateDirectories, StateStore};
 use crate::storage::sync_directory;
@@ -41,7 +41,6 @@ use super::manifest::{Manifest, SnapshotFile};
 use super::{Incoming, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
 
 const SNAPSHOT: &str = "snap-";
-const TEMPORARY: &str = "tmp-";
 const INCOMING: &str = "incoming-";
 /// Suffix of RocksDB's table files. They never change after they are written, so a snapshot and a
 /// state can share them by hard links.
@@ -116,7 +115,7 @@ impl DirectorySnapshots {
         }
         snapshots.sort_by_key(|files| files.manifest.last);
         let newest = snapshots.pop();
-        snapshots.iter().for_each(|older| older.folder.retire());
+        snapshots.iter().for_each(|older| older.folder.retire_atomically());
         Ok(Self {
             path: path.to_owned(),
             state,
@@ -145,7 +144,7 @@ impl DirectorySnapshots {
     /// Renames the folder of a complete and durable snapshot to its final name.
     fn complete(&self, folder: &Path, manifest: Manifest) -> Result<Arc<Files>, SnapshotError> {
         let path = self.path.join(format!("{SNAPSHOT}{}", manifest.name()));
-        remove(&path)
+        discard(&path)
             .and_then(|()| fs::rename(folder, &path))
             .and_then(|()| sync_directory(&self.path))
             .map_err(|error| self.failed(&error))?;
@@ -162,12 +161,12 @@ impl DirectorySnapshots {
         let mut newest = self.newest.lock();
         match &*newest {
             Some(known) if known.manifest.last >= files.manifest.last => {
-                files.folder.retire();
+                files.folder.retire_atomically();
                 Arc::clone(known)
             }
             _ => {
                 if let Some(older) = newest.replace(Arc::clone(&files)) {
-                    older.folder.retire();
+                    older.folder.retire_atomically();
                 }
                 files
             }
@@ -413,8 +412,9 @@ impl Snapshots for DirectorySnapshots {
         {
             return Ok(Arc::clone(newest) as _);
         }
-        self.remove_all(TEMPORARY, None)?;
-        let temporary = self.path.join(format!("{TEMPORARY}build"));
+        let name = format!("{TEMPORARY}build");
+        self.remove_all(&name, None)?;
+        let temporary = self.path.join(name);
         let built = self
             .checkpoint(&temporary, created_us)
             .and_then(|manifest| self.complete(&temporary, manifest));

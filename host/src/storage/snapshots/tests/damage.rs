@@ -153,3 +153,26 @@ fn an_interrupted_transfer_leaves_nothing_once_the_log_has_brought_its_entries()
     snapshots.build(3).unwrap();
     assert_eq!(names(&folder).unwrap(), ["snap-20-3-2"]);
 }
+
+/// A kill leaves the files that another thread sees at that moment.
+#[test]
+fn a_replaced_snapshot_is_whole_as_long_as_the_folder_has_its_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, snapshots) = open(dir.path());
+    apply(&*state, 1);
+    let older = snapshots.build(1).unwrap();
+    apply(&*state, 2);
+    snapshots.build(2).unwrap();
+    let folder = older.folder().unwrap().to_owned();
+    // More files make the removal last longer.
+    (0..1000).for_each(|number| fs::write(folder.join(format!("{number}.more")), "").unwrap());
+    let count = || names(&folder).unwrap_or_default().len();
+    let all = count();
+    let removal = std::thread::spawn(move || drop(older));
+    while !removal.is_finished() {
+        let found = count();
+        assert!(found == all || !folder.exists(), "{found} of {all} files are left");
+    }
+    removal.join().unwrap();
+    assert_eq!(names(&dir.path().join("snapshots")).unwrap(), ["snap-2-3-2"]);
+}
