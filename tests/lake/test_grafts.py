@@ -59,6 +59,31 @@ class Grafts(Case):
         sql(undo)
         self.assert_rows("t", [1, 2, 3, 4])
 
+    def delete_beside_a_clean(self, version: int) -> None:
+        """DuckDB writes its delete files into the lake's folder, where no table names them."""
+        lake, t = duck(0), f"lake.{self.name('t')}"
+        lake.sql(f"""CREATE TABLE {t} (id bigint, part text) PARTITIONED BY (part)
+                     WITH ('format-version' = '{version}')""")
+        lake.sql(f"INSERT INTO {t} SELECT range, 'a/b ' || (range % 2) FROM range(8)")
+        lake.sql(f"DELETE FROM {t} WHERE id IN (0, 1)")
+        self.branch()
+        dev, ids = duck(0, DEV), f"SELECT list(id ORDER BY id) FROM {t}"
+        dev.sql(f"UPDATE {t} SET id = 8 WHERE id = 2")
+        dev.sql(f"""BEGIN; DELETE FROM {t} WHERE id IN (3, 4); DELETE FROM {t} WHERE id = 5;
+                    INSERT INTO {t} VALUES (9, 'c'); COMMIT""")
+        clean_next_week()
+        self.assertEqual(duck(0, DEV).sql(ids).fetchone(), ([6, 7, 8, 9],))
+        self.merge()
+        self.release()
+        clean_next_week()
+        self.assertEqual(duck(0).sql(ids).fetchone(), ([6, 7, 8, 9],))
+
+    def test_position_deletes_of_the_branch_outlast_a_clean(self) -> None:
+        self.delete_beside_a_clean(2)
+
+    def test_deletion_vectors_of_the_branch_outlast_a_clean(self) -> None:
+        self.delete_beside_a_clean(3)
+
     def test_no_column_shows_the_values_of_another(self) -> None:
         table, fork = self.create("t", 1), self.branch()
         table.update_schema().add_column("city", StringType()).commit()

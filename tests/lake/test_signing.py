@@ -7,6 +7,7 @@ import unittest
 # s3fs needs another botocore than the other tests, so its folder must come before any import.
 sys.path.insert(0, os.environ["S3FS_FOLDER"])
 
+import duckdb
 import requests
 from clients import COLUMNS, URIS, duck, pyiceberg, rows
 from pyiceberg.exceptions import SignError
@@ -108,8 +109,14 @@ class OnBranch(Case):
 
         sql("MERGE BRANCH dev INTO lake")
         self.assertEqual(self.ids(), [1, 2, 3, 6])
-        merged = original.io.new_output(f"{table.location()}/x")
-        self.assertRaisesRegex(SignError, "403", merged.create(overwrite=True).close)
+
+        # DuckDB writes a delete file beside its data file.
+        with self.assertRaises(duckdb.HTTPException):
+            connection.sql(f"DELETE FROM lake.{self.t} WHERE id = 1")
+        connection = duck(0)
+        connection.sql(f"SET s3_endpoint = '{STORE.removeprefix('http://')}'")
+        connection.sql(f"DELETE FROM lake.{self.t} WHERE id IN (1, 2)")
+        self.assertEqual(self.ids(), [3, 6])
 
 
 class BySpark(Case):

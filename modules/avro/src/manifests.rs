@@ -37,6 +37,8 @@ pub struct File {
     pub sequence: Option<i64>,
     /// The number of rows.
     pub rows: Option<i64>,
+    /// The size in bytes.
+    pub bytes: Option<i64>,
     /// The location.
     pub path: String,
     /// The only data file to which a delete file applies.
@@ -101,6 +103,7 @@ impl<F> Reader<'_, F> {
                 (Some(1), Type::Int) => self.file.snapshot = Some(input.long()?),
                 (Some(3), Type::Int) => self.file.sequence = Some(input.long()?),
                 (Some(103), Type::Int) => self.file.rows = Some(input.long()?),
+                (Some(104), Type::Int) => self.file.bytes = Some(input.long()?),
                 (Some(100), Type::Bytes) => self.file.path = input.text()?,
                 (Some(143), Type::Bytes) => self.file.target = Some(input.text()?),
                 (Some(DATA_FILE), _) if is_outer => self.fields(schema, input, of, false)?,

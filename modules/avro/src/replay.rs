@@ -1,9 +1,10 @@
-//! Copies entries of a manifest into a new manifest, as the new files of another snapshot.
+//! Copies entries of a manifest into a new manifest: as the new files of another snapshot, or with
+//! other paths.
 //!
 //! The copy has the header and the schema of the original, so that values stay whole whatever their
 //! writer and their partition spec.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
 use anyhow::{Context, bail, ensure};
@@ -18,6 +19,7 @@ use crate::{Budget, DEPTH_MAX, MAGIC, SYNC_BYTES, Visitor, output, records};
 const STATUS: i64 = 0;
 const SNAPSHOT: i64 = 1;
 const DATA_FILE: i64 = 2;
+const PATH: i64 = 100;
 const ROWS: i64 = 103;
 const CONTENT: i64 = 134;
 /// The two sequence numbers and the first row id, which a new file inherits from the list.
@@ -51,11 +53,25 @@ pub fn manifest(
     snapshot: i64,
     sync: [u8; SYNC_BYTES],
 ) -> anyhow::Result<Replayed> {
-    let made = Replayed { content: header(file, &sync)?, ..Replayed::default() };
-    let mut copier = Copier { sources, inherited, snapshot, sync, made, plain: vec![], entries: 0 };
+    let (made, out) = (Replayed::default(), Blocks::new(file, sync)?);
+    let mut copier = Copier { sources, inherited, snapshot, made, out };
     records(file, budget, &mut copier)?;
-    copier.end_block()?;
-    Ok(copier.made)
+    Ok(Replayed { content: copier.out.finish()?, ..copier.made })
+}
+
+/// Returns a manifest with the same entries, in which the keys of `paths` have become the values.
+///
+/// # Errors
+/// If the manifest is damaged, or if the budget does not suffice.
+pub fn with_paths(
+    file: &[u8],
+    budget: &mut Budget,
+    paths: &BTreeMap<String, String>,
+    sync: [u8; SYNC_BYTES],
+) -> anyhow::Result<Vec<u8>> {
+    let mut renamer = Renamer { paths, out: Blocks::new(file, sync)? };
+    records(file, budget, &mut renamer)?;
+    renamer.out.finish()
 }
 
 /// Returns the header of a file, for blocks that are compressed with deflate.
@@ -84,15 +100,85 @@ fn header(file: &[u8], sync: &[u8; SYNC_BYTES]) -> anyhow::Result<Vec<u8>> {
     Ok(out)
 }
 
+/// The new file.
+struct Blocks {
+    content: Vec<u8>,
+    sync: [u8; SYNC_BYTES],
+    /// The entries of the next block, and their number.
+    plain: Vec<u8>,
+    entries: usize,
+}
+
+impl Blocks {
+    fn new(original: &[u8], sync: [u8; SYNC_BYTES]) -> anyhow::Result<Self> {
+        Ok(Self { content: header(original, &sync)?, sync, plain: Vec::new(), entries: 0 })
+    }
+
+    fn end_entry(&mut self) -> anyhow::Result<()> {
+        self.entries += 1;
+        if self.plain.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+    }
+
+    fn end_block(&mut self) -> anyhow::Result<()> {
+        if self.entries > 0 {
+            self.content.extend(output::block(self.entries, &self.plain, &self.sync)?);
+        }
+        self.entries = 0;
+        self.plain.clear();
+        Ok(())
+    }
+
+    fn finish(mut self) -> anyhow::Result<Vec<u8>> {
+        self.end_block()?;
+        Ok(self.content)
+    }
+}
+
+struct Renamer<'a> {
+    paths: &'a BTreeMap<String, String>,
+    out: Blocks,
+}
+
+impl Visitor for Renamer<'_> {
+    fn record(&mut self, schema: &Schema, input: &mut Input<impl BufRead>) -> anyhow::Result<()> {
+        self.fields(schema, input, Schema::ROOT, true)?;
+        self.out.end_entry()
+    }
+}
+
+impl Renamer<'_> {
+    /// Copies the fields of an entry or of its data file.
+    fn fields(
+        &mut self,
+        schema: &Schema,
+        input: &mut Input<impl BufRead>,
+        of: usize,
+        is_entry: bool,
+    ) -> anyhow::Result<()> {
+        let Type::Record(fields) = schema.get(of) else { bail!("it has no records") };
+        for &(id, of) in fields {
+            let of = copy_choice(schema, input, of, &mut self.out.plain)?;
+            match (id, schema.get(of)) {
+                (Some(DATA_FILE), _) if is_entry => self.fields(schema, input, of, false)?,
+                (Some(PATH), Type::Bytes) => {
+                    let path = input.text()?;
+                    let path = self.paths.get(&path).unwrap_or(&path);
+                    output::bytes(&mut self.out.plain, path.as_bytes());
+                }
+                _ => copy(schema, input, of, &mut self.out.plain, 0)?,
+            }
+        }
+        Ok(())
+    }
+}
+
 struct Copier<'a> {
     sources: &'a BTreeSet<i64>,
     inherited: Option<i64>,
     snapshot: i64,
-    sync: [u8; SYNC_BYTES],
+    /// The counts so far.
     made: Replayed,
-    /// The entries of the next block, and their number.
-    plain: Vec<u8>,
-    entries: usize,
+    out: Blocks,
 }
 
 /// The numbers that an entry had.
@@ -106,33 +192,23 @@ struct Original {
 
 impl Visitor for Copier<'_> {
     fn record(&mut self, schema: &Schema, input: &mut Input<impl BufRead>) -> anyhow::Result<()> {
-        let (start, mut was) = (self.plain.len(), Original::default());
+        let (start, mut was) = (self.out.plain.len(), Original::default());
         self.fields(schema, input, Schema::ROOT, &mut was, true)?;
         let source = was.snapshot.or(self.inherited).context("an entry has no snapshot")?;
         let status = was.status.context("an entry has no status")?;
         if status == DELETED || !self.sources.contains(&source) {
-            self.plain.truncate(start);
+            self.out.plain.truncate(start);
             return Ok(());
         }
         ensure!(was.content.unwrap_or(0) == 0, "it has a delete file");
         let rows = was.rows.filter(|rows| *rows >= 0).and_then(|it| it.checked_add(self.made.rows));
         self.made.rows = rows.context("an entry has no valid number of rows")?;
         self.made.files += 1;
-        self.entries += 1;
-        if self.plain.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+        self.out.end_entry()
     }
 }
 
 impl Copier<'_> {
-    fn end_block(&mut self) -> anyhow::Result<()> {
-        if self.entries > 0 {
-            self.made.content.extend(output::block(self.entries, &self.plain, &self.sync)?);
-        }
-        self.entries = 0;
-        self.plain.clear();
-        Ok(())
-    }
-
     /// Copies the fields of an entry or of its data file, with new numbers. Deeper fields stay as
     /// they are, because a partition field may have any id.
     fn fields(
@@ -147,7 +223,7 @@ impl Copier<'_> {
         for &(id, of) in fields {
             let value = match id {
                 Some(DATA_FILE) if is_entry => {
-                    let of = copy_choice(schema, input, of, &mut self.plain)?;
+                    let of = copy_choice(schema, input, of, &mut self.out.plain)?;
                     self.fields(schema, input, of, was, false)?;
                     continue;
                 }
@@ -163,11 +239,11 @@ impl Copier<'_> {
                 Some(CONTENT) => number(schema, input, of).inspect(|kind| was.content = *kind)?,
                 Some(id) if INHERITED.contains(&id) => number(schema, input, of).map(|_| None)?,
                 _ => {
-                    copy(schema, input, of, &mut self.plain, 0)?;
+                    copy(schema, input, of, &mut self.out.plain, 0)?;
                     continue;
                 }
             };
-            write_number(schema, of, value, &mut self.plain)?;
+            write_number(schema, of, value, &mut self.out.plain)?;
         }
         Ok(())
     }

@@ -13,6 +13,8 @@ use crate::iceberg::state::branches::{self, Branch, layer};
 use crate::iceberg::state::keys::SNAPSHOTS;
 use crate::iceberg::state::model::{Object, Warehouse};
 
+pub(super) mod deletes;
+
 impl<'a> Scope<'a> {
     /// Works as [`metadata`](Self::metadata), also for a table or view that a branch inherits.
     pub(crate) fn shown_metadata(

@@ -7,6 +7,7 @@
 //! 3. `merge` may replace the commit by one that stands for several appends.
 //! 4. `change` checks the requirements and applies the updates.
 //! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
+//!    On a branch, `copy_deletes` takes delete files out of the lake's folders.
 //! 6. `keep` takes back what moments and backups need.
 //! 7. `write` makes the document and the command. Only a `write` that succeeds asks the host to
 //!    splice or delete a file, so the stages from 3 on can run again.
@@ -17,7 +18,7 @@ use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
-use super::branches::fence;
+use super::branches::{deletes, fence};
 use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::rows::RowChange;
@@ -306,12 +307,13 @@ impl<'r> Committing<'r> {
             return self.write(source, &new, Vec::new(), (common, Findings::default()), random);
         };
         let checked = self.check(old, table)?;
-        let (lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
+        let (mut lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
             let count = old.snapshot_count() + merged.lists.len() as u64;
             assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
             (merged.lists, Some(merged.appended))
         });
-        let findings = self.check_rows(old, table, &lists)?;
+        let findings = self.scope.check_rows(&self.row_change(old, table, &lists))?;
+        lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
         let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
         let is_repartitioned =
@@ -363,11 +365,29 @@ impl<'r> Committing<'r> {
         Ok(checked.transpose()?.unwrap_or_default())
     }
 
-    fn check_rows(self, old: &Table<'_>, new: &Table<'_>, lists: &Documents) -> Passed<Findings> {
+    fn row_change<'c>(
+        &'c self,
+        old: &'c Table<'c>,
+        new: &'c Table<'c>,
+        lists: &'c Documents,
+    ) -> RowChange<'c> {
         let (warehouse, namespace) = (self.warehouse, self.object.namespace);
         let (object, old, tables) = (Some(self.object), Some(old), self.company.tables);
-        let change = RowChange { warehouse, namespace, object, old, new, lists, tables };
-        Ok(self.scope.check_rows(&change)?)
+        RowChange { warehouse, namespace, object, old, new, lists, tables }
+    }
+
+    fn copy_deletes(
+        self,
+        old: &Table<'_>,
+        new: &mut Table<'_>,
+        random: &mut Random,
+    ) -> Passed<Documents> {
+        let none = Documents::new();
+        let Some(branch) = self.branch else { return Ok(none) };
+        let change = (self.commit, &self.row_change(old, new, &none));
+        let copies = deletes::copy(self.scope, (branch, self.object), change, random)?;
+        new.replace_lists(&copies.lists)?;
+        Ok(copies.files)
     }
 
     /// Returns the values that the commit replaces, if the catalog keeps moments.
@@ -381,7 +401,7 @@ impl<'r> Committing<'r> {
         Ok(earlier)
     }
 
-    /// `lists` are the manifest lists of a merge.
+    /// `lists` are the manifest lists of a merge, or the copies for a branch.
     fn write(
         self,
         source: &Source<'_, 'r>,

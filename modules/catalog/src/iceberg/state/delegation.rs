@@ -8,8 +8,8 @@
 //! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
 //! both, so a signature allows what temporary keys would allow.
 //!
-//! Keys of a branch write only the table's location there, and keys of the lake write no folder of
-//! a branch. Both read all folders in which the table has files.
+//! Keys of a branch read all folders of the table, and write only its location there. Keys of the
+//! lake also write the folders of merged files, beside which DuckDB puts its delete files.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{
@@ -22,7 +22,6 @@ use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
 use super::{branches, creators};
-use crate::iceberg::format::branches::root;
 use crate::iceberg::format::folders::{Spelling, is_in};
 use crate::iceberg::format::names::encode_levels;
 use crate::shared::grants::{ALL, Access, Securable};
@@ -115,6 +114,15 @@ pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
     POLICY_FRAME_CHARS + chars(location) + named <= POLICY_CHARS_MAX
 }
 
+/// Returns whether the caller may read a folder that a table on a branch has from the lake. The
+/// lake may have given the folder to a later table, or to another catalog.
+pub(crate) fn may_inherit(access: &Access<'_>, warehouse: u64, table: &Object, url: &str) -> bool {
+    let others = || owners::overlapping(access.store, Part::Locations, url, "");
+    access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL))
+        || !UNREGISTERED.contains(access.store, &table.id)
+            && others().iter().all(|id| *id <= table.id)
+}
+
 /// Returns whether a folder differs from all others even without its last character.
 fn has_random_end(url: &str) -> bool {
     let end = url.rsplit('-').next().unwrap_or_default();
@@ -142,16 +150,11 @@ impl Keys {
         let branch = branches::of(access.store, &place.warehouse);
         let home = branch.map_or(place.warehouse.location, |branch| branch.home);
         keys.folders.extend(owners::own_paths(access.store, object.id, &home));
-        let all = Securable::object(place.warehouse.id, ALL, Kind::Table, ALL);
-        if keys.is_on_branch && !access.may(ObjectPrivilege::Select, all) {
-            // The lake may have given a folder to a later table, or to another catalog.
-            let has_left = UNREGISTERED.contains(access.store, &object.id);
-            let others = |url: &str| owners::overlapping(access.store, Part::Locations, url, "");
-            let is_own = |url: &str| others(url).iter().all(|id| *id <= object.id);
-            keys.folders.retain(|url| *url == object.location || !has_left && is_own(url));
+        if keys.is_on_branch {
+            let is_open = |url: &str| may_inherit(access, place.warehouse.id, object, url);
+            keys.folders.retain(|url| *url == object.location || is_open(url));
+            keys.only_read = keys.folders[1..].to_vec();
         }
-        let is_only_read = |url: &&String| keys.is_on_branch || is_in(url, &root(&home));
-        keys.only_read = keys.folders[1..].iter().filter(is_only_read).cloned().collect();
         // A folder that no policy can name must not cost a table the keys for the one it moved to.
         if is_nameable(&object.location) {
             keys.folders.retain(|url| is_nameable(url));

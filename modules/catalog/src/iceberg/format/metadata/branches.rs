@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::append::{MERGED_FROM, mark};
 use super::error::Result;
 use super::holds::is_reserved;
-use super::json::{Object, Output};
 use super::streaming::progress;
 use super::table::Table;
 use crate::iceberg::format::branches::fence;
@@ -37,17 +37,21 @@ impl Table<'_> {
         let line: Vec<_> = line.map_while(|id| places.get(&id).copied()).collect();
         let mut summary = progress(line.iter().map(|at| &*self.snapshots[*at].json))?;
         let Some(at) = line.first().filter(|_| !summary.is_empty()) else { return Ok(()) };
-        let (head, mut out) = (&mut self.snapshots[*at], Output::default());
-        // Format 1 allows a snapshot without a summary, but no summary without an operation.
-        summary.insert("operation".to_owned(), "overwrite".to_owned());
+        let head = &mut self.snapshots[*at];
         summary.extend(head.facts()?.summary);
-        out.open('{');
-        for (name, json) in Object::parse(&head.json)?.others(&["summary"]) {
-            out.field(&name).raw(&json);
+        *head = head.restated(summary, &[], |_| {})?;
+        Ok(())
+    }
+
+    /// Gives new snapshots other manifest lists, and the mark that tells a repeated commit.
+    pub(crate) fn replace_lists(&mut self, lists: &BTreeMap<i64, String>) -> Result<()> {
+        const LIST: &str = "manifest-list";
+        for one in &mut self.snapshots {
+            let Some(list) = lists.get(&one.id) else { continue };
+            let mut summary = one.facts()?.summary;
+            summary.insert(MERGED_FROM.to_owned(), mark(&one.json));
+            *one = one.restated(summary, &[LIST], |out| out.field(LIST).string(list))?;
         }
-        out.field("summary").map(&summary);
-        out.close('}');
-        head.json = out.finish().into();
         Ok(())
     }
 

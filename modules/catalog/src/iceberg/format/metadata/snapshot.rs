@@ -37,6 +37,26 @@ impl<'a> Snapshot<'a> {
     pub fn facts(&self) -> Result<SnapshotFacts> {
         SnapshotFacts::parse(&self.json)
     }
+
+    /// Returns the snapshot with another summary. `write` adds new values of the fields in `names`.
+    pub(super) fn restated(
+        &self,
+        mut summary: BTreeMap<String, String>,
+        names: &[&str],
+        write: impl FnOnce(&mut Output),
+    ) -> Result<Snapshot<'static>> {
+        // Format 1 allows a snapshot without a summary, but no summary without an operation.
+        summary.entry("operation".to_owned()).or_insert_with(|| "overwrite".to_owned());
+        let mut out = Output::default();
+        out.open('{');
+        for (name, json) in Object::parse(&self.json)?.others(&[names, &["summary"]].concat()) {
+            out.field(&name).raw(&json);
+        }
+        write(&mut out);
+        out.field("summary").map(&summary);
+        out.close('}');
+        Ok(Snapshot { id: self.id, json: out.finish().into() })
+    }
 }
 
 /// The facts about a snapshot that the catalog uses.
@@ -98,6 +118,11 @@ impl SnapshotFacts {
     /// Returns a count of the summary, for example `added-records`.
     pub(super) fn count(&self, name: &str) -> Option<u64> {
         self.summary.get(name)?.parse().ok()
+    }
+
+    /// Returns whether the summary counts new delete files, or new deletes by position.
+    pub(crate) fn adds_deletes(&self) -> bool {
+        ["added-delete-files", "added-position-deletes"].iter().any(|it| self.count(it) > Some(0))
     }
 
     /// Returns the kind of change: `append`, `overwrite`, `delete` or `replace`.

@@ -95,7 +95,7 @@ fn a_branch_opens_no_folder_that_the_lake_has_given_to_a_later_table() {
 }
 
 #[test]
-fn after_a_merge_both_sides_only_read_the_merged_files() {
+fn after_a_merge_only_the_lake_writes_beside_the_merged_files() {
     let (mut client, orders) = (client(), on_dev(ORDERS));
     client.run_as_root(&[VENDING, CREATE]);
     grow(&mut client, &orders, 1);
@@ -103,9 +103,9 @@ fn after_a_merge_both_sides_only_read_the_merged_files() {
     client.run_for_jack(&[READ, OPEN, "MERGE BRANCH dev INTO lake"]);
     assert_eq!(signed(&client, &orders, &fork), [true, false]);
     client.run_as_root(&[]);
-    assert_eq!(signed(&client, ORDERS, &fork), [true, false]);
+    assert_eq!(signed(&client, ORDERS, &fork), [true, true]);
     let scope = keys(&mut client, ORDERS);
-    assert_eq!((scope.written, scope.is_confined), (vec![format!("{LAKE}/shop/orders")], false));
+    assert_eq!((scope.written, scope.is_confined), (scope.folders, false));
 }
 
 #[test]

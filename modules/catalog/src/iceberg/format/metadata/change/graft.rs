@@ -11,7 +11,7 @@ use super::{Change, Restored, Result, Table};
 use crate::iceberg::format::metadata::append::{MERGED_FROM, mark};
 use crate::iceberg::format::metadata::error::conflict;
 use crate::iceberg::format::metadata::holds::is_reserved;
-use crate::iceberg::format::metadata::json::{Object, Output, find_number};
+use crate::iceberg::format::metadata::json::{Output, find_number};
 use crate::iceberg::format::metadata::snapshot::MAIN;
 use crate::iceberg::format::metadata::{Snapshot, SnapshotFacts, SnapshotRef};
 
@@ -319,19 +319,11 @@ impl<'a> Table<'a> {
         for (one, later) in added.iter().zip((0..added.len() as u64).rev()) {
             let SnapshotFacts { mut summary, sequence_number, first_row_id, added_rows, .. } =
                 one.facts()?;
-            summary.entry("operation".to_owned()).or_insert_with(|| "overwrite".to_owned());
             summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
             summary.insert(BRANCH.to_owned(), branch.to_owned());
-            let mut out = Output::default();
-            out.open('{');
-            for (name, json) in Object::parse(&one.json)?.others(&["timestamp-ms", "summary"]) {
-                out.field(&name).raw(&json);
-            }
             let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
-            out.field("timestamp-ms").number(time_ms);
-            out.field("summary").map(&summary);
-            out.close('}');
-            self.snapshots.push(Snapshot { id: one.id, json: out.finish().into() });
+            let time = |out: &mut Output| out.field("timestamp-ms").number(time_ms);
+            self.snapshots.push(one.restated(summary, &["timestamp-ms"], time)?);
             self.last_sequence_number = self.last_sequence_number.max(sequence_number);
             if let Some((first, rows)) = first_row_id.zip(added_rows)
                 && self.format_version > 2

@@ -1,0 +1,178 @@
+//! Copies the delete files that a commit on a branch has written outside of the branch's folders.
+//!
+//! DuckDB puts a delete file beside its data file, which may be the lake's. No table of the lake
+//! names that delete file, so a clean or an engine would remove the file as an orphan. The catalog
+//! therefore gives the snapshot copies of its list, of its manifests and of these files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+
+use quorate_avro::lists::{self, Entry, Writer};
+use quorate_avro::manifests::ADDED;
+
+use crate::iceberg::format::branches::life_of;
+use crate::iceberg::format::folders::{self, is_in};
+use crate::iceberg::format::metadata::{Commit, SnapshotFacts};
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::appends::{Halt, list_header};
+use crate::iceberg::prepare::rows::RowChange;
+use crate::iceberg::prepare::rows::shelf::{Shelf, file_name};
+use crate::iceberg::prepare::{Documents, Scope};
+use crate::iceberg::state::branches::Branch;
+use crate::iceberg::state::delegation::may_inherit;
+use crate::iceberg::state::model::Object;
+
+/// The size of the entries of a copied list without compression, in bytes.
+const LIST_BYTES_MAX: usize = 32 << 20;
+
+/// The locations of files, each with its size if that is known.
+type Sizes = BTreeMap<String, Option<i64>>;
+
+/// The files that the catalog writes for a commit.
+#[derive(Default)]
+pub struct Copies {
+    pub files: Documents,
+    /// The new manifest lists, by snapshot.
+    pub lists: BTreeMap<i64, String>,
+}
+
+/// Returns the copies that a commit to `table` needs. Reads no file unless the commit adds deletes.
+pub(in crate::iceberg::prepare) fn copy(
+    scope: &Scope<'_>,
+    (branch, table): (&Branch, &Object),
+    (commit, change): (&Commit<'_>, &RowChange<'_>),
+    random: &mut Random,
+) -> Result<Copies, Halt> {
+    // The later snapshots of a transaction list the manifests of the earlier snapshots.
+    let added = commit.valid_snapshots().into_iter().skip_while(|(one, _)| !one.adds_deletes());
+    let added: Vec<_> = added.filter_map(|(one, list)| Some((one, list?))).collect();
+    if added.is_empty() {
+        return Ok(Copies::default());
+    }
+    let mut shelf = Shelf::new(scope, change);
+    let (manifests, files) = find(&mut shelf, branch, &added)?;
+    if files.is_empty() {
+        return Ok(Copies::default());
+    }
+    let access = scope.access();
+    let is_open =
+        |url: String| may_inherit(&access, branch.warehouse, table, folders::parent(&url));
+    if let Some(path) = files.keys().find(|path| !folders::resolve(path).is_ok_and(is_open)) {
+        return Err(refused(&format!("{} is in no folder of the table", file_name(path))));
+    }
+    shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))?;
+    let (format, made) = (change.new.format_version, Copies::default());
+    let copier = Copier { shelf, table, format, random, made };
+    copier.run(&added, &manifests, &files).map_err(|why| refused(&why))
+}
+
+/// Returns the delete manifests of these snapshots, and their new files in the lake's folders.
+fn find(
+    shelf: &mut Shelf<'_>,
+    branch: &Branch,
+    added: &[(&SnapshotFacts, String)],
+) -> Result<(Vec<Entry>, Sizes), Halt> {
+    let is_new = |id: Option<i64>| added.iter().any(|(one, _)| Some(one.id) == id);
+    shelf.fetch(added.iter().map(|(_, list)| (list, None)))?;
+    let mut manifests = BTreeMap::new();
+    for (_, list) in added {
+        let all = shelf.list(list).map_err(|why| refused(&why))?.into_iter();
+        let new = all.filter(|one| !one.is_data() && is_new(one.snapshot));
+        manifests.extend(new.map(|one| (one.path.clone(), one)));
+    }
+    shelf.fetch(manifests.values().map(|one| (&one.path, one.bytes)))?;
+    // A clean spares the young files of all lives of an open branch, and stays in its warehouse.
+    let is_safe = |path: &str| {
+        life_of(&branch.name, path).is_some()
+            || folders::resolve(path).is_ok_and(|url| !is_in(&url, &branch.home))
+    };
+    let mut files = Sizes::new();
+    for manifest in manifests.values() {
+        let read = shelf.files(manifest, &BTreeSet::new(), |file| {
+            if (file.status == Some(ADDED) || is_new(file.snapshot)) && !is_safe(&file.path) {
+                files.insert(file.path, file.bytes);
+            }
+        });
+        read.map_err(|why| refused(&why))?;
+    }
+    Ok((manifests.into_values().collect(), files))
+}
+
+fn refused(why: &str) -> Halt {
+    let message = format!(
+        "Cannot keep the delete files of this commit in the folder of the branch: {why}. Nothing \
+         was changed. Run the statement again for fewer data files, or with another engine"
+    );
+    Halt::Refused(Refusal::new(Reason::Argument, message))
+}
+
+struct Copier<'a> {
+    shelf: Shelf<'a>,
+    table: &'a Object,
+    format: u8,
+    random: &'a mut Random,
+    made: Copies,
+}
+
+impl Copier<'_> {
+    fn run(
+        mut self,
+        added: &[(&SnapshotFacts, String)],
+        manifests: &[Entry],
+        files: &Sizes,
+    ) -> Result<Copies, String> {
+        let mut paths = BTreeMap::new();
+        for path in files.keys() {
+            let content = self.shelf.decode(path, |file, _| Ok::<_, Infallible>(file.to_vec()))?;
+            paths.insert(path.clone(), self.add("data", path, content));
+        }
+        let mut copies = BTreeMap::new();
+        for Entry { path, .. } in manifests {
+            let sync = self.random.bytes();
+            let content = self.shelf.decode(path, |file, budget| {
+                quorate_avro::replay::with_paths(file, budget, &paths, sync)
+            })?;
+            let bytes = i64::try_from(content.len()).ok();
+            copies.insert(path, (self.add("metadata", path, content), bytes));
+        }
+        for (snapshot, list) in added {
+            let content = self.list(snapshot, list, &copies)?;
+            let copy = self.add("metadata", list, content);
+            self.made.lists.insert(snapshot.id, copy);
+        }
+        Ok(self.made)
+    }
+
+    /// Returns a list that names the copies of manifests, each with its size.
+    fn list(
+        &mut self,
+        snapshot: &SnapshotFacts,
+        list: &str,
+        copies: &BTreeMap<&String, (String, Option<i64>)>,
+    ) -> Result<Vec<u8>, String> {
+        let SnapshotFacts { id, parent_id, sequence_number, first_row_id, .. } = *snapshot;
+        let (mut writer, mut is_whole) = (Writer::new(self.format, self.random.bytes()), true);
+        self.shelf.decode(list, |file, budget| {
+            lists::read(file, budget, |entry| {
+                let copy = copies.get(&entry.path).cloned();
+                let copy = copy.map(|(path, bytes)| Entry { path, bytes, ..entry.clone() });
+                is_whole &= writer.plain_bytes() <= LIST_BYTES_MAX;
+                if is_whole { writer.add(copy.as_ref().unwrap_or(entry)) } else { Ok(()) }
+            })
+        })?;
+        let header = list_header(self.format, (id, parent_id), sequence_number, first_row_id);
+        let content = writer.list(&header).ok().filter(|_| is_whole);
+        content.ok_or_else(|| format!("{} is too large", file_name(list)))
+    }
+
+    /// Adds the copy of a file, and returns its location. A clean compares only names, so the copy
+    /// needs a new name to let the original go.
+    fn add(&mut self, folder: &str, original: &str, content: Vec<u8>) -> String {
+        let name = original.rsplit('/').next().unwrap_or_default();
+        let url = format!("{}/{folder}/{}-{name}", self.table.location, self.random.id());
+        let location = self.table.metadata.spelling().write(&url);
+        self.made.files.push((url, content));
+        location
+    }
+}
