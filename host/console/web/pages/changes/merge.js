@@ -60,8 +60,12 @@ function sides(plan) {
  */
 function columns(catalog, branch) {
   const rowsIn =
-    (/** @type {string} */ place, /** @type {string} */ key) => (/** @type {Row} */ row) =>
-      row[key] ? anchor(count(row[key]), lakeLink(place, ...namesOf(row), "rows")) : "–";
+    (/** @type {string} */ place, /** @type {string} */ key) => (/** @type {Row} */ row) => {
+      if (!row[key]) return "–";
+      // In the lake, the new name of a table leads to no table, or to another one.
+      if (place === catalog && row.Change === "rename") return count(row[key]);
+      return anchor(count(row[key]), lakeLink(place, ...namesOf(row), "rows"));
+    };
   const object = (/** @type {Row} */ row) =>
     html`<b>${namesOf(row).join(".")}</b> ${muted(row.Details)}<div>${verdictOf(row).reason}</div>`;
   const verdict = (/** @type {Row} */ row) => {
