@@ -3,6 +3,7 @@
 import contextlib
 import socket
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 from tools import becomes_true
@@ -10,13 +11,13 @@ from tools import becomes_true
 START_SECONDS = 400
 
 
-def accepts(port):
+def accepts(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 @contextlib.contextmanager
-def metastore(libraries, port, folder):
+def metastore(libraries: str, port: int, folder: str) -> Iterator[str]:
     """Yields the URI of a server. The folder `libraries` is named after its release."""
     package = "org.apache.hadoop.hive.metastore"
     settings = {

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from clients import URIS, pyiceberg
+from pyiceberg.catalog import Catalog
 from pyiceberg.exceptions import NoSuchNamespaceError, NoSuchTableError
 from tools import applied_lsn, sql
 
@@ -22,10 +23,10 @@ TOTALS = [0, 100, 160]
 PAUSE_SECONDS = 0.2
 
 
-def totals(catalog):
+def totals(catalog: Catalog) -> tuple[float, ...]:
     """Returns the revenue in each model, or 0 for a missing model."""
 
-    def total(model):
+    def total(model: str) -> float:
         try:
             table = catalog.load_table(("marts", model))
         except (NoSuchNamespaceError, NoSuchTableError):
@@ -35,7 +36,7 @@ def totals(catalog):
     return tuple(map(total, MODELS))
 
 
-def watch(ended):
+def watch(ended: threading.Event) -> list[float]:
     """Reads the models in turn until the event, and returns all totals."""
     lake, seen = pyiceberg(0), []
     while not ended.wait(PAUSE_SECONDS):
@@ -43,7 +44,7 @@ def watch(ended):
     return [*seen, *totals(lake)]
 
 
-def follow_guide():
+def follow_guide() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "quorate").symlink_to(os.environ["QUORATE_PROGRAM"])
@@ -54,7 +55,7 @@ def follow_guide():
 
 
 class Guide(unittest.TestCase):
-    def test_the_guide_works_and_the_lake_never_has_a_part_of_a_build(self):
+    def test_the_guide_works_and_the_lake_never_has_a_part_of_a_build(self) -> None:
         # The guide's `quorate dev` has this retention.
         sql("ALTER CATALOG lake SET ('history.retention' = '7d')")
         first, ended = applied_lsn(), threading.Event()

@@ -17,32 +17,32 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from clients import COLUMNS, pyiceberg, rows
 from metastore import metastore
-from pyiceberg.catalog import load_catalog
+from pyiceberg.catalog import Catalog, load_catalog
 from tools import TIMEOUT_SECONDS, sql
 
 
-def ids(catalog, name):
+def ids(catalog: Catalog, name: str) -> list[int]:
     return sorted(catalog.load_table(name).scan().to_arrow()["id"].to_pylist())
 
 
 class Migration(unittest.TestCase):
     """The steps of a migration. A test sets `old`, which writes, and `source` for `--from`."""
 
-    def setUp(self):
+    def setUp(self) -> None:
         self.stack = contextlib.ExitStack()
         self.addCleanup(self.stack.close)
         self.folder = self.stack.enter_context(tempfile.TemporaryDirectory())
 
-    def on_disk(self):
+    def on_disk(self) -> tuple[str, str]:
         """Creates an old catalog in SQLite, and returns two folders for its tables."""
         self.old = load_catalog("old", type="sql", uri=f"sqlite:///{self.folder}/old.db")
         self.old.create_namespace("shop")
         return f"file://{self.folder}/near", f"file://{self.folder}/far"
 
-    def publish(self):
+    def publish(self) -> None:
         """Brings the source up to the state of `old`."""
 
-    def lake(self, arguments, code, *texts, **environment):
+    def lake(self, arguments: list[str], code: int, *texts: str, **environment: str) -> str:
         ended = subprocess.run(
             [os.environ["QUORATE_PROGRAM"], "lake", *arguments],
             env=os.environ | environment,
@@ -56,12 +56,12 @@ class Migration(unittest.TestCase):
             self.assertIn(text, ended.stdout)
         return ended.stdout
 
-    def take(self, options, *expected, **environment):
+    def take(self, options: str, code: int, *texts: str, **environment: str) -> str:
         self.publish()
         arguments = ["import", "lake", "--from", self.source, *options.split()]
-        return self.lake(arguments, *expected, **environment)
+        return self.lake(arguments, code, *texts, **environment)
 
-    def migrate(self, near, far, *told):
+    def migrate(self, near: str, far: str, *told: str) -> None:
         for name, folder in [("orders", near), ("visits", far)]:
             location = f"{folder}/shop.db/{name}"
             self.old.create_table(f"shop.{name}", COLUMNS, location=location).append(rows(1))
@@ -101,14 +101,14 @@ class Migration(unittest.TestCase):
 
 
 class Export(Migration):
-    def publish(self):
+    def publish(self) -> None:
         database = sqlite3.connect(f"{self.folder}/old.db")
         with contextlib.closing(database), open(self.source, "w", encoding="utf-16") as file:
             found = database.execute("SELECT * FROM iceberg_tables")
             header = [column[0] for column in found.description]
             csv.writer(file, delimiter=";").writerows([["Our tables"], header, *found])
 
-    def test_a_list_from_a_spreadsheet_is_imported(self):
+    def test_a_list_from_a_spreadsheet_is_imported(self) -> None:
         self.source = f"{self.folder}/tables.csv"
         self.migrate(*self.on_disk(), "line 1 names no table")
         url = "jdbc:postgresql://127.0.0.1:1/lake?password=hidden"
@@ -116,7 +116,7 @@ class Export(Migration):
 
 
 class Hive(Migration):
-    def put(self, name, **parameters):
+    def put(self, name: str, **parameters: str) -> None:
         """Creates or replaces a table. Commits by PyIceberg would need Hive's tables of locks."""
         from hive_metastore.ttypes import FieldSchema, SerDeInfo, StorageDescriptor, Table
 
@@ -130,12 +130,12 @@ class Hive(Migration):
             else:
                 client.create_table(table)
 
-    def publish(self):
+    def publish(self) -> None:
         for name in self.old.list_tables("shop"):
             document = self.old.load_table(name).metadata_location
             self.put(name[-1], table_type="ICEBERG", metadata_location=document)
 
-    def test_iceberg_tables_are_imported_and_the_others_are_named(self):
+    def test_iceberg_tables_are_imported_and_the_others_are_named(self) -> None:
         server = metastore(os.environ["HIVE_LIBRARIES"], int(os.environ["HIVE_PORT"]), self.folder)
         self.source = self.stack.enter_context(server)
         self.hive = load_catalog("hive", type="hive", uri=self.source)
@@ -153,7 +153,7 @@ class Hive(Migration):
 class Unwilling(http.server.BaseHTTPRequestHandler):
     """Records requests, and sends the next of its server's answers."""
 
-    def do_POST(self):
+    def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.requests.append((self.headers, body))
         status, answer = self.server.answers.pop(0)
@@ -167,7 +167,7 @@ class Unwilling(http.server.BaseHTTPRequestHandler):
 class Glue(Migration):
     source = "glue://us-east-1"
 
-    def test_tables_in_two_buckets_are_imported(self):
+    def test_tables_in_two_buckets_are_imported(self) -> None:
         url = os.environ["AWS_ENDPOINT_URL"]
         settings = {"glue.endpoint": url, "s3.endpoint": url, "client.region": "us-east-1"}
         self.old = load_catalog("old", type="glue", **settings)
@@ -177,7 +177,7 @@ class Glue(Migration):
         self.migrate("s3://warehouse/lake", "s3://second", "left out shop.plain")
         self.check_bad_answers_and_the_signature()
 
-    def check_bad_answers_and_the_signature(self):
+    def check_bad_answers_and_the_signature(self) -> None:
         server = self.stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Unwilling))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.stack.callback(server.shutdown)
