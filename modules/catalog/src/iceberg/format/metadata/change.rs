@@ -10,6 +10,7 @@ use super::properties::{FORMAT_VERSION, PREVIOUS_MAX, RESERVED, format_version};
 use super::requirement::Requirement;
 use super::snapshot::{Parents, SnapshotRef};
 use super::table::{FORMAT_VERSION_MAX, Numbered, Table, UNPARTITIONED, UNSORTED, without_slash};
+use crate::iceberg::format::branches;
 use crate::iceberg::format::random::parse_uuid;
 
 mod files;
@@ -27,6 +28,9 @@ use reuse::Base;
 pub const FORMAT_VERSION_DEFAULT: u8 = 2;
 /// The number of earlier documents that a table remembers, unless a property gives another.
 const PREVIOUS_DEFAULT: usize = 100;
+/// The lowest such number on a branch of the catalog. A backup may need any of these documents, and
+/// engines take those that have left the log for orphans.
+const PREVIOUS_ON_BRANCH: usize = 1000;
 
 /// A table that is being changed.
 pub(super) struct Change<'a> {
@@ -237,9 +241,10 @@ impl<'a> Change<'a> {
         }
         let limit = self.table.properties.get(PREVIOUS_MAX).and_then(|limit| limit.parse().ok());
         let limit = limit.map(|limit: i32| usize::try_from(limit).unwrap_or(0));
+        let least = if branches::is_within(&self.table.location) { PREVIOUS_ON_BRANCH } else { 1 };
         let log = &mut self.table.metadata_log;
         log.push(super::table::log_entry(previous_ms, previous).into());
-        let excess = log.len().saturating_sub(limit.unwrap_or(PREVIOUS_DEFAULT).max(1));
+        let excess = log.len().saturating_sub(limit.unwrap_or(PREVIOUS_DEFAULT).max(least));
         log.drain(..excess);
         self.checked().map(Some)
     }

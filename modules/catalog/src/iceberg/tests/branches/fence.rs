@@ -64,6 +64,18 @@ fn a_table_has_its_own_folder_and_no_file_of_the_lake_but_its_heads() {
 }
 
 #[test]
+fn a_fork_names_the_document_of_a_backup_so_that_no_engine_takes_it_for_an_orphan() {
+    let (mut client, orders) = (Client::with_table(), on_dev(ORDERS));
+    client.done("POST", ORDERS, &set(json!({ "write.metadata.previous-versions-max": "1" })));
+    client.run_as_root(&[CREATE]);
+    grow(&mut client, &orders, 1);
+    let saved = client.get(&orders).text("/metadata-location").to_owned();
+    client.run_as_root(&["HOLD BACKUP"]);
+    (2..=4).for_each(|id| grow(&mut client, &orders, id));
+    assert_eq!(metadata(&mut client, &orders)["metadata-log"][0]["metadata-file"], saved);
+}
+
+#[test]
 fn no_commit_takes_the_fence_down() {
     let mut client = with_branch(1);
     let (orders, young) = (on_dev(ORDERS), on_dev(&format!("{TABLES}/young")));
