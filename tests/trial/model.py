@@ -31,6 +31,8 @@ class Table(NamedTuple):
     name: str
     rows: frozenset
     format: int
+    # A table that leaves the catalog and is registered again gets a new entry, with the same UUID.
+    entry: str = ""
 
     def holding(self, rows):
         return self._replace(rows=frozenset(rows))

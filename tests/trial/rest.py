@@ -33,6 +33,12 @@ class Version(NamedTuple):
         return {one["snapshot-id"]: one for one in self.metadata.get("snapshots", [])}
 
     @property
+    def expired(self) -> set[int]:
+        """Returns the snapshots that have expired, and stay only while a moment needs them."""
+        refs = self.metadata.get("refs", {})
+        return {id for id in self.snapshots if f"quorate-moment-{id}" in refs}
+
+    @property
     def log(self):
         return [one["metadata-file"] for one in self.metadata.get("metadata-log", [])]
 

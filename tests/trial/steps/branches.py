@@ -93,6 +93,8 @@ def merged(lake: dict, branch: Branch) -> dict | None:
     result = lake | without(branch.tables, *branch.base)
     for uuid, base in branch.base.items():
         ours, theirs = lake.get(uuid), branch.tables.get(uuid)
+        if ours and ours.entry != base.entry:
+            ours = None
         if theirs == base or not (ours or theirs):
             continue
         is_append = theirs and theirs.rows >= base.rows

@@ -81,6 +81,7 @@ def register_again(history):
             send(history.frontend, "POST", "lake/namespaces/db/register", json=body)
 
     persist(register)
+    model.adopt(model.having(table._replace(entry=alias)))
     model.change_history(table.uuid)
     write_at(history, history.frontend + 1, table.uuid)
     read_everywhere(history)

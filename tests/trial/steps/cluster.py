@@ -180,7 +180,7 @@ def register(history, table, version):
         ended.check_returncode()
 
     persist(command)
-    model.adopt(model.having(table._replace(name=name)))
+    model.adopt(model.having(table._replace(name=name, entry=known.entry if known else name)))
     model.change_history(table.uuid)
     if table.uuid in model.own_folders:
         history.cluster.once(f"ALTER TABLE lake.db.{name} EXECUTE own_folders()")

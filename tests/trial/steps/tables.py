@@ -46,7 +46,8 @@ def create(history):
     name = free_name(history)
     if history.chance(0.2) and history.model.tables:
         history.say("in format 3")
-        statement = f"CREATE TABLE lake.db.{name} ({COLUMNS}) PROPERTIES ('format-version' = '3')"
+        table = f"`{history.branch or 'lake'}`.db.{name}"
+        statement = f"CREATE TABLE {table} ({COLUMNS}) PROPERTIES ('format-version' = '3')"
         version = add_table(history, name, lambda: sql(statement))
     else:
         engine = history.engine("create", 2)

@@ -24,11 +24,13 @@ def rest(history):
 @step(3)
 def expire(history):
     table, model = history.table(), history.model
+    before = history.versions[table.uuid]
     alter(history, table, "expire", history.choose([0, history.age]))
     # PyIceberg deletes no files.
     if history.by != "pyiceberg":
         history.forget_other_histories(table.uuid)
-    left = history.db.load(table.name).snapshots
+    after = history.db.load(table.name)
+    left = after.snapshots.keys() - (after.expired - before.expired)
     if gone := [(uuid, id) for uuid, id in model.replaced if uuid == table.uuid and id not in left]:
         model.replaced = without(model.replaced, *gone)
         model.excepted[Excepted.EXPIRY] += 1
