@@ -8,6 +8,7 @@
 //! - [`draft`] lets a command run before it is logged. [`check`] has the tools with which each
 //!   catalog checks its rows.
 
+pub(crate) mod cached;
 pub mod calendar;
 pub mod changes;
 pub mod check;

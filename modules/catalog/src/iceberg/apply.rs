@@ -24,6 +24,7 @@ use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place,
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
 use crate::iceberg::state::rules::counts::Refused;
+use crate::shared::cached::Cached;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
@@ -80,11 +81,13 @@ fn observed(
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
+    let is_long = matches!(&command.action, Action::Restore(step) if step.last.is_some());
     let run = |store: &mut dyn WriteStore| {
         run_with(context, store, command, seen, Upkeep::Done).0.map_err(conflict)
     };
     match binding {
         Some(name) => rules::retaining(store, &name, run),
+        None if is_long => run(&mut Cached::new(store)),
         None => run(store),
     }
 }

@@ -1,0 +1,123 @@
+//! A store that remembers the rows which a command has used lately.
+//!
+//! A restore runs the commands of hundreds of tables. Each of these commands reads the rows of
+//! catalog and database again, and each call of the host takes the fuel of 6,000 instructions.
+
+use std::cell::RefCell;
+
+use quorate_guest::{Deletion, Job, Page, ReadStore, WriteStore};
+
+/// The number of remembered rows, a prime. A key has one slot, and displaces the row in that slot.
+const SLOTS: usize = 1021;
+/// The size of the largest remembered row, in bytes.
+const ROW_BYTES_MAX: usize = 4096;
+
+/// A key with its value, if the key exists.
+type Row = (Vec<u8>, Option<Vec<u8>>);
+
+/// Gives the same answers as the wrapped store, which gets each write at once.
+pub struct Cached<'a> {
+    store: &'a mut dyn WriteStore,
+    slots: RefCell<Vec<Option<Row>>>,
+}
+
+impl<'a> Cached<'a> {
+    pub fn new(store: &'a mut dyn WriteStore) -> Self {
+        Self { store, slots: RefCell::new(vec![None; SLOTS]) }
+    }
+
+    fn remember(&self, slot: usize, key: &[u8], value: Option<&[u8]>) {
+        let fits = key.len() + value.map_or(0, <[u8]>::len) <= ROW_BYTES_MAX;
+        self.slots.borrow_mut()[slot] = fits.then(|| (key.to_vec(), value.map(<[u8]>::to_vec)));
+    }
+}
+
+fn slot_of(key: &[u8]) -> usize {
+    key.iter().fold(0, |slot, byte| (slot * 256 + usize::from(*byte)) % SLOTS)
+}
+
+impl ReadStore for Cached<'_> {
+    #[cfg(not(target_family = "wasm"))]
+    fn native_judge(
+        &self,
+        rule: &str,
+        change: &str,
+        settings: &[(String, String)],
+    ) -> quorate_guest::rules::Verdict {
+        self.store.native_judge(rule, change, settings)
+    }
+
+    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let slot = slot_of(key);
+        if let Some((known, value)) = &self.slots.borrow()[slot]
+            && known == key
+        {
+            return value.clone();
+        }
+        let value = self.store.get(key);
+        self.remember(slot, key, value.as_deref());
+        value
+    }
+
+    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        self.store.get_many(keys)
+    }
+
+    fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        self.store.scan(low, high, reverse, max_rows)
+    }
+}
+
+impl WriteStore for Cached<'_> {
+    fn put(&mut self, key: &[u8], value: &[u8]) {
+        self.remember(slot_of(key), key, Some(value));
+        self.store.put(key, value);
+    }
+
+    fn delete(&mut self, key: &[u8]) {
+        self.remember(slot_of(key), key, None);
+        self.store.delete(key);
+    }
+
+    fn delete_some(&mut self, low: &[u8], high: &[u8], rows_max: u32) -> Deletion {
+        self.slots.get_mut().fill(None);
+        self.store.delete_some(low, high, rows_max)
+    }
+
+    fn emit(&mut self, topic: &str, key: &[u8], body: &[u8]) {
+        self.store.emit(topic, key, body);
+    }
+
+    fn put_job(&mut self, job: &Job) {
+        self.store.put_job(job);
+    }
+
+    fn delete_job(&mut self, key: &[u8]) {
+        self.store.delete_job(key);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_guest::testing::MemoryStore;
+
+    use super::*;
+
+    #[test]
+    fn no_write_leaves_an_outdated_row() {
+        let (key, rival) = ([0, 0], (SLOTS as u16).to_be_bytes());
+        assert_eq!(slot_of(&key), slot_of(&rival));
+        let mut store = MemoryStore::default();
+        let mut cached = Cached::new(&mut store);
+        for value in [vec![1], vec![2], vec![3; ROW_BYTES_MAX], Vec::new()] {
+            cached.put(&key, &value);
+            let found = [key, rival, key].map(|key| cached.get(&key));
+            assert_eq!(found, [Some(value.clone()), None, Some(value)]);
+        }
+        cached.delete(&key);
+        assert_eq!(cached.get(&key), None);
+        cached.put(&key, b"again");
+        cached.delete_range(&[0], &[1]);
+        assert_eq!(cached.get(&key), None);
+    }
+}
