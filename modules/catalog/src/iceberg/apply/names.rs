@@ -199,25 +199,26 @@ impl Change<'_> {
         let Place { warehouse, namespace } = self.place(id)?;
         if force {
             self.hear_of_content(&warehouse, Some(&namespace))?;
-        }
-        let levels = namespace.levels;
-        if !force {
-            let nested = NAMESPACE_NAMES.prefix(&(warehouse.id, id));
-            let what = match has_keys(self.store, &OBJECT_NAMES.prefix(&id)) {
-                true => Some("tables or views"),
-                false => has_keys(self.store, &nested).then_some("namespaces"),
-            };
-            if let Some(what) = what {
-                let name = dotted(&levels, None);
-                let message = format!("Namespace {name} is not empty. It contains {what}");
-                return Err(Refusal::new(Reason::NotEmpty, message));
-            }
+        } else {
+            self.check_empty(&namespace)?;
         }
         let is_on_branch = self.is_on_branch(&warehouse);
-        let dropped = self.dropped(warehouse, levels);
+        let dropped = self.dropped(warehouse, namespace.levels);
         content::detach(self.store, self.stamp, id, &dropped);
         content::remove(self.store, self.stamp, Some(id));
         if is_on_branch { self.drop_content() } else { Ok(()) }
+    }
+
+    pub(super) fn check_empty(&self, namespace: &Namespace) -> Result<(), Refusal> {
+        let nested = NAMESPACE_NAMES.prefix(&(namespace.warehouse, namespace.id));
+        let what = match has_keys(self.store, &OBJECT_NAMES.prefix(&namespace.id)) {
+            true => "tables or views",
+            false if has_keys(self.store, &nested) => "namespaces",
+            false => return Ok(()),
+        };
+        let name = dotted(&namespace.levels, None);
+        let message = format!("Namespace {name} is not empty. It contains {what}");
+        Err(Refusal::new(Reason::NotEmpty, message))
     }
 }
 

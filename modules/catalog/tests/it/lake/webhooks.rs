@@ -241,3 +241,22 @@ fn wrong_statements_say_what_to_do() {
     client.harness.time_us += 3_000_000;
     assert!(client.run(&wait).warnings[0].message.contains("lake_webhooks_file"));
 }
+
+#[test]
+fn a_merge_hides_no_event_of_a_database_that_is_being_dropped() {
+    const TABLES: usize = 70;
+    let mut client = hooked("CATALOG lake TO r EVENTS (drop_table, merge_branch)");
+    client.run("CREATE DATABASE lake.unused");
+    client.run("CREATE DATABASE lake.large");
+    for number in 0..TABLES {
+        client.run(&format!("CREATE TABLE lake.large.t{number} (id INT)"));
+    }
+    client.run("CREATE BRANCH dev ON CATALOG lake");
+    client.run("DROP DATABASE `lake@dev`.unused");
+    client.harness.text("DROP DATABASE lake.large FORCE").unwrap();
+    client.harness.text("MERGE BRANCH dev INTO lake").unwrap();
+    client.harness.run_jobs().unwrap();
+    let events = deliver(&mut client);
+    assert_eq!(events.len(), TABLES + 1);
+    assert!(events[TABLES].starts_with("drop table lake.large."), "{events:?}");
+}

@@ -72,15 +72,19 @@ impl Change<'_> {
             self.check_privileges(&action)?;
         }
         match action {
-            Action::DropNamespace { namespace } if mode != Mode::Whole => self.detach(namespace),
+            Action::DropNamespace { namespace } => self.detach(namespace, mode),
             action => self.run(action, false).map(drop),
         }
     }
 
-    /// Drops a namespace that the evaluation has found empty: the fuel of a command cannot pass all
-    /// names that a layer hides. Unlike an ordinary drop, it leaves other dropped places to jobs.
-    fn detach(&mut self, id: u64) -> Result<(), Refusal> {
+    /// Drops an empty namespace. Unlike an ordinary drop, it leaves other dropped places to jobs,
+    /// because webhooks would take their events for parts of the whole.
+    fn detach(&mut self, id: u64, mode: Mode) -> Result<(), Refusal> {
         let Place { warehouse, namespace } = self.place(id)?;
+        // A publication trusts its evaluation: no command can pass all names that a layer hides.
+        if mode == Mode::Whole {
+            self.check_empty(&namespace)?;
+        }
         let dropped = self.dropped(warehouse, namespace.levels);
         content::detach(self.store, self.stamp, id, &dropped);
         DROPPED_PLACES.delete(self.store, &id);
