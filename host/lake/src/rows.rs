@@ -132,22 +132,31 @@ pub(crate) fn with_permits(rows: Vec<Row>) -> anyhow::Result<(Inventory, BTreeMa
     Ok((parse(rows)?.0, permits))
 }
 
+async fn all(client: &dyn Statements, query: &str) -> anyhow::Result<Vec<Row>> {
+    uncut(client, query, COLUMNS).await
+}
+
 /// Returns all rows of a query. The variable `sql_select_limit` cuts each result without a warning,
 /// so the rows come with their number. If some are missing, all are fetched again, packed into one.
-async fn all(client: &dyn Statements, query: &str) -> anyhow::Result<Vec<Row>> {
+/// No value may be NULL.
+pub(crate) async fn uncut<const N: usize>(
+    client: &dyn Statements,
+    query: &str,
+    columns: [&'static str; N],
+) -> anyhow::Result<Vec<[String; N]>> {
     let total = format!("(SELECT COUNT(*) FROM ({query}) AS counted) AS Total");
     let counted = format!("SELECT *, {total} FROM ({query}) AS found");
     let found = client.run(&counted, Reading::Latest).await?;
     let cell = |row: &[_], column: &str| statements::cell(&found, row, column).unwrap_or_default();
     if found.rows.first().is_some_and(|row| cell(row, "Total") == found.rows.len().to_string()) {
-        return Ok(found.rows.iter().map(|row| COLUMNS.map(|column| cell(row, column))).collect());
+        return Ok(found.rows.iter().map(|row| columns.map(|column| cell(row, column))).collect());
     }
-    let fields = COLUMNS.map(|column| format!("HEX({column})")).join(", ");
+    let fields = columns.map(|column| format!("HEX({column})")).join(", ");
     let packed = format!(
         "SELECT COUNT(*) AS Total, GROUP_CONCAT(CONCAT_WS('-', {fields})) AS Packed \
          FROM ({query}) AS found"
     );
-    let advice = "the frontend does not send the whole list of tables; SET GLOBAL \
+    let advice = "the frontend does not send the whole list; SET GLOBAL \
                   sql_select_limit = DEFAULT, and repeat the command";
     let found = client.run(&packed, Reading::Latest).await.context(advice)?;
     let cell = |column| statements::cell(&found, found.rows.first()?, column);
@@ -155,7 +164,7 @@ async fn all(client: &dyn Statements, query: &str) -> anyhow::Result<Vec<Row>> {
     rows.filter(|rows| cell("Total") == Some(rows.len().to_string())).context(advice)
 }
 
-fn unpack(packed: &str) -> Option<Vec<Row>> {
+fn unpack<const N: usize>(packed: &str) -> Option<Vec<[String; N]>> {
     let text = |digits: &str| {
         let byte = |at: usize| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
         String::from_utf8((0..digits.len()).step_by(2).map(byte).collect::<Option<_>>()?).ok()
@@ -220,12 +229,12 @@ mod tests {
     fn a_packed_row_that_is_cut_is_refused() {
         let wanted = ["a", "", "ä", ",", "-", "b"].map(str::to_owned);
         assert_eq!(
-            unpack("61--C3A4-2C-2D-62, 61--C3A4-2C-2D-62").unwrap(),
+            unpack::<6>("61--C3A4-2C-2D-62, 61--C3A4-2C-2D-62").unwrap(),
             [wanted.clone(), wanted]
         );
-        assert_eq!(unpack(""), Some(Vec::new()));
-        assert_eq!(unpack("61--C3A4-2C-2D-6"), None);
-        assert_eq!(unpack("61--C3A4-2C"), None);
+        assert_eq!(unpack::<6>(""), Some(Vec::new()));
+        assert_eq!(unpack::<6>("61--C3A4-2C-2D-6"), None);
+        assert_eq!(unpack::<6>("61--C3A4-2C"), None);
     }
 
     #[test]

@@ -20,7 +20,10 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::statements::{Reading, cell};
 use crate::worker::{Cluster, lacks_relation};
 
-const LIST: &str = "SELECT * FROM quorate.webhooks";
+const LIST: &str = "SELECT *, COUNT(*) OVER () AS Total FROM quorate.webhooks";
+/// The same rows, whatever `sql_select_limit` is. Not the first choice, because an audit log may
+/// note the statement, and other modules than the catalog may not know it.
+const LIST_UNCUT: &str = "SHOW WEBHOOKS";
 /// Time between two looks at the webhooks, for a worker with receivers and for any other.
 const POLL: Duration = Duration::from_millis(500);
 const POLL_UNUSED: Duration = Duration::from_secs(5);
@@ -127,7 +130,7 @@ impl<'a> Sender<'a> {
         loop {
             let (position, began) = (self.cluster.position(), Instant::now());
             if position.is_none() || position != known {
-                match self.cluster.run(LIST, Reading::Local).await {
+                match self.list().await {
                     Ok(found) => (known, rows) = (position, found),
                     Err(error) if lacks_relation(&error) => {
                         (known, rows) = (position, Rows::default());
@@ -144,6 +147,15 @@ impl<'a> Sender<'a> {
             let pause = (began.elapsed() * PAUSE_FACTOR).clamp(shortest, POLL_UNUSED);
             let _ = timeout(pause, hurry.notified()).await;
         }
+    }
+
+    async fn list(&self) -> anyhow::Result<Rows> {
+        let found = self.cluster.run(LIST, Reading::Local).await?;
+        let total = found.rows.first().and_then(|row| cell(&found, row, "Total"));
+        if total.is_some_and(|total| total != found.rows.len().to_string()) {
+            return self.cluster.run(LIST_UNCUT, Reading::Local).await;
+        }
+        Ok(found)
     }
 
     /// The time of the log stands still in an idle cluster, so this machine's clock counts.

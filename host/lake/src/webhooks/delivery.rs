@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use quorate_sql::quote_string;
 use tokio::time::{Instant, sleep};
 
 use super::{POLL, POLL_UNUSED, Sender, Webhook};
 use crate::Place;
+use crate::rows::uncut;
 use crate::statements::{Reading, cell, is_transient};
 
 /// Time after which no further post begins, so that a delivery ends within its lease.
@@ -85,25 +86,18 @@ impl Sender<'_> {
     /// Returns the roles that an account has now, with the inherited ones.
     async fn roles(&self, account: &str) -> anyhow::Result<BTreeSet<String>> {
         let query = format!(
-            "SELECT *, COUNT(*) OVER () AS Total FROM sys.role_edges \
-             WHERE TO_USER IS NULL OR TO_USER = {}",
+            "SELECT FROM_ROLE, COALESCE(TO_ROLE, '') AS Heir, COALESCE(TO_USER, '') AS Holder \
+             FROM sys.role_edges WHERE TO_USER IS NULL OR TO_USER = {}",
             quote_string(account)
         );
-        let found = self.cluster.run(&query, Reading::Latest).await?;
+        let edges = uncut(self.cluster, &query, ["FROM_ROLE", "Heir", "Holder"]).await;
         let (mut next, mut inherited) = (vec!["public".to_owned()], BTreeMap::<_, Vec<_>>::new());
-        for row in &found.rows {
-            let text = |column| cell(&found, row, column);
-            ensure!(
-                text("Total") == Some(found.rows.len().to_string()),
-                "the list of roles is cut; SET GLOBAL sql_select_limit = DEFAULT"
-            );
-            match text("TO_ROLE") {
-                Some(heir) => inherited.entry(heir).or_default().extend(text("FROM_ROLE")),
-                // The comparison in the query may ignore case.
-                None if text("TO_USER").as_deref() == Some(account) => {
-                    next.extend(text("FROM_ROLE"))
-                }
-                None => {}
+        for [role, heir, holder] in edges.context("cannot read the owner's roles")? {
+            // The comparison in the query may ignore case.
+            if holder == account {
+                next.push(role);
+            } else if !heir.is_empty() {
+                inherited.entry(heir).or_default().push(role);
             }
         }
         let mut roles = BTreeSet::new();

@@ -15,6 +15,8 @@ struct World {
     refused: &'static str,
     delay: Duration,
     is_copy: bool,
+    /// The packed roles, if `sql_select_limit` cuts the lists.
+    packed: Option<&'static str>,
     seen: Mutex<Vec<String>>,
 }
 
@@ -29,9 +31,14 @@ impl Statements for World {
     fn run<'a>(&'a self, sql: &'a str, _: Reading) -> BoxFuture<'a, Result<Rows>> {
         let mut seen = self.seen.lock();
         let answer = match sql.split(' ').next() {
-            _ if sql == LIST => "Name,Receiver,Owner,NextMs,Warehouse;w,r,'ann'@'%',0,file:///lake",
+            _ if sql == LIST && self.packed.is_some() => "Name,Total;first,2",
+            _ if sql == LIST || sql == LIST_UNCUT => {
+                "Name,Receiver,Owner,NextMs,Warehouse;w,r,'ann'@'%',0,file:///lake"
+            }
+            _ if sql.contains("AS Packed") => self.packed.unwrap_or_default(),
+            Some("SELECT") if self.packed.is_some() => "Total",
             Some("SELECT") => {
-                "FROM_ROLE,TO_ROLE,TO_USER,Total;x,,'ann'@'%',4;y,x,,4;root,,'Ann'@'%',4;z,other,,4"
+                "FROM_ROLE,Heir,Holder,Total;x,,'ann'@'%',4;y,x,,4;root,,'Ann'@'%',4;z,other,,4"
             }
             Some("CLAIM") if seen.is_empty() => "Lease;7",
             Some("CLAIM") => "Lease",
@@ -100,4 +107,13 @@ async fn a_copy_of_the_cluster_and_an_unlisted_owner_send_nothing() {
     assert_eq!(play(World { is_copy: true, ..World::default() }).await, [""; 0]);
     let seen = play(World { refused: "ann", ..World::default() }).await;
     assert_eq!(seen, ["FINISH AT 0 DELIVERED 0 GAPS 0 FAILED 'no'"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_limit_for_the_rows_of_queries_hides_no_webhook_and_no_role() {
+    let packed = Some("Total,Packed;1,78--27616E6E2740272527");
+    let seen = play(World { packed, ..World::default() }).await;
+    assert_eq!(seen[..2], ["READ ROLES 'public', 'x'", "a"]);
+    let seen = play(World { packed: Some("Total,Packed"), ..World::default() }).await;
+    assert!(seen[0].starts_with("FINISH AT 0 ") && seen[0].contains("sql_select_limit"));
 }
