@@ -9,6 +9,7 @@ use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, Sy
 use super::batch::Batch;
 use super::{Command, views};
 use crate::iceberg::apply::publication::gate;
+use crate::iceberg::state::rules::bequests::is_in_succession;
 use crate::iceberg::state::{branches, keys};
 use crate::shared::grants::{
     ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,
@@ -175,14 +176,18 @@ pub fn apply(
 impl Change {
     /// Returns the dropped tables and views that a `REVOKE` also concerns, and the answer. A merge
     /// replaces a table, and moments, branches and a restore still lead to the earlier one.
+    /// Without a merge, tables of the same name are unrelated.
     fn namesakes(&self, access: &Access<'_>) -> (Vec<(Securable, String)>, Reply) {
         let (mut found, mut reply) = (Vec::new(), Reply::done());
-        let is_in_lake = |on: &Securable| on.catalog != INTERNAL && on.object != ALL;
+        let is_merged = |on: &Securable| {
+            on.catalog != INTERNAL && on.object != ALL && is_in_succession(access.store, on.object)
+        };
         let is_revoked = |on: &Securable| {
             GRANTS.contains(access.store, &(*on, self.grantee))
+                && is_merged(on)
                 && access.check_grant(self.privileges, *on).is_ok()
         };
-        for (on, name) in self.objects.iter().filter(|(on, _)| self.revoke && is_in_lake(on)) {
+        for (on, name) in self.objects.iter().filter(|(on, _)| self.revoke && is_merged(on)) {
             let share = (NAMESAKES_MAX / self.objects.len()) as u32;
             let (dropped, is_cut) =
                 keys::dropped_namesakes(access.store, on.object, share).unwrap_or_default();

@@ -171,6 +171,7 @@ impl Change<'_> {
         bequests::pass_on(self.store, from.catalog, from.object, id);
         let object = self.commit(swap)?;
         assert_eq!(object.id, id, "a new object gets the next id");
+        bequests::note_succession(self.store, from.object, id);
         grants::copy(self.store, from, object.securable(from.catalog));
         Ok(object)
     }

@@ -24,7 +24,7 @@ impl Check<'_> {
             tag::BEQUESTS => {
                 let (id, _): (u64, Vec<String>) = (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || {
-                    format!("the unknown id {id} has an heir")
+                    format!("the unknown id {id} is or has an heir")
                 })
             }
             tag::OBJECTIONS => {

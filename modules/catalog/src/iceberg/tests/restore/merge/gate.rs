@@ -157,6 +157,35 @@ fn a_revoke_also_holds_for_the_tables_that_merges_have_replaced() {
 }
 
 #[test]
+fn a_revoke_after_an_undo_also_holds_for_the_table_of_the_merge() {
+    let mut client = branched();
+    run(&mut client, "CREATE TAG past ON CATALOG lake");
+    run(&mut client, "GRANT SELECT ON TABLE lake.shop.orders TO jack");
+    run(&mut client, &format!("{REBUILD}; {MERGE}; CREATE TAG merged ON CATALOG lake"));
+    let merged = path("lake@merged", "tables", "shop.orders");
+    client.run_for_jack(&["GRANT USAGE ON CATALOG lake TO jack", "RESTORE CATALOG lake TO 'past'"]);
+    assert_eq!(client.get(&merged).status, 200);
+    client.run_for_jack(&["REVOKE SELECT ON TABLE lake.shop.orders FROM jack"]);
+    assert_eq!(client.get(&merged).status, 403);
+    client.check();
+}
+
+#[test]
+fn without_a_merge_a_revoke_spares_a_dropped_table_of_the_same_name() {
+    let mut client = branched();
+    client.run_for_jack(&[
+        "GRANT USAGE ON CATALOG lake TO jack",
+        "GRANT SELECT ON TABLE lake.shop.orders TO jack",
+        "DROP TABLE lake.shop.orders",
+        "CREATE TABLE lake.shop.orders (a INT)",
+        "REVOKE SELECT ON TABLE lake.shop.orders FROM jack",
+        "ALTER TABLE lake.shop.orders RENAME second",
+        "RECOVER TABLE lake.shop.orders",
+    ]);
+    assert_eq!(client.get(&path("lake", "tables", "shop.orders")).status, 200);
+}
+
+#[test]
 fn only_a_reader_gives_a_new_table_the_name_and_so_the_grants_of_another() {
     let mut client = branched();
     run(&mut client, "CREATE DATABASE @.hr; CREATE TABLE @.hr.wages (a INT)");
