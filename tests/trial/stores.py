@@ -120,6 +120,7 @@ def minio_server(folder):
         MINIO_URL=ENDPOINT,
         MINIO_KEY=KEY,
         MINIO_SECRET=SECRET,
+        QUORATE_ENGINE_KEYS_FILE=str(folder / "engine.keys"),
         TRIAL_BUCKET=str(folder / "data" / name),
     )
     command = [Path(os.environ["ENGINES_FOLDER"], "bin/minio"), "server", "--quiet"]
@@ -127,6 +128,8 @@ def minio_server(folder):
     variables = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "HOME": folder}
     variables |= {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off"}
     folder.mkdir()
+    keys = f"s3.endpoint = {ENDPOINT}\ns3.access-key-id = {KEY}\ns3.secret-access-key = {SECRET}\n"
+    (folder / "engine.keys").write_text(f"[sign {BUCKET}]\n{keys}")
     with open(folder / "server.log", "w") as log:
         server = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
     try:
