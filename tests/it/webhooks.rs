@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 /// Time for a delivery. The lease of a killed worker lasts 30 seconds.
-const PATIENCE: Duration = Duration::from_secs(180);
+const PATIENCE: Duration = Duration::from_secs(150);
 const COMMITS_MAX: usize = 50_000;
 
 /// A cluster with the table `lake.shop.orders`, and the receivers of `receiver.py`.

@@ -15,6 +15,8 @@ from steps import moments, rows, step, tables, upkeep
 
 # There are few names, so that new branches get those of dropped ones.
 NAMES = ("dev", "nightly")
+# A merge may meet an election, or the end of a large merge that has failed.
+MERGE_ATTEMPTS = 5
 Step = Callable[[History], None]
 
 
@@ -113,8 +115,8 @@ def position(name: str) -> str:
     return insist(f"SELECT Position FROM quorate.branches WHERE Name = '{name}'")[0]["Position"]
 
 
-def merge(history: History, name: str, run: Callable = sql) -> None:
-    """A merge begins its branch anew, which tells whether an unanswered merge took effect."""
+def merge(history: History, name: str, run: Callable = sql) -> bool:
+    """Returns whether a merge took effect. Without an answer, the branch's new position tells."""
     model, answer = history.model, []
     before, after, began = model.tables, merged(model.tables, model.branches[name]), position(name)
     statement = f"MERGE BRANCH {name} INTO lake WITH APPENDS"
@@ -122,7 +124,7 @@ def merge(history: History, name: str, run: Callable = sql) -> None:
     if not history.succeeds(lambda: answer.extend(run(statement, frontend=history.frontend))):
         history.cluster.fence()
         if position(name) == began:
-            return
+            return False
     if after is None:
         raise Finding(f"{name} was merged in spite of a conflict")
     model.adopt(after)
@@ -131,6 +133,7 @@ def merge(history: History, name: str, run: Callable = sql) -> None:
         model.own_folders[table.uuid] = local(history.db.load(table.name).metadata["location"])
     if answer and answer[0]["Tag"] not in ("", "NULL"):
         moments.keep(history, answer[0]["Tag"], before)
+    return True
 
 
 @step(3)
@@ -163,6 +166,7 @@ def publish(history: History) -> None:
             raise Finding(f"a merge has a conflict without a cause: {row}")
     if history.chance(0.3):
         with moments.in_steps(history) as run:
-            merge(history, name, run)
-    else:
-        merge(history, name)
+            if merge(history, name, run):
+                return
+    if not any(merge(history, name) for _ in range(MERGE_ATTEMPTS)) and not history.model.ruined:
+        raise Finding(f"a merge without a conflict fails: {history.errors[-1]}")
