@@ -10,7 +10,7 @@ use std::convert::Infallible;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::manifests::ADDED;
 
-use crate::iceberg::format::branches::life_of;
+use crate::iceberg::format::branches::{is_in_fork, life_of};
 use crate::iceberg::format::folders::{self, is_in};
 use crate::iceberg::format::metadata::{Commit, SnapshotFacts};
 use crate::iceberg::format::random::Random;
@@ -50,53 +50,15 @@ pub(in crate::iceberg::prepare) fn copy(
     if added.is_empty() {
         return Ok(Copies::default());
     }
-    let mut shelf = Shelf::new(scope, change);
-    let (manifests, files) = find(&mut shelf, branch, &added)?;
+    let (shelf, format) = (Shelf::new(scope, change), change.new.format_version);
+    let mut copier =
+        Copier { scope, shelf, branch, table, format, random, made: Copies::default() };
+    let (manifests, files) = copier.find(&added)?;
     if files.is_empty() {
         return Ok(Copies::default());
     }
-    let access = scope.access();
-    let is_open =
-        |url: String| may_inherit(&access, branch.warehouse, table, folders::parent(&url));
-    if let Some(path) = files.keys().find(|path| !folders::resolve(path).is_ok_and(is_open)) {
-        return Err(refused(&format!("{} is in no folder of the table", file_name(path))));
-    }
-    shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))?;
-    let (format, made) = (change.new.format_version, Copies::default());
-    let copier = Copier { shelf, table, format, random, made };
+    copier.fetch(&files)?;
     copier.run(&added, &manifests, &files).map_err(|why| refused(&why))
-}
-
-/// Returns the delete manifests of these snapshots, and their new files in the lake's folders.
-fn find(
-    shelf: &mut Shelf<'_>,
-    branch: &Branch,
-    added: &[(&SnapshotFacts, String)],
-) -> Result<(Vec<Entry>, Sizes), Halt> {
-    let is_new = |id: Option<i64>| added.iter().any(|(one, _)| Some(one.id) == id);
-    shelf.fetch(added.iter().map(|(_, list)| (list, None)))?;
-    let mut manifests = BTreeMap::new();
-    for (_, list) in added {
-        let all = shelf.list(list).map_err(|why| refused(&why))?.into_iter();
-        let new = all.filter(|one| !one.is_data() && is_new(one.snapshot));
-        manifests.extend(new.map(|one| (one.path.clone(), one)));
-    }
-    shelf.fetch(manifests.values().map(|one| (&one.path, one.bytes)))?;
-    // A clean spares the young files of all lives of an open branch, and stays in its warehouse.
-    let is_safe = |path: &str| {
-        life_of(&branch.name, path).is_some()
-            || folders::resolve(path).is_ok_and(|url| !is_in(&url, &branch.home))
-    };
-    let mut files = Sizes::new();
-    for manifest in manifests.values() {
-        let read = shelf.files(manifest, &BTreeSet::new(), |file| {
-            if (file.status == Some(ADDED) || is_new(file.snapshot)) && !is_safe(&file.path) {
-                files.insert(file.path, file.bytes);
-            }
-        });
-        read.map_err(|why| refused(&why))?;
-    }
-    Ok((manifests.into_values().collect(), files))
 }
 
 fn refused(why: &str) -> Halt {
@@ -108,7 +70,9 @@ fn refused(why: &str) -> Halt {
 }
 
 struct Copier<'a> {
+    scope: &'a Scope<'a>,
     shelf: Shelf<'a>,
+    branch: &'a Branch,
     table: &'a Object,
     format: u8,
     random: &'a mut Random,
@@ -116,6 +80,58 @@ struct Copier<'a> {
 }
 
 impl Copier<'_> {
+    /// Stops until the host has read these files. The caller can read a copy, and so needs the
+    /// right to read each original.
+    fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
+        let (access, branch, table) = (self.scope.access(), self.branch, self.table);
+        let forks = Some(folders::parent(&table.location)).filter(|url| is_in_fork(url));
+        for path in files.keys() {
+            let foreign = || refused(&format!("{} is in no folder of the table", file_name(path)));
+            let url = folders::resolve(path).map_err(|_| foreign())?;
+            let folder = folders::parent(&url);
+            if forks.is_some_and(|all| is_in(&url, all)) && life_of(&branch.name, folder).is_some()
+            {
+                // A writer may have begun in an earlier life of its branch.
+                self.shelf.allow(folder);
+            } else if !is_in(&url, &table.location)
+                && !may_inherit(&access, branch.warehouse, table, folder)
+            {
+                return Err(foreign());
+            }
+        }
+        self.shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))
+    }
+
+    /// Returns the delete manifests of these snapshots, and their new files in the lake's folders.
+    fn find(&mut self, added: &[(&SnapshotFacts, String)]) -> Result<(Vec<Entry>, Sizes), Halt> {
+        let is_new = |id: Option<i64>| added.iter().any(|(one, _)| Some(one.id) == id);
+        self.fetch(&added.iter().map(|(_, list)| (list.clone(), None)).collect())?;
+        let mut manifests = BTreeMap::new();
+        for (_, list) in added {
+            let all = self.shelf.list(list).map_err(|why| refused(&why))?.into_iter();
+            let new = all.filter(|one| !one.is_data() && is_new(one.snapshot));
+            manifests.extend(new.map(|one| (one.path.clone(), one)));
+        }
+        self.fetch(&manifests.values().map(|one| (one.path.clone(), one.bytes)).collect())?;
+        // A clean spares young files in all lives of an open branch, and stays in its warehouse.
+        let is_safe = |path: &str| {
+            life_of(&self.branch.name, path).is_some()
+                || folders::resolve(path).is_ok_and(|url| !is_in(&url, &self.branch.home))
+        };
+        // DuckDB gives the id of the new snapshot also to old files, so the id tells nothing.
+        let first = added.iter().map(|(one, _)| one.sequence_number).min();
+        let mut files = Sizes::new();
+        for manifest in manifests.values() {
+            let read = self.shelf.files(manifest, &BTreeSet::new(), |file| {
+                if (file.status == Some(ADDED) || file.sequence >= first) && !is_safe(&file.path) {
+                    files.insert(file.path, file.bytes);
+                }
+            });
+            read.map_err(|why| refused(&why))?;
+        }
+        Ok((manifests.into_values().collect(), files))
+    }
+
     fn run(
         mut self,
         added: &[(&SnapshotFacts, String)],

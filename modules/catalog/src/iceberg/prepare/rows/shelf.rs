@@ -65,6 +65,13 @@ impl<'a> Shelf<'a> {
         Self { scope, change, owned, count, bytes, budget, fetched }
     }
 
+    /// Counts a further folder as the table's.
+    pub fn allow(&mut self, folder: &str) {
+        if !self.owned.iter().any(|one| one == folder || is_in(folder, one)) {
+            self.owned.push(folder.to_owned());
+        }
+    }
+
     /// Returns a location in normal form, if the file is the table's. A verdict must tell nothing
     /// about another table, whose folder the new document may name.
     fn own(&self, location: &str) -> Option<String> {

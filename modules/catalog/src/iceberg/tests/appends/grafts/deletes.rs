@@ -7,10 +7,14 @@ use crate::iceberg::tests::client::placed;
 impl Lake {
     /// Writes delete files whose content is their path, and returns their commit on the branch.
     fn deleting(&mut self, paths: &[String]) -> Value {
-        let mut draft = self.dev().draft(1);
+        let draft = self.dev().draft(1);
+        self.deleting_as(draft, &file(1), paths)
+    }
+
+    fn deleting_as(&mut self, mut draft: Draft, entry: &File, paths: &[String]) -> Value {
         draft.entries[0].content = Some(1);
         draft.snapshot["summary"] = json!({ "operation": "delete", "added-delete-files": "1" });
-        let (commit, mut files) = (self.write(&draft), vec![file(1); paths.len()]);
+        let (commit, mut files) = (self.write(&draft), vec![entry.clone(); paths.len()]);
         let documents = &mut self.client.harness.documents;
         for (file, path) in files.iter_mut().zip(paths) {
             file.path.clone_from(path);
@@ -57,6 +61,28 @@ fn a_snapshot_whose_delete_files_are_on_the_branch_stays_as_it_is() {
 }
 
 #[test]
+fn an_old_delete_file_with_the_id_of_the_new_snapshot_is_not_copied() {
+    let mut lake = Lake::branched(3);
+    let paths = [format!("{}/data/a.puffin", lake.folder)];
+    let (draft, mut old) = (lake.dev().draft(1), file(1));
+    (old.status, old.snapshot, old.sequence) = (Some(EXISTING), Some(draft.id), Some(1));
+    let commit = lake.deleting_as(draft, &old, &paths);
+    lake.post(&commit);
+    assert_eq!(lake.line()[0], commit["updates"][0]["snapshot"]);
+}
+
+#[test]
+fn a_delete_may_span_the_merge_of_another_table() {
+    let mut lake = Lake::branched(2);
+    let commit = lake.deleting(&[format!("{}/data/a.parquet", lake.folder)]);
+    lake.client.done("POST", &on_dev(TABLES), &new_table("other"));
+    lake.run(MERGE);
+    lake.post(&commit);
+    let (copy, _) = lake.dev().listed().remove(1);
+    assert!(is_in(&copy.path, &lake.folder), "{copy:?}");
+}
+
+#[test]
 fn more_delete_files_than_a_request_copies_are_refused() {
     let mut lake = Lake::branched(2);
     let paths: Vec<_> = (0..199).map(|at| format!("{}/{at}", lake.folder)).collect();
@@ -77,4 +103,9 @@ fn no_file_of_another_table_is_copied() {
     for folder in [other.text("/metadata/location"), &home] {
         lake.assert_not_deleting(&[format!("{folder}/data/rows.parquet")]);
     }
+    // A manifest has the bounds of columns.
+    let mut draft = lake.dev().draft(1);
+    draft.entries[0].path = format!("{home}/metadata/later.avro");
+    let commit = lake.deleting_as(draft, &file(1), &[]);
+    assert_eq!(lake.client.refused("POST", &lake.path, &commit).0, 400);
 }
