@@ -1,0 +1,57 @@
+//! The cluster that release 0.3.0 has founded, at level 6. Rows that end with time, such as those
+//! of finished restores, are only compared by the replay.
+
+use quorate::cluster::VERSION;
+
+use super::{FIRST, Release, password};
+
+/// Returns the tables of a catalog that have rows, with their numbers.
+fn rows(release: &Release, catalog: &str) -> Vec<String> {
+    let query = format!(
+        "SELECT TABLE_NAME, TABLE_ROWS FROM `{catalog}`.information_schema.tables \
+         WHERE TABLE_SCHEMA = 'shop' AND TABLE_ROWS > 0 ORDER BY 1"
+    );
+    release.sql("root", &query)
+}
+
+#[test]
+fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
+    let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+    release.frontend.start_and_wait();
+    // A later release must also migrate the rows in the layer of the branch.
+    if release.active("Version") != VERSION {
+        release.quorate(&["upgrade", "--yes"]).expect(0, &[]);
+    }
+
+    assert_eq!(rows(&release, "lake"), ["events\t3", "orders\t4", "report\t1"]);
+    assert_eq!(rows(&release, "lake@damaged"), ["events\t3", "orders\t1", "report\t1"]);
+    for (query, row) in [
+        ("SELECT Name, ExpireAfter FROM quorate.branches", "dev\tnever"),
+        ("SELECT Object, Refusals FROM quorate.commit_rules", "lake.shop.report\t1"),
+        ("SELECT Delivered, Pending, Message FROM quorate.webhooks", "1\t2\tthe receiver is away"),
+        ("SELECT name FROM lake.shop.`report$refs`", "main"),
+    ] {
+        assert_eq!(release.sql("root", query), [row], "{query}");
+    }
+    let client = release.frontend.mariadb();
+    let holds = client.ok("SELECT Kind, Name FROM quorate.holds");
+    for kind in ["BACKUP", "BRANCH", "FOLDER", "TAKE-OVER", "UNREGISTERED", "WRITER"] {
+        assert!(holds.column("Kind").contains(&kind), "{kind} is not in {}", holds.text);
+    }
+    assert!(holds.column("Name").contains(&"daily"), "the backup has lost its branch");
+    client.error("ALTER TABLE lake.shop.report DROP COLUMN total", "columns stay");
+    client.error("ALTER TABLE lake.shop.orders DROP COLUMN id", "rule.rows");
+
+    let on_branch = ["clicks\t3", "fresh\t1", "orders\t5", "report\t1"];
+    assert_eq!(rows(&release, "lake@dev"), on_branch);
+    let analyst = release.frontend.mariadb().login("analyst", &password("analyst"));
+    analyst.ok("ALTER TABLE `lake@dev`.shop.orders ADD COLUMN later INT");
+    client.ok("MERGE BRANCH dev INTO lake");
+    assert_eq!(rows(&release, "lake"), on_branch);
+    let columns = client.ok("DESC lake.shop.orders");
+    assert_eq!(columns.column("Field"), ["id", "place", "note", "later"]);
+    release.quorate(&["lake", "check", "lake"]).expect(0, &[]);
+    release.frontend.kill();
+    release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
+}
