@@ -52,25 +52,31 @@ pub(super) fn fence<'m>(
     old: &Metadata<'m>,
     new: &mut Metadata<'m>,
 ) -> Result<(), Refusal> {
-    let refused = |message: String| Err(Refusal::new(Reason::Argument, message));
     if folders::resolve(new.location())? != object.location {
-        return refused(format!(
+        let message = format!(
             "Cannot move {} on a branch. Name no location, or load the {} again",
             object.name,
             object.kind.name()
-        ));
+        );
+        return Err(Refusal::new(Reason::Argument, message));
     }
     check_properties(object.kind, new.properties())?;
     let (Metadata::Table(old), Metadata::Table(new)) = (old, new) else { return Ok(()) };
     if new.lacks_parts_of(old) {
-        return refused(format!(
-            "Cannot remove snapshots, schemas or partition specs of {} on a branch: the lake needs \
-             their files. Expire snapshots in the lake, after the merge",
-            object.name
-        ));
+        return Err(no_removal(object));
     }
     if !branch.has_written(object) {
         new.clear_metadata_log();
     }
     Ok(())
+}
+
+/// Returns the refusal of an expiry on a branch.
+pub(super) fn no_removal(table: &Object) -> Refusal {
+    let message = format!(
+        "Cannot remove snapshots, schemas or partition specs of {} on a branch: the lake needs \
+         their files. Expire snapshots in the lake, after the merge",
+        table.name
+    );
+    Refusal::new(Reason::Argument, message)
 }

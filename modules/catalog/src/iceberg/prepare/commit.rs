@@ -18,7 +18,7 @@ use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
-use super::branches::{deletes, fence};
+use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::rows::RowChange;
@@ -221,6 +221,10 @@ impl<'r> Committing<'r> {
         let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
         if commit.adds_snapshots() && is_recent || was_merged {
             return Err(CommitStop::Repeated);
+        }
+        // After a merge, only the lake has the snapshots. Success would let an engine delete them.
+        if self.branch.is_some() && commit.removes_snapshots() {
+            return Err(no_removal(object).into());
         }
         let Some(appends) = self.appends else { return Ok(()) };
         // The turn comes before any read, so that each round of a transaction takes the same turn.

@@ -249,6 +249,12 @@ impl<'a> Commit<'a> {
         self.all("add-snapshot").next().is_some()
     }
 
+    /// Returns whether the request names a snapshot to remove, which the table need not have.
+    pub(crate) fn removes_snapshots(&self) -> bool {
+        let mut all = self.all("remove-snapshots").map(|it| it.need::<Vec<i64>>("snapshot-ids"));
+        all.any(|ids| ids.is_ok_and(|ids| !ids.is_empty()))
+    }
+
     /// Returns whether a table is as the updates would leave it.
     pub fn is_in_effect(&self, table: &Table<'a>) -> bool {
         let content = |mut table: Table<'a>| {

@@ -204,3 +204,12 @@ fn a_commit_that_is_repeated_after_its_merge_gets_no_conflict() {
     }
     client.check();
 }
+
+#[test]
+fn an_expiry_that_spans_a_merge_is_refused_although_the_branch_lacks_its_snapshots() {
+    let (mut client, orders) = (Client::with_table(), on_dev(ORDERS));
+    client.run_as_root(&[CREATE]);
+    (1..=2).for_each(|id| grow(&mut client, &orders, id));
+    client.run_as_root(&["MERGE BRANCH dev INTO lake"]);
+    assert_eq!(client.refused("POST", &orders, &removal(&[1])).0, 400);
+}
