@@ -147,7 +147,11 @@ fn a_dropped_voter_that_is_still_needed_is_named_and_can_return() {
 
 #[test]
 fn what_may_not_be_altered_is_refused_on_any_frontend_as_starrocks_does() {
-    let cluster = Cluster::start(3);
+    let dir = crate::folder();
+    // With this profile, the leader stays on a busy machine.
+    let cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend| {
+        frontend.configure("election_profile", "wan");
+    });
     let [leader, follower, _] = cluster.leader_and_followers();
     let [address, follower] = [leader, follower].map(|at| cluster.frontends[at].address());
     // These two frontends are registered, but never started.
