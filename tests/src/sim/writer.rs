@@ -356,11 +356,12 @@ pub(super) async fn list(connection: &Connection) -> Option<(Lsn, Listing)> {
     let request = Request::Bytes(CATALOG.to_vec());
     let (result, lsn) = timeout(PATIENCE, connection.ask(request)).await.ok()??;
     let Ok(Reply { body: Body::Bytes(packed), .. }) = result else { return None };
-    Some((Lsn(lsn), listing(&packed)))
+    Some((Lsn(lsn), listed(&packed).into_iter().collect()))
 }
 
-/// Parses the answer to the request for all tables.
-pub(super) fn listing(packed: &[u8]) -> Listing {
+/// Parses the answer to the request for all tables. While a large merge prepares a rename, the
+/// table's metadata file has two rows.
+pub(super) fn listed(packed: &[u8]) -> Vec<(String, Listed)> {
     let row = |row: Vec<Cell>| {
         let text = |at: usize| match &row[at] {
             Cell::Text(text) => text.clone(),

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::{PAIR, Side, tables};
 use crate::sim::native::CATALOG;
 use crate::sim::snapshots::{Part, location};
-use crate::sim::writer::{Writer, listing};
+use crate::sim::writer::{Writer, listed};
 
 /// The content of the warehouse.
 type Stored = BTreeMap<Location, Bytes>;
@@ -124,7 +124,7 @@ impl Writer {
         let answer = self.ask(Request::Bytes(CATALOG.to_vec()), true).await?;
         let Ok(Reply { body: Body::Bytes(packed), .. }) = answer else { return None };
         let (stored, mut lake) = (self.context.documents.all(), BTreeMap::new());
-        for (document, table) in listing(&packed).iter().filter(|(_, it)| it.state == "LIVE") {
+        for (document, table) in listed(&packed).iter().filter(|(_, it)| it.state == "LIVE") {
             let name = table.name.trim_start_matches("lake.shop.");
             let metadata = serde_json::from_slice(stored.get(&location(document))?);
             let Ok(marks) = self.marks_in(&stored, &metadata.expect("a document is JSON")) else {
