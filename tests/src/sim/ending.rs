@@ -9,7 +9,7 @@ use super::world::{Host, World};
 use super::{faults, founding};
 
 /// Time within which the cluster must recover after the last fault, in milliseconds.
-const HEALING_MS: u64 = 20_000;
+pub(super) const HEALING_MS: u64 = 20_000;
 /// Time after which frontends that cannot find the others get their addresses, in milliseconds.
 const LOST_MS: u64 = 8_000;
 /// Time after the recovery for delayed messages to arrive, in milliseconds.

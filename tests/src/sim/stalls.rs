@@ -10,6 +10,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use super::changes::execute;
 use super::context::Context;
+use super::ending::HEALING_MS;
 use super::faults;
 use super::installed::NEWER;
 use super::release::Release;
@@ -145,8 +146,13 @@ impl World {
         else {
             return true;
         };
-        // Without a flush, the crash may set the state back to a time when `release` was active.
-        // The frontend could not open such a state.
+        // The frontend could not open a state from a time when `release` was active. So it must
+        // catch up, and flush before the crash.
+        let applied = |world: &Self, at| world.running(at).map(|it| it.cluster.machine().lsn());
+        let due = applied(self, leader);
+        if !self.until(HEALING_MS, "a follower catches up", |world| applied(world, target) >= due) {
+            return false;
+        }
         if let Err(error) = self.hosts[target].disk.state.flush() {
             self.context.violate(format!("host {target}: cannot flush its state: {error}"));
             return false;
