@@ -132,7 +132,14 @@ test("a page with TLS offers no line without it, and knows a proxy's error from 
   await tab.sees("public_catalog_url");
   assert.doesNotMatch(await tab.card("Connect an engine").innerText(), /http:/);
   await tab.page.route("**/statement", (route) => route.fulfill({ status: 504, body: "<html>" }));
+  const reload = tab.page.waitForResponse((it) =>
+    /CURRENT_USER/.test(`${it.request().postData()}`),
+  );
   await tab.run("CREATE DATABASE lake.late");
+  await (await reload).finished();
+  await tab.settle();
+  const draft = await tab.page.getByLabel("Statements", { exact: true }).inputValue();
+  assert.equal(draft, "CREATE DATABASE lake.late");
   await tab.sees("The request may have taken effect");
   // The page has tried no inner address, which its policy would have refused with another error.
   tab.assertQuiet(/status of 504/);

@@ -93,7 +93,10 @@ function Shell() {
     },
     CLOCK_PAUSE_MS,
   );
-  const [user, isSettled] = [me.data ?? "", me.data !== undefined || Boolean(me.error)];
+  // A failed load must not look like another user, for whom the editor drops its text and results.
+  const known = useRef("");
+  known.current = me.data ?? known.current;
+  const [user, isSettled] = [known.current, me.data !== undefined || Boolean(me.error)];
   useEffect(() => (isSettled ? watch() : undefined), [isSettled]);
   useEffect(() => main.current?.scrollTo(0, 0), [name, rest[0]]);
   const Page = PAGES.find(([id]) => id === name)?.[2] ?? Missing;
