@@ -3,6 +3,9 @@
 use quorate_tests::files::remove;
 use quorate_tests::{Cluster, Frontend, NOWHERE, eventually, free_ports, run_program};
 use rustix::process::Signal;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
 
 /// Exit code of `quorate start` if the frontend was dropped.
 const EXPELLED: i32 = 66;
@@ -393,6 +396,34 @@ fn a_frontend_that_is_moved_by_hand_while_it_runs_says_so_and_stays_registered_w
     cluster.wait_whole();
     let shown = cluster.assert_agreement(other);
     assert_eq!(shown.of_frontend(&cluster.frontends[moved], "ErrMsg"), Some(""));
+}
+
+/// Passes connections from one address on to another, until the runtime is dropped.
+fn forward(from: &str, to: String) -> Runtime {
+    let runtime = Runtime::new().unwrap();
+    let listener = runtime.block_on(TcpListener::bind(from)).unwrap();
+    runtime.spawn(async move {
+        while let Ok((mut caller, _)) = listener.accept().await {
+            let mut callee = TcpStream::connect(&to).await.unwrap();
+            tokio::spawn(async move { copy_bidirectional(&mut caller, &mut callee).await });
+        }
+    });
+    runtime
+}
+
+#[test]
+fn a_moved_frontend_leads_only_while_it_answers_at_its_new_address() {
+    let cluster = Cluster::start(3);
+    let [_, moved, other] = cluster.leader_and_followers().map(|at| &cluster.frontends[at]);
+    let (old, new) = (moved.address(), format!("127.0.0.1:{}", free_ports::<1>()[0]));
+    let forwarding = forward(&new, old.clone());
+    let has_run = |sql: &str| other.mariadb().run(&format!("SET query_timeout = 5; {sql}")).ok();
+    let transfer = format!("ALTER SYSTEM TRANSFER LEADER TO \"{new}\"");
+    other.mariadb().ok(&format!("ALTER SYSTEM MODIFY FRONTEND HOST \"{old}\" TO \"{new}\""));
+    eventually("the moved frontend leads", || has_run(&transfer));
+    other.mariadb().ok("CREATE DATABASE forwarded");
+    drop(forwarding);
+    eventually("the others write again", || has_run("CREATE DATABASE IF NOT EXISTS direct"));
 }
 
 /// The frontend receives a state in which its new address is registered, and must not announce the
