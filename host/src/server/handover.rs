@@ -1,5 +1,5 @@
-//! Transfers leadership away from a leader that stops, that is far behind in applying entries, or
-//! whose disk is full or hangs.
+//! Transfers leadership away from a leader that stops, that is far behind in applying entries,
+//! whose disk is full or hangs, or that does not run at its registered address.
 
 use std::time::Duration;
 
@@ -134,6 +134,26 @@ pub(super) async fn watch_log(health: Health, log: Log) {
             hand_over(&health, "the disk does not answer").await;
         }
         sleep(LOOK_INTERVAL).await;
+    }
+}
+
+/// Transfers leadership away while this frontend does not run at its registered address. Such a
+/// frontend can win an election, but the others cannot send it their clients' requests. Never
+/// returns.
+pub(super) async fn watch_address(health: Health) {
+    let own = health.cluster().identity().node;
+    loop {
+        sleep(LOOK_INTERVAL).await;
+        let known = health.cluster().node().watch().borrow().clone();
+        if !known.is_leader || !health.is_misplaced().await {
+            continue;
+        }
+        // A successor cannot ask this frontend for its vote.
+        let mut others = health.ask_all().await;
+        others.retain(|it| it.node != own && known.voters.contains(&it.node) && it.status.is_ok());
+        if others.len() > known.voters.len() / 2 {
+            hand_over(&health, "this frontend does not run at its registered address").await;
+        }
     }
 }
 

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::SetLogLevel;
 use super::engine::remove_artefacts;
-use super::handover::{watch_backlog, watch_log};
+use super::handover::{watch_address, watch_backlog, watch_log};
 use super::rejections::log_rejections;
 use super::snapshots::SnapshotKeeper;
 use super::space::{DiskSpace, watch_space};
@@ -115,6 +115,7 @@ impl Tasks {
         tasks.add("snapshots", |stop| snapshots.run(stop));
         tasks.add_loop("slow-log", watch_sync_time(log.clone(), parts.timing));
         tasks.add_loop("backlog", watch_backlog(health.clone()));
+        tasks.add_loop("moved", watch_address(health.clone()));
         tasks.add_loop("hung-log", watch_log(health.clone(), log));
         tasks.add("disk-space", |stop| watch_space(health, parts.disk, stop));
         let (sessions, set_log_level) = (parts.sessions, parts.set_log_level);

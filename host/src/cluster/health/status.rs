@@ -229,6 +229,18 @@ impl Health {
         self.ask_at(node, frontend, Lsn(0)).await
     }
 
+    /// Returns whether an administrator has moved this frontend to an address at which the frontend
+    /// does not answer. Another name of the same machine does no harm.
+    pub(crate) async fn is_misplaced(&self) -> bool {
+        if self.inner.address.moved_to().is_none() {
+            return false;
+        }
+        let own = self.cluster().identity().node;
+        let registered = self.cluster().machine().view().frontend(own).cloned();
+        let Some(registered) = registered else { return false };
+        self.ask(own, &registered).await.is_err()
+    }
+
     /// Asks one frontend for its status and the digest of its state at an LSN.
     ///
     /// # Errors
