@@ -64,7 +64,8 @@ pub(in crate::iceberg::prepare) fn copy(
 fn refused(why: &str) -> Halt {
     let message = format!(
         "Cannot keep the delete files of this commit in the folder of the branch: {why}. Nothing \
-         was changed. Run the statement again for fewer data files, or with another engine"
+         was changed. Use an engine that writes delete files into the location of the table, \
+         such as Spark or Trino. If a limit was reached, change fewer data files at once"
     );
     Halt::Refused(Refusal::new(Reason::Argument, message))
 }

@@ -137,7 +137,7 @@ impl<'a> Shelf<'a> {
         }
         if documents.iter().any(|one| reads(&one.location) > 1) {
             let message = format!(
-                "The rows cannot be checked now, because the store has not given {} in time. \
+                "The commit cannot be checked now, because the store has not given {} in time. \
                  Nothing was changed. Send the same request again",
                 absent[0]
             );
