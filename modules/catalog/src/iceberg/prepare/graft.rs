@@ -13,7 +13,7 @@ use super::rows::RowChange;
 use super::source::Source;
 use super::{Documents, Place, Scope};
 use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::graft::{Route, Sides};
+use crate::iceberg::format::metadata::graft::{Donor, Route, Sides};
 use crate::iceberg::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
 use crate::iceberg::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
 use crate::iceberg::format::random::Random;
@@ -103,6 +103,10 @@ impl From<Refusal> for Stop {
 }
 
 impl Graft<'_> {
+    fn donor(&self) -> Donor<'_> {
+        Donor { name: &self.branch.name, life: self.branch.number }
+    }
+
     /// Estimates the number of documents that the graft reads. `store` is the lake.
     pub fn reads(&self, store: &dyn ReadStore) -> usize {
         if self.fork.kind == Kind::View {
@@ -182,7 +186,7 @@ impl Scope<'_> {
             lake: &lake,
             fork: &Table::parse(&theirs).map_err(|why| damaged(fork, &why.into()))?,
             has_lake_written: !have_same_rows(self.store, now.history.0, then.current, now.current),
-            branch: &branch.name,
+            branch: graft.donor(),
             now_ms: self.now_ms(),
         };
         self.graft_table(graft, now, sides, random)

@@ -44,7 +44,7 @@ pub(super) fn snapshots(client: &mut Client, path: &str) -> Vec<i64> {
 }
 
 /// Returns one column of the answer to a statement.
-fn column(client: &mut Client, statement: &str, at: usize) -> Vec<String> {
+pub(super) fn column(client: &mut Client, statement: &str, at: usize) -> Vec<String> {
     match client.harness.text(statement).expect(statement).body {
         Body::Rows(rows) => rows.rows.iter().flat_map(|row| cell_texts(&row[at..=at])).collect(),
         other => panic!("{other:?}"),

@@ -37,7 +37,7 @@ impl Scope<'_> {
         match &mut new {
             Metadata::View(view) => view.location = location,
             Metadata::Table(table) => {
-                *table = table.transplanted(&graft.branch.name, self.now_ms())?;
+                *table = table.transplanted(graft.donor(), self.now_ms())?;
                 // The manifests are in the location on the branch.
                 findings = self.check_rows(&RowChange::creating(place, table, 1))?;
                 table.location = location;

@@ -7,6 +7,7 @@ use super::undo::{self, decoded};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, Past, TAG_ORDER, UNDO};
 use crate::iceberg::format::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of};
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::holds::lives::SAVED;
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::model::{Dropped, Kind, Object};
 use crate::shared::keys::{Tail, tag};
@@ -76,6 +77,13 @@ pub fn needed(
                 needed.retained.extend(is_retained.then_some(id));
             }
         }
+    }
+    // These snapshots share their files with a branch in a backup.
+    if SAVED.scan_prefix(store, &warehouse).next().is_some() {
+        let is_saved =
+            |life| SAVED.get(store, &(warehouse, life)).is_some_and(|it| erased < it.lsns.1);
+        let merged = table.merged_snapshots().filter(|(_, life)| is_saved(*life));
+        needed.snapshots.extend(merged.map(|(id, _)| (id, None)));
     }
     needed
 }

@@ -6,6 +6,7 @@ use super::super::branches::{CREATE, DROP, on_dev};
 use super::super::client::update;
 use super::*;
 
+mod backups;
 mod deletes;
 mod gates;
 mod parts;

@@ -21,11 +21,20 @@ mod replay;
 pub use parts::kept_guards;
 pub use replay::{Added, Replay};
 
-/// The key in the summary of a merged snapshot, with the name of the branch.
+/// The keys in the summary of a merged snapshot, with the parts of its [`Donor`].
 const BRANCH: &str = "quorate.branch";
+const LIFE: &str = "quorate.branch-life";
 /// The keys with which a snapshot is staged, and with which its copy names that snapshot.
 const STAGED: &str = "wap.id";
 const PICKED: &str = "source-snapshot-id";
+
+/// The branch that is merged.
+#[derive(Clone, Copy)]
+pub struct Donor<'s> {
+    pub name: &'s str,
+    /// The number of the life that the merge ends.
+    pub life: u64,
+}
 
 /// The three documents of a merge.
 #[derive(Clone, Copy)]
@@ -38,8 +47,7 @@ pub struct Sides<'s, 'a> {
     pub fork: &'s Table<'a>,
     /// True if `main` has other rows in the lake than in the base. A compaction changes no rows.
     pub has_lake_written: bool,
-    /// The name of the branch.
-    pub branch: &'s str,
+    pub branch: Donor<'s>,
     pub now_ms: i64,
 }
 
@@ -257,7 +265,7 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if a snapshot is invalid.
-    pub(crate) fn transplanted(&self, branch: &str, now_ms: i64) -> Result<Self> {
+    pub(crate) fn transplanted(&self, branch: Donor<'_>, now_ms: i64) -> Result<Self> {
         let mut new = Self {
             snapshots: Vec::new(),
             snapshot_log: Vec::new(),
@@ -270,6 +278,12 @@ impl<'a> Table<'a> {
         new.receive(&self.living(self.current_snapshot_id)?, true, (branch, now_ms))?;
         parts::take_files(self, &mut new);
         Ok(new)
+    }
+
+    /// Returns the snapshots that merges have added, each with the life of its [`Donor`].
+    pub(crate) fn merged_snapshots(&self) -> impl Iterator<Item = (i64, u64)> {
+        let marked = self.snapshots.iter().filter(|one| one.json.contains(LIFE));
+        marked.filter_map(|one| Some((one.id, one.facts().ok()?.summary.get(LIFE)?.parse().ok()?)))
     }
 
     fn snapshot_ids(&self) -> BTreeSet<i64> {
@@ -311,7 +325,7 @@ impl<'a> Table<'a> {
         &mut self,
         added: &[Snapshot<'_>],
         is_moved: bool,
-        (branch, now_ms): (&str, i64),
+        (branch, now_ms): (Donor<'_>, i64),
     ) -> Result<()> {
         let logged_ms = self.snapshot_log.last().map_or(i64::MIN, |(time, _)| *time);
         let earliest_ms = logged_ms.saturating_add(1);
@@ -320,7 +334,8 @@ impl<'a> Table<'a> {
             let SnapshotFacts { mut summary, sequence_number, first_row_id, added_rows, .. } =
                 one.facts()?;
             summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
-            summary.insert(BRANCH.to_owned(), branch.to_owned());
+            summary.insert(BRANCH.to_owned(), branch.name.to_owned());
+            summary.insert(LIFE.to_owned(), branch.life.to_string());
             let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
             let time = |out: &mut Output| out.field("timestamp-ms").number(time_ms);
             self.snapshots.push(one.restated(summary, &["timestamp-ms"], time)?);
