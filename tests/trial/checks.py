@@ -130,6 +130,10 @@ def backups(history):
             what = f"{table.name} in the backup {backup.file.name}"
             with promised(history, what, table.uuid, backup.file.exists):
                 read(table.rows, *backup.versions[table.uuid])
+        for name, table, version in backup.forks:
+            what = f"{table.name} on {name} in the backup {backup.file.name}"
+            with promised(history, what, table.uuid, backup.file.exists):
+                read(table.rows, version)
 
 
 def replaced(history):

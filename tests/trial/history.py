@@ -228,6 +228,8 @@ class History:
             self.drop_branch(name)
         model.moments = [moment for moment in model.moments if moment.names not in others]
         model.backups = [backup for backup in model.backups if backup.file not in others]
+        for backup in model.backups:
+            backup.forks = [it for it in backup.forks if backup.branches[it[0]].life not in others]
         gone = [key for key, one in model.replaced.items() if key[0] == uuid and one.displaced]
         model.replaced = without(model.replaced, *gone)
 

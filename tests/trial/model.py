@@ -73,6 +73,8 @@ class Backup:
     # was taken, it is one of two.
     versions: dict
     branches: dict
+    # Name of the branch, table and version, for each table whose rows a branch has changed.
+    forks: list
 
 
 @dataclass

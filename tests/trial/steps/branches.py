@@ -11,7 +11,7 @@ from servers import insist
 from stores import local
 from tools import sql
 
-from steps import moments, rows, step, tables, upkeep
+from steps import cluster, moments, rows, step, tables, upkeep
 
 # There are few names, so that new branches get those of dropped ones.
 NAMES = ("dev", "nightly")
@@ -57,6 +57,12 @@ def work(history: History, name: str, kinds: list[Step]) -> None:
 
 def begin(history: History, name: str, base: dict) -> None:
     history.model.branches[name] = Branch(history.fresh("life"), base, base)
+
+
+def begin_anew(history: History, name: str) -> None:
+    history.drop_branch(name)
+    insist(f"CREATE BRANCH IF NOT EXISTS {name} ON CATALOG lake")
+    begin(history, name, history.model.tables)
 
 
 @step(3)
@@ -149,9 +155,7 @@ def merge_branch(history: History) -> None:
 def publish(history: History) -> None:
     """Both sides do only what a merge allows. The merge may take steps, and lose the leader."""
     name, appends = history.choose(NAMES), history.chance(0.3)
-    history.drop_branch(name)
-    insist(f"CREATE BRANCH IF NOT EXISTS {name} ON CATALOG lake")
-    begin(history, name, history.model.tables)
+    begin_anew(history, name)
     for _ in range(3):
         with suppress(Skip):
             work(history, name, [rows.append] if appends else WRITES + DEFINITIONS + PROCEDURES)
@@ -170,3 +174,18 @@ def publish(history: History) -> None:
                 return
     if not any(merge(history, name) for _ in range(MERGE_ATTEMPTS)) and not history.model.ruined:
         raise Finding(f"a merge without a conflict fails: {history.errors[-1]}")
+
+
+@step(1)
+def outlive_branch(history: History) -> None:
+    """A backup has a branch. The lake gets its rows, replaces them, and expires the snapshots."""
+    name, uuid = history.choose(NAMES), history.table().uuid
+    begin_anew(history, name)
+    for goes_on in (cluster.backup, lambda _: merge(history, name)):
+        with on(history, name):
+            rows.overwrite(history, history.table({uuid: history.model.tables[uuid]}))
+        goes_on(history)
+    history.drop_branch(name)
+    for kind in (rows.overwrite, upkeep.expire):
+        checks.present(history)
+        kind(history, history.table({uuid: history.model.tables[uuid]}))

@@ -12,7 +12,7 @@ from files import Unreadable
 from history import Skip
 from model import Backup, Finding
 from ports import COPY, MEMBERS, address
-from rest import Version
+from rest import Database, Version
 from servers import ATTEMPTS, PATIENCE_SECONDS, Stuck, insist, persist
 from stores import IO, backdate, local, url_of
 from tools import applied_lsn, becomes_true
@@ -92,7 +92,14 @@ def backup(history):
         history.errors.append(LookupError("maintenance has committed twice during the backup"))
         return
     moments, branches = list(model.moments), dict(model.branches)
-    model.backups.append(Backup(file, model.tables, model.dropped, moments, versions, branches))
+    forks = [
+        (name, table, Database(history.frontend, f"lake@{name}").load(table.name))
+        for name, branch in branches.items()
+        for table in history.sound(branch.tables)
+        if table.uuid not in branch.base or table.rows != branch.base[table.uuid].rows
+    ]
+    saved = Backup(file, model.tables, model.dropped, moments, versions, branches, forks)
+    model.backups.append(saved)
 
 
 def fetch_backup(history):

@@ -36,8 +36,8 @@ def append(history):
 
 
 @step(4)
-def overwrite(history):
-    table = history.table()
+def overwrite(history, table=None):
+    table = table or history.table()
     engine, rows = history.engine("overwrite", table.format), history.new_rows(table)
     history.write(lambda: engine.overwrite(table.name, rows), table, rows)
 

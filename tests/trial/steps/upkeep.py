@@ -22,8 +22,8 @@ def rest(history):
 
 
 @step(3)
-def expire(history):
-    table, model = history.table(), history.model
+def expire(history, table=None):
+    table, model = table or history.table(), history.model
     before = history.versions[table.uuid]
     alter(history, table, "expire", history.choose([0, history.age]))
     # PyIceberg deletes no files.
