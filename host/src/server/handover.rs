@@ -144,10 +144,10 @@ pub(super) async fn watch_address(health: Health) {
     let own = health.cluster().identity().node;
     loop {
         sleep(LOOK_INTERVAL).await;
-        let known = health.cluster().node().watch().borrow().clone();
-        if !known.is_leader || !health.is_misplaced().await {
+        if !health.is_misplaced_leader().await {
             continue;
         }
+        let known = health.cluster().node().watch().borrow().clone();
         // A successor cannot ask this frontend for its vote.
         let mut others = health.ask_all().await;
         others.retain(|it| it.node != own && known.voters.contains(&it.node) && it.status.is_ok());

@@ -229,10 +229,13 @@ impl Health {
         self.ask_at(node, frontend, Lsn(0)).await
     }
 
-    /// Returns whether an administrator has moved this frontend to an address at which the frontend
-    /// does not answer. Another name of the same machine does no harm.
-    pub(crate) async fn is_misplaced(&self) -> bool {
-        if self.inner.address.moved_to().is_none() {
+    /// Returns whether this frontend leads, although an administrator has moved it to an address at
+    /// which it does not answer. Another name of the same machine does no harm.
+    pub(crate) async fn is_misplaced_leader(&self) -> bool {
+        // No successor can tell such a frontend of its election.
+        let leads =
+            self.cluster().node().watch().borrow().is_leader && self.cluster().hears_leader();
+        if !leads || self.inner.address.moved_to().is_none() {
             return false;
         }
         let own = self.cluster().identity().node;
