@@ -98,8 +98,8 @@ impl<'a> Table<'a> {
         for (name, id) in old.holds() {
             ensure(!is_needed(&id) || self.refs.contains_key(name), || {
                 format!(
-                    "Cannot remove {name}: a tag or the retention of the catalog needs snapshot \
-                     {id}. See SHOW TAGS"
+                    "Cannot remove {name}: a tag, a branch, a backup or the retention of the \
+                     catalog needs snapshot {id}. See quorate.holds"
                 )
             })?;
             if !is_needed(&id) {
