@@ -69,11 +69,11 @@ fn a_frontend_that_is_moved_by_hand_while_it_runs_says_so_and_stays_registered_w
 
 /// Passes connections from one address on to another, until the runtime is dropped.
 fn forward(from: &str, to: String) -> Runtime {
-    let runtime = Runtime::new().unwrap();
-    let listener = runtime.block_on(TcpListener::bind(from)).unwrap();
+    let runtime = Runtime::new().expect("a test may start threads");
+    let listener = runtime.block_on(TcpListener::bind(from)).expect("the port is free");
     runtime.spawn(async move {
         while let Ok((mut caller, _)) = listener.accept().await {
-            let mut callee = TcpStream::connect(&to).await.unwrap();
+            let mut callee = TcpStream::connect(&to).await.expect("the frontend runs");
             tokio::spawn(async move { copy_bidirectional(&mut caller, &mut callee).await });
         }
     });
