@@ -5,7 +5,7 @@ from contextlib import contextmanager, suppress
 
 import checks
 from history import History, Skip
-from model import Branch, Finding, Model, without
+from model import Branch, Finding, Model, Table, without
 from rest import Database
 from servers import insist
 from stores import local
@@ -180,12 +180,18 @@ def publish(history: History) -> None:
 def outlive_branch(history: History) -> None:
     """A backup has a branch. The lake gets its rows, replaces them, and expires the snapshots."""
     name, uuid = history.choose(NAMES), history.table().uuid
+
+    def table() -> Table:
+        return history.table({uuid: history.model.tables[uuid]})
+
     begin_anew(history, name)
-    for goes_on in (cluster.backup, lambda _: merge(history, name)):
-        with on(history, name):
-            rows.overwrite(history, history.table({uuid: history.model.tables[uuid]}))
-        goes_on(history)
+    with on(history, name):
+        rows.overwrite(history, table())
+    cluster.backup(history)
+    with on(history, name):
+        rows.overwrite(history, table())
+    merge(history, name)
     history.drop_branch(name)
     for kind in (rows.overwrite, upkeep.expire):
         checks.present(history)
-        kind(history, history.table({uuid: history.model.tables[uuid]}))
+        kind(history, table())
