@@ -145,7 +145,7 @@ endif
 ### Before a release
 
 # The commit of the last release.
-release = 81bc50a
+release = 7e720bc
 
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)

@@ -27,8 +27,10 @@ impl Level {
     pub const FIFTH: Self = Self(5);
     /// The level of release 0.3.0.
     pub const SIXTH: Self = Self(6);
+    /// The level of release 0.4.0.
+    pub const SEVENTH: Self = Self(7);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::SIXTH;
+    pub const NEWEST: Self = Self::SEVENTH;
 }
 
 impl Default for Level {
