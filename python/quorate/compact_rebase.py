@@ -20,7 +20,7 @@ from pyiceberg.table.snapshots import Operation, Snapshot, Summary
 def layout(table: Table) -> object:
     """Returns the facts besides its files that a table must keep during a compaction."""
     place = (table.metadata.table_uuid, table.location())
-    return place, table.schema(), table.spec(), table.name_mapping()
+    return place, table.schema(), table.spec(), table.sort_order(), table.name_mapping()
 
 
 def rebased(own: Snapshot, old: Table, new: Table) -> Snapshot | None:

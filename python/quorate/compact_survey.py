@@ -1,15 +1,17 @@
-"""Lists the files of a table, and refuses the tables that Zamboni could damage."""
+"""Lists the files of a table, and refuses the tables that the compactor does not take."""
 
 from dataclasses import dataclass
 
 import pyarrow.parquet as parquet
 from pyiceberg import types
-from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat, ManifestEntry
 from pyiceberg.schema import index_by_id
 from pyiceberg.table import FileScanTask, Table
+from pyiceberg.table.delete_file_index import DeleteFileIndex
 from pyiceberg.transforms import UnknownTransform
 
 from quorate.compact_pipe import Refused
+from quorate.compact_read import reading
 
 # The types of partition values with which the compaction is tested.
 PARTITION_TYPES = (
@@ -31,33 +33,53 @@ class Survey:
     """The head of a table's branch `main`."""
 
     table: Table
-    # Each data file with its delete files, by its path.
+    # Each data file with the delete files that name it, by its path.
     tasks: dict[str, FileScanTask]
     deletes: Targets
 
 
 def survey(table: Table, known: Targets) -> Survey:
-    """Reads the manifests of a table, and the delete files that are not `known`."""
+    """Reads the manifests of a table, and the delete files that it has to add to `known`."""
     head = table.current_snapshot()
     manifests = head.manifests(table.io) if head else []
-    files = [entry.data_file for one in manifests for entry in one.fetch_manifest_entry(table.io)]
+    entries = [entry for one in manifests for entry in one.fetch_manifest_entry(table.io)]
+    files = [entry.data_file for entry in entries]
     check_columns(table)
     check_partitions(table, {table.spec().spec_id, *(file.spec_id for file in files)})
+    check_sort_order(table)
     check_files(files)
-    tasks = {task.file.file_path: task for task in table.scan().plan_files()}
+    data = {
+        entry.data_file.file_path: entry
+        for entry in entries
+        if entry.data_file.content == DataFileContent.DATA
+    }
+    tasks = {path: FileScanTask(entry.data_file) for path, entry in data.items()}
     deletes: Targets = {}
-    for file in files:
-        if file.content == DataFileContent.POSITION_DELETES:
-            paths = deletes[file] = known.get(file) or targets(table, file)
-            if any(file not in tasks[path].delete_files for path in paths if path in tasks):
+    for entry in entries:
+        if (file := entry.data_file).content != DataFileContent.POSITION_DELETES:
+            continue
+        if file not in known:
+            known[file] = targets(table, file)
+        deletes[file] = known[file]
+        for path in filter(data.__contains__, known[file]):
+            if not applies(entry, data[path]):
                 raise Refused("engines can disagree on the rows that a delete file removes")
+            tasks[path].delete_files.add(file)
     return Survey(table, tasks, deletes)
 
 
 def targets(table: Table, delete: DataFile) -> set[str]:
-    with table.io.new_input(delete.file_path).open() as content:
-        rows = parquet.ParquetFile(content, read_dictionary=["file_path"]).read(["file_path"])
-    return set(rows["file_path"].unique().to_pylist())
+    name = delete.file_path.rpartition("/")[2]
+    with table.io.new_input(delete.file_path).open() as content, reading(f"the file {name}"):
+        file = parquet.ParquetFile(content, read_dictionary=["file_path"])
+        return set(file.read(["file_path"])["file_path"].unique().to_pylist())
+
+
+def applies(delete: ManifestEntry, data: ManifestEntry) -> bool:
+    """Tells whether sequence numbers, partitions and bounds lead an engine to the delete file."""
+    index, file = DeleteFileIndex(), data.data_file
+    index.add_delete_file(delete, delete.data_file.partition)
+    return bool(index.for_data_file(data.sequence_number or 0, file, file.partition))
 
 
 def check_files(files: list[DataFile]) -> None:
@@ -70,13 +92,24 @@ def check_files(files: list[DataFile]) -> None:
 
 
 def check_columns(table: Table) -> None:
-    """PyIceberg reads a list or map of structs that is NULL as an empty one."""
+    """The proof knows only primitive values in lists and maps."""
     for field in index_by_id(table.schema()).values():
         if isinstance(field.field_type, types.ListType | types.MapType):
             parts = index_by_id(field.field_type).values()
             if not all(part.field_type.is_primitive for part in parts):
                 name = table.schema().find_column_name(field.field_id)
                 raise Refused(f"the column {name} is a list or map of nested values")
+
+
+def check_sort_order(table: Table) -> None:
+    columns = index_by_id(table.schema())
+    for field in table.sort_order().fields:
+        if (source := columns.get(field.source_id)) is None:
+            raise Refused(f"its sort order has a column that was dropped (id {field.source_id})")
+        kind, transform = source.field_type, field.transform
+        if not kind.is_primitive or not transform.can_transform(kind):
+            name = table.schema().find_column_name(field.source_id)
+            raise Refused(f"the column {name} has no known transform in the sort order")
 
 
 def check_partitions(table: Table, specs: set[int]) -> None:

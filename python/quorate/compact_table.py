@@ -1,36 +1,40 @@
-"""Chooses the files to compact, lets Zamboni rewrite them, and commits beside other writers."""
+"""Chooses the files to compact, has them rewritten and proven, and commits beside other writers."""
 
 import json
+import tempfile
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
+from pathlib import Path
 
+from duckdb import DuckDBPyConnection
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.manifest import DataFile
 from pyiceberg.utils.bin_packing import PackingIterator
-from zamboni.backends.base import RewriteContext
-from zamboni.backends.duckdb_arrow import DuckDBArrowBackend
 from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
-from zamboni.config import CompactionConfig, MemoryMode
-from zamboni.planner import FileGroup
-from zamboni.profile import LiveFile
 
 from quorate.compact_catalog import Catalog
 from quorate.compact_pipe import LostRace, Refused, Worker
+from quorate.compact_proof import prove
+from quorate.compact_proof_rows import connect
 from quorate.compact_rebase import layout
+from quorate.compact_scratch import Scratch
 from quorate.compact_snapshot import Replace
-from quorate.compact_survey import Survey, survey
+from quorate.compact_survey import Survey, Targets, survey
+from quorate.compact_write import rewritten
 
 # A smaller file is compacted, unless `min_file_size_bytes` says otherwise.
 SMALL_BYTES = 16 << 20
 # The size of the files that are rewritten together. A larger file keeps its deletes.
 GROUP_BYTES_MAX = 128 << 20
-# The size of the rows of one new file in memory. The worker takes files of up to 256 MiB.
-ROWS_BYTES_MAX = 128 << 20
 # Finished groups are committed after this time, so a failure or a time limit loses little work.
 COMMIT_SECONDS = 60
+# They are also committed at this size, because their files wait on the local disk.
+COMMIT_BYTES = 1 << 30
 COMMITS_MAX = 10
+# Tells the snapshots of this compactor from those of release 0.3.0, which had no proof.
+STAMP = {"quorate.proven": "true"}
 
 
 def compact(worker: Worker) -> dict[str, object]:
@@ -42,14 +46,24 @@ def compact(worker: Worker) -> dict[str, object]:
         raise Refused(f"the compactor does not take {', '.join(arguments)}")
     assert_supported_pyiceberg()
     catalog = Catalog(worker)
-    start = survey(catalog.load_table(), {})
+    known: Targets = {}
+    start = survey(catalog.load_table(), known)
+    chosen = list(groups(start, small_bytes, everything))
     files = size = new_files = 0
-    for removed, added in rewrite(start, list(groups(start, small_bytes, everything))):
-        commit(catalog, start, removed, added)
-        files, new_files = files + len(removed), new_files + len(added)
-        size += sum(file.file_size_in_bytes for file in removed)
-    message = f"compacted {files} file{'s' * (files > 1)} into {new_files}"
-    return {"message": message if files else "nothing to compact", "files": files, "bytes": size}
+    message = "nothing to compact"
+    with tempfile.TemporaryDirectory() as folder, closing(connect(Path(folder))) as duck:
+        scratch = Scratch(worker, Path(folder))
+        try:
+            for removed, added in rewrite(start, chosen, scratch, duck):
+                commit(catalog, start, known, removed, added, scratch)
+                files, new_files = files + len(removed), new_files + len(added)
+                size += sum(file.file_size_in_bytes for file in removed)
+                message = f"compacted {files} file{'s' * (files > 1)} into {new_files}"
+        except Refused as refusal:
+            if files:
+                raise Refused(f"{refusal}; it has proven and {message} before") from refusal
+            raise
+    return {"message": message, "files": files, "bytes": size}
 
 
 def groups(start: Survey, small_bytes: int, everything: bool) -> Iterator[list[DataFile]]:
@@ -73,29 +87,41 @@ def groups(start: Survey, small_bytes: int, everything: bool) -> Iterator[list[D
 
 
 def rewrite(
-    start: Survey, chosen: list[list[DataFile]]
+    start: Survey, chosen: list[list[DataFile]], scratch: Scratch, duck: DuckDBPyConnection
 ) -> Iterator[tuple[list[DataFile], list[DataFile]]]:
-    """Yields the old and the new files of each commit. New files have the latest partitioning."""
-    # Only sorting needs a connection to DuckDB.
-    backend = DuckDBArrowBackend(None)
-    config = CompactionConfig(memory_mode=MemoryMode.CHUNKED, read_ahead_bytes=0)
+    """Yields the old and the new files of each commit. The new files are proven, and local."""
+
+    def deletes_of(files: list[DataFile]) -> set[DataFile]:
+        return {one for file in files for one in start.tasks[file.file_path].delete_files}
+
+    # A delete file stays on the local disk until its last group is done.
+    uses = Counter(delete for files in chosen for delete in deletes_of(files))
     removed: list[DataFile] = []
     added: list[DataFile] = []
-    began = time.monotonic()
+    began, size = time.monotonic(), 0
     for files in chosen:
-        live = [LiveFile(file, None, file.spec_id, file.partition) for file in files]
-        group = FileGroup(files[0].spec_id, files[0].partition, live, ROWS_BYTES_MAX)
-        output = backend.rewrite(group, RewriteContext(table=start.table, config=config))
-        if output.written_rows != output.source_live_rows:
-            raise RuntimeError(f"{output.source_live_rows} rows became {output.written_rows}")
+        old, deletes = ([scratch.fetch(one) for one in some] for some in (files, deletes_of(files)))
+        new = rewritten(start.table, old, deletes, scratch)
+        prove(duck, start.table, old, deletes, new)
+        uses.subtract(delete.entry for delete in deletes)
+        for file in old + [delete for delete in deletes if not uses[delete.entry]]:
+            scratch.drop(file.entry)
         removed += files
-        added += output.data_files
-        if files is chosen[-1] or time.monotonic() - began > COMMIT_SECONDS:
+        added += [file.entry for file in new]
+        size += sum(file.entry.file_size_in_bytes for file in new)
+        if files is chosen[-1] or size > COMMIT_BYTES or time.monotonic() - began > COMMIT_SECONDS:
             yield removed, added
-            removed, added, began = [], [], time.monotonic()
+            removed, added, began, size = [], [], time.monotonic(), 0
 
 
-def commit(catalog: Catalog, start: Survey, removed: list[DataFile], added: list[DataFile]) -> None:
+def commit(
+    catalog: Catalog,
+    start: Survey,
+    known: Targets,
+    removed: list[DataFile],
+    added: list[DataFile],
+    scratch: Scratch,
+) -> None:
     """Replaces files in the latest table, if they still have the rows that were read."""
     paths = {file.file_path for file in removed}
 
@@ -104,14 +130,21 @@ def commit(catalog: Catalog, start: Survey, removed: list[DataFile], added: list
         deletes = {file for file, targets in state.deletes.items() if targets & paths}
         return layout(state.table), paths & state.tasks.keys(), deletes
 
-    for _ in range(COMMITS_MAX):
-        now = survey(catalog.load_table(), start.deletes)
+    for attempt in range(COMMITS_MAX):
+        try:
+            now = survey(catalog.load_table(), known)
+        except Refused as refusal:
+            # A writer has done that since the start. The next task declines before it writes.
+            raise LostRace from refusal
         if basis(now) != basis(start):
             break
+        if attempt == 0:
+            for file in added:
+                scratch.publish(file)
         left = now.tasks.keys() - paths
         spent = [file for file, targets in now.deletes.items() if targets.isdisjoint(left)]
         with suppress(CommitFailedException):
-            committer = ReplaceCommitter(producer_cls=Replace)
+            committer = ReplaceCommitter(producer_cls=Replace, snapshot_properties=STAMP)
             committer.commit(now.table, removed=removed + spent, added=added)
             return
     raise LostRace
