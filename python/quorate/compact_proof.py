@@ -13,7 +13,7 @@ from pyiceberg.table import Table
 from quorate.compact_pipe import Refused
 from quorate.compact_proof_layout import check_order, check_partition
 from quorate.compact_proof_metrics import check_metrics, measures
-from quorate.compact_proof_rows import Rows, new_rows, old_rows
+from quorate.compact_proof_rows import READ, Rows, new_rows, old_rows
 from quorate.compact_scratch import Local
 
 # The keys of the sums beside the ids of the columns.
@@ -51,6 +51,18 @@ def prove(
             raise Refused(f"the column {name} would have other values than DuckDB reads now")
     if before[WHOLE_ROWS] != after[WHOLE_ROWS]:
         raise Refused("values would move between rows")
+
+
+def prove_targets(duck: duckdb.DuckDBPyConnection, delete: Local, targets: set[str]) -> None:
+    """Declines unless a delete file names just these files. It goes when the last of them goes."""
+    what = f"the column file_path of the delete file {delete.name}"
+    query = f"SELECT DISTINCT file_path FROM {READ}"
+    try:
+        found = {path for [path] in duck.execute(query, {"files": [str(delete.path)]}).fetchall()}
+    except duckdb.Error as error:
+        raise Refused(f"DuckDB cannot read {what}") from error
+    if found != targets or not all(isinstance(path, str) for path in found):
+        raise Refused(f"{what} is not the same text for Arrow and DuckDB")
 
 
 def checksums(rows: Rows) -> dict[int | str, str]:

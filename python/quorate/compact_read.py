@@ -37,6 +37,16 @@ def reading(what: str) -> Iterator[None]:
         raise Refused(f"{what} is damaged, or no Parquet that Arrow reads") from error
 
 
+def named_files(delete: Local) -> set[str]:
+    """Returns the locations of the data files that a delete file names."""
+    found: set[str] = set()
+    with reading(f"the file {delete.name}"):
+        with parquet.ParquetFile(delete.path, read_dictionary=["file_path"]) as file:
+            for batch in batches_of(file, ["file_path"]):
+                found.update(batch["file_path"].unique().to_pylist())
+    return found
+
+
 def deleted_rows(old: list[Local], deletes: list[Local]) -> dict[str, list[pa.Array]]:
     """Returns the positions that are deleted in each of the old files, by its location."""
     found: dict[str, list[pa.Array]] = {file.entry.file_path: [] for file in old}

@@ -1,8 +1,8 @@
 """Lists the files of a table, and refuses the tables that the compactor does not take."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
-import pyarrow.parquet as parquet
 from pyiceberg import types
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat, ManifestEntry
 from pyiceberg.schema import index_by_id
@@ -11,7 +11,6 @@ from pyiceberg.table.delete_file_index import DeleteFileIndex
 from pyiceberg.transforms import UnknownTransform
 
 from quorate.compact_pipe import Refused
-from quorate.compact_read import reading
 
 # The types of partition values with which the compaction is tested.
 PARTITION_TYPES = (
@@ -26,6 +25,7 @@ PARTITION_TYPES = (
 
 # The paths of the data files that each delete file names.
 Targets = dict[DataFile, set[str]]
+TargetsOf = Callable[[DataFile], set[str]]
 
 
 @dataclass
@@ -38,8 +38,8 @@ class Survey:
     deletes: Targets
 
 
-def survey(table: Table, known: Targets) -> Survey:
-    """Reads the manifests of a table, and the delete files that it has to add to `known`."""
+def survey(table: Table, targets_of: TargetsOf) -> Survey:
+    """Reads the manifests of a table."""
     head = table.current_snapshot()
     manifests = head.manifests(table.io) if head else []
     entries = [entry for one in manifests for entry in one.fetch_manifest_entry(table.io)]
@@ -58,21 +58,12 @@ def survey(table: Table, known: Targets) -> Survey:
     for entry in entries:
         if (file := entry.data_file).content != DataFileContent.POSITION_DELETES:
             continue
-        if file not in known:
-            known[file] = targets(table, file)
-        deletes[file] = known[file]
-        for path in filter(data.__contains__, known[file]):
+        deletes[file] = targets_of(file)
+        for path in filter(data.__contains__, deletes[file]):
             if not applies(entry, data[path]):
                 raise Refused("engines can disagree on the rows that a delete file removes")
             tasks[path].delete_files.add(file)
     return Survey(table, tasks, deletes)
-
-
-def targets(table: Table, delete: DataFile) -> set[str]:
-    name = delete.file_path.rpartition("/")[2]
-    with table.io.new_input(delete.file_path).open() as content, reading(f"the file {name}"):
-        file = parquet.ParquetFile(content, read_dictionary=["file_path"])
-        return set(file.read(["file_path"])["file_path"].unique().to_pylist())
 
 
 def applies(delete: ManifestEntry, data: ManifestEntry) -> bool:

@@ -6,6 +6,7 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from contextlib import closing, suppress
+from functools import cache, partial
 from pathlib import Path
 
 from duckdb import DuckDBPyConnection
@@ -16,12 +17,13 @@ from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
 
 from quorate.compact_catalog import Catalog
 from quorate.compact_pipe import LostRace, Refused, Worker
-from quorate.compact_proof import prove
+from quorate.compact_proof import prove, prove_targets
 from quorate.compact_proof_rows import connect
+from quorate.compact_read import named_files
 from quorate.compact_rebase import layout
 from quorate.compact_scratch import Scratch
 from quorate.compact_snapshot import Replace
-from quorate.compact_survey import Survey, Targets, survey
+from quorate.compact_survey import Survey, TargetsOf, survey
 from quorate.compact_write import rewritten
 
 # A smaller file is compacted, unless `min_file_size_bytes` says otherwise.
@@ -46,16 +48,16 @@ def compact(worker: Worker) -> dict[str, object]:
         raise Refused(f"the compactor does not take {', '.join(arguments)}")
     assert_supported_pyiceberg()
     catalog = Catalog(worker)
-    known: Targets = {}
-    start = survey(catalog.load_table(), known)
-    chosen = list(groups(start, small_bytes, everything))
     files = size = new_files = 0
     message = "nothing to compact"
     with tempfile.TemporaryDirectory() as folder, closing(connect(Path(folder))) as duck:
         scratch = Scratch(worker, Path(folder))
+        targets_of = cache(partial(targets, scratch, duck))
+        start = survey(catalog.load_table(), targets_of)
+        chosen = list(groups(start, small_bytes, everything))
         try:
             for removed, added in rewrite(start, chosen, scratch, duck):
-                commit(catalog, start, known, removed, added, scratch)
+                commit(catalog, start, targets_of, removed, added, scratch)
                 files, new_files = files + len(removed), new_files + len(added)
                 size += sum(file.file_size_in_bytes for file in removed)
                 message = f"compacted {files} file{'s' * (files > 1)} into {new_files}"
@@ -64,6 +66,14 @@ def compact(worker: Worker) -> dict[str, object]:
                 raise Refused(f"{refusal}; it has proven and {message} before") from refusal
             raise
     return {"message": message, "files": files, "bytes": size}
+
+
+def targets(scratch: Scratch, duck: DuckDBPyConnection, delete: DataFile) -> set[str]:
+    """Returns the paths of the data files that a delete file names."""
+    file = scratch.fetch(delete)
+    prove_targets(duck, file, found := named_files(file))
+    scratch.drop(delete)
+    return found
 
 
 def groups(start: Survey, small_bytes: int, everything: bool) -> Iterator[list[DataFile]]:
@@ -117,7 +127,7 @@ def rewrite(
 def commit(
     catalog: Catalog,
     start: Survey,
-    known: Targets,
+    targets_of: TargetsOf,
     removed: list[DataFile],
     added: list[DataFile],
     scratch: Scratch,
@@ -127,12 +137,12 @@ def commit(
 
     def basis(state: Survey) -> object:
         """Comparing states, and not the commits between them, also notices a rollback."""
-        deletes = {file for file, targets in state.deletes.items() if targets & paths}
+        deletes = {file for file, named in state.deletes.items() if named & paths}
         return layout(state.table), paths & state.tasks.keys(), deletes
 
     for attempt in range(COMMITS_MAX):
         try:
-            now = survey(catalog.load_table(), known)
+            now = survey(catalog.load_table(), targets_of)
         except Refused as refusal:
             # A writer has done that since the start. The next task declines before it writes.
             raise LostRace from refusal
@@ -142,7 +152,7 @@ def commit(
             for file in added:
                 scratch.publish(file)
         left = now.tasks.keys() - paths
-        spent = [file for file, targets in now.deletes.items() if targets.isdisjoint(left)]
+        spent = [file for file, named in now.deletes.items() if named.isdisjoint(left)]
         with suppress(CommitFailedException):
             committer = ReplaceCommitter(producer_cls=Replace, snapshot_properties=STAMP)
             committer.commit(now.table, removed=removed + spent, added=added)

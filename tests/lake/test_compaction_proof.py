@@ -63,6 +63,12 @@ class Proof(LocalCase):
         self.assert_notices_rows(table, {"a": [1, 3], "b": [1, 3]}, "column a ")
         self.assert_notices(table, "deleted_rows", lambda found: dict.fromkeys(found), "become 3")
 
+    def test_a_delete_file_that_the_writer_overlooks_is_declined(self):
+        table = self.table(columns(n=LONG))
+        table.delete((table.add({"n": [1, 2]}), 0))
+        with mock.patch("quorate.compact_table.named_files", return_value=set()):
+            self.assert_declines(table, "column file_path ")
+
     def test_a_wrong_count_or_bound_is_declined(self):
         table = self.table(columns(n=LONG, x=types.DoubleType(), s=types.StringType()))
         table.add({"n": [1, 5, None], "x": [-0.0, nan, 0.0], "s": ["a", "bb", "a"]})

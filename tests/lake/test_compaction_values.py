@@ -8,6 +8,7 @@ import pyarrow as pa
 import pyarrow.parquet as parquet
 from local_table import LocalCase, columns, spec
 from pyiceberg import types
+from pyiceberg.manifest import DataFileContent
 from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 
@@ -203,6 +204,21 @@ class Deletes(LocalCase):
         table.add({"n": pa.array([], pa.int64())})
         table.delete((table.add({"n": [1]}), 0))
         self.assertEqual((table.compact(), table.files()), ("compacted 2 files into 0", []))
+
+    def test_delete_files_may_have_different_further_columns(self):
+        table = self.table(columns(n=LONG))
+        file = table.add({"n": [0, 1, 2, 3]})
+        for at, more in enumerate(({"row": [{"n": 0}]}, {}, {"row": [{"m": "x"}]})):
+            rows = pa.table({"file_path": [file], "pos": [at]} | more)
+            parquet.write_table(rows, path := table.path())
+            table.adopt(path, content=DataFileContent.POSITION_DELETES)
+        table.compact()
+        self.assertEqual(table.column("n"), [3])
+
+    def test_a_delete_file_whose_paths_are_no_text_is_not_taken_for_spent(self):
+        table = self.table(columns(n=LONG))
+        table.delete((table.add({"n": [1, 2]}).encode(), 0))
+        self.assert_declines(table, "column file_path .*made-2.parquet")
 
     def test_a_delete_in_another_partition_is_declined(self):
         table = self.table(columns(p=INT), spec((1, "identity")))
