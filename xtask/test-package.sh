@@ -23,6 +23,9 @@ if [ -z "${PACKAGES:-}" ]; then
     program=$(realpath "${1:?usage: xtask/test-package.sh PROGRAM}")
     cd "$(dirname "$0")/.."
     [ "$(id -u)" = 0 ] || { echo "test-package: this needs root rights" >&2 && exit 1; }
+    commit=$(git rev-parse --short=7 HEAD 2>/dev/null) || commit=
+    [[ $("$program" --version) == *"${commit:+($commit)}" ]] ||
+        { echo "test-package: --version does not name the commit $commit" >&2 && exit 1; }
     PACKAGES=$(mktemp -d)
     trap 'rm -rf "$PACKAGES"' EXIT
     export PACKAGES

@@ -28,30 +28,30 @@ const JAVASCRIPT_RULE: [(&str, &str); 2] =
 
 fn main() -> Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    for source in xtask::SOURCES {
-        println!("cargo:rerun-if-changed={}", xtask::workspace().join(source).display());
-    }
     template(&MODULE, &out.join("module_template.rs"))?;
     template(&RULE, &out.join("rule_template.rs"))?;
     template(&JAVASCRIPT_RULE, &out.join("javascript_template.rs"))?;
-    version()?;
+    let is_release = env::var("PROFILE")? == "release";
+    version(is_release)?;
     link_libstdcxx(&out.join("static"))?;
     // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
-    let is_shipped = env::var("PROFILE")? == "release" || cfg!(feature = "fault-injection");
+    let is_shipped = is_release || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
         true => xtask::build_module(&xtask::CATALOG, &out)?,
         false => xtask::build_dev_catalog(&out)?,
     };
+    xtask::watch_sources(&catalog)?;
     println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
     let build = if is_shipped { "" } else { "+dev" };
     println!("cargo:rustc-env=QUORATE_CATALOG_VERSION={}{build}", xtask::CATALOG.version());
     Ok(())
 }
 
-/// Passes the version on, with the commit if the sources are a clone.
-fn version() -> Result<()> {
+/// Passes the version on. A release build in a clone also names the commit; other builds would then
+/// be repeated after each commit.
+fn version(is_release: bool) -> Result<()> {
     let mut version = env::var("CARGO_PKG_VERSION")?;
-    if let Some(commit) = xtask::Commit::of(&xtask::workspace()) {
+    if is_release && let Some(commit) = xtask::Commit::of(&xtask::workspace()) {
         write!(version, " ({})", commit.name)?;
         for path in commit.watched {
             println!("cargo:rerun-if-changed={}", path.display());
@@ -83,6 +83,7 @@ fn template(folders: &[(&str, &str)], out: &Path) -> Result<()> {
     let mut table = String::from("&[\n");
     for (folder, place) in folders {
         let folder = xtask::workspace().join(folder);
+        println!("cargo:rerun-if-changed={}", folder.display());
         let mut files = Vec::new();
         list(&folder, &mut files)?;
         files.sort();

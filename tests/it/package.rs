@@ -309,10 +309,9 @@ fn a_module_in_c_is_the_same_in_every_folder() {
 
 #[test]
 fn the_version_names_the_commit_of_a_clone() {
-    let commit = xtask::Commit::of(&xtask::workspace()).map(|it| format!(" ({})", it.name));
+    // Only a release build does: `make test-package` checks such a program.
     let shown = quorate_tests::run_program(["--version"]).expect(0, &[]);
-    let version = env!("CARGO_PKG_VERSION");
-    assert_eq!(shown.trim(), format!("quorate {version}{}", commit.unwrap_or_default()));
+    assert_eq!(shown.trim(), concat!("quorate ", env!("CARGO_PKG_VERSION")));
 
     let dir = crate::folder();
     let git = |arguments: &str| {

@@ -9,10 +9,12 @@
 //! folder. So modules are built in a separate target folder.
 
 pub mod bindings;
+mod catalog;
 pub mod clang;
 mod commit;
 mod folders;
 mod toolchain;
+mod watch;
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -22,8 +24,10 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 
+pub use catalog::{QUICK_CATALOG, build_dev_catalog};
 pub use commit::Commit;
 use toolchain::{TARGET, Toolchain};
+pub use watch::watch_sources;
 
 /// The size of a guest's stack in linear memory. The stack lies at the start of that memory, so an
 /// overflow traps at a fixed address on every machine, before the native stack overflows. The stack
@@ -64,10 +68,6 @@ pub const MODULES: [Module; 12] = [
     Module { name: "needs-owner", variant: None, features: &[] },
     Module { name: "faulty-rule", variant: None, features: &[] },
 ];
-
-/// The sources of the modules, relative to the workspace. A build script must run again when they
-/// change.
-pub const SOURCES: [&str; 6] = ["wit", "guest-sdk", "sql", "modules", "Cargo.toml", "Cargo.lock"];
 
 impl Module {
     /// Returns the module with this name and version.
@@ -122,19 +122,17 @@ pub fn default_out_dir() -> PathBuf {
 /// Fails if no compiler for the target is installed, if the module does not compile, or if the
 /// result is not a valid component.
 pub fn build_module(module: &Module, out_dir: &Path) -> Result<PathBuf> {
-    build(module, "guest", out_dir)
+    let path = out_dir.join(module.file_name());
+    let component = match module.name == CATALOG.name {
+        true => catalog::component(module, &path)?,
+        false => compile(module, "guest", &path)?,
+    };
+    write_if_changed(&path, &component)?;
+    Ok(path)
 }
 
-/// Builds the catalog incrementally and without link-time optimisation. Its version ends with
-/// `+dev`.
-///
-/// # Errors
-/// As [`build_module`].
-pub fn build_dev_catalog(out_dir: &Path) -> Result<PathBuf> {
-    build(&Module { features: &["dev"], ..CATALOG }, "guest-dev", out_dir)
-}
-
-fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
+/// Returns the component of a module, and writes the list of its sources beside `path`.
+fn compile(module: &Module, profile: &str, path: &Path) -> Result<Vec<u8>> {
     let workspace = workspace();
     // All versions of a package have the same output path. In one folder, Cargo would compile each
     // again after every build of another one.
@@ -158,7 +156,7 @@ fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
             cargo.env_remove(name);
         }
     }
-    let mut compile = |flags: &OsStr| {
+    let mut run = |flags: &OsStr| {
         let status = cargo.env("CARGO_ENCODED_RUSTFLAGS", flags).status();
         anyhow::ensure!(
             status.context("cannot run cargo")?.success(),
@@ -168,20 +166,21 @@ fn build(module: &Module, profile: &str, out_dir: &Path) -> Result<PathBuf> {
         Ok(())
     };
     let flags = rustflags(&toolchain, &workspace, &target_dir)?;
-    compile(&flags)?;
+    run(&flags)?;
     // The first download from a registry creates a folder that the flags did not name.
     let complete = rustflags(&toolchain, &workspace, &target_dir)?;
     if complete != flags {
-        compile(&complete)?;
+        run(&complete)?;
     }
 
     let library = module.name.replace('-', "_");
     let core = target_dir.join(TARGET).join(profile).join(library).with_extension("wasm");
     let component = componentise(&core)?;
+    let sources = core.with_extension("d");
+    let list = fs::read(&sources).with_context(|| format!("cannot read {}", sources.display()))?;
     drop(lock);
-    let path = out_dir.join(module.file_name());
-    write_if_changed(&path, &component)?;
-    Ok(path)
+    write_if_changed(&watch::list_of(path), &list)?;
+    Ok(component)
 }
 
 /// Runs a plain `cargo component build` in the folder of a crate, as module authors do. Returns the
@@ -270,7 +269,7 @@ fn write_if_changed(path: &Path, bytes: &[u8]) -> Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) {
         return Ok(());
     }
-    let partial = path.with_extension(format!("wasm.{}", std::process::id()));
+    let partial = path.with_added_extension(std::process::id().to_string());
     path.parent()
         .map_or(Ok(()), fs::create_dir_all)
         .and_then(|()| fs::write(&partial, bytes))

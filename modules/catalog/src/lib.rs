@@ -53,16 +53,6 @@ pub use route::any::AnyCommand;
 pub use shared::model::Ref;
 pub use starrocks::Target;
 
-/// The version of the module. `Cargo.toml` has the number, and explains the features.
-const VERSION: &str = if cfg!(feature = "v2") {
-    "2.0.0"
-} else if cfg!(feature = "shipped") {
-    env!("CARGO_PKG_VERSION")
-} else if cfg!(feature = "dev") {
-    concat!(env!("CARGO_PKG_VERSION"), "+dev")
-} else {
-    concat!(env!("CARGO_PKG_VERSION"), "+local")
-};
 /// The schema version of the stored state. It is the same in both versions of the module.
 const SCHEMA: u32 = 6;
 /// The schema of the catalog 0.2.3. Its rows are the same, but it does not know which folders are
@@ -93,7 +83,7 @@ impl Machine for WholeCatalog {
     fn describe() -> Description {
         Description {
             name: "catalog".to_owned(),
-            version: VERSION.to_owned(),
+            version: shared::edition::version().to_owned(),
             schema: SCHEMA,
             migrates_from: (FIRST_SCHEMA..SCHEMA).collect(),
             serves: (FIRST_SCHEMA..SCHEMA).collect(),

@@ -15,6 +15,7 @@ pub mod check;
 pub mod digest;
 pub mod draft;
 pub mod duration;
+pub(crate) mod edition;
 pub mod grants;
 pub mod keys;
 pub mod model;

@@ -22,12 +22,12 @@ use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::list::SHOW;
-use crate::shared::sql::relations::RELATIONS;
+use crate::shared::sql::relations;
 use crate::starrocks::{self, colocation};
 
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {
-    let system = RELATIONS.iter().map(|relation| relation.describe());
+    let system = relations::all().map(|relation| relation.describe());
     let own = [changes::describe(), history::describe(), grants::relation::describe()];
     let own = own.into_iter().chain([colocation::relation::describe(), table_names::describe()]);
     let lake = maintenance::relations::describe().chain(inventory::describe());

@@ -60,8 +60,8 @@ struct Rule {
     property: &'static str,
     /// The value that does so.
     on: &'static str,
-    /// True if the rule also holds where no property is set.
-    by_default: bool,
+    /// Returns whether the rule also holds where no property is set.
+    by_default: fn() -> bool,
     /// Returns the reason if the change breaks the rule.
     check: fn(&Case<'_>) -> Result<(), String>,
 }
@@ -73,8 +73,8 @@ pub(crate) struct FullRule {
     pub property: &'static str,
     /// The values that do so.
     values: Values,
-    /// True if a rule with one value also holds where no property is set.
-    by_default: bool,
+    /// Returns whether a rule with one value also holds where no property is set.
+    by_default: fn() -> bool,
     /// True if the rule forbids drops.
     is_guard: bool,
     /// Returns the reason if the change breaks the rule.
@@ -300,7 +300,7 @@ impl FullRule {
     /// Returns what a value of the property means, or `None` if the rule is off.
     fn setting<'v>(&self, text: Option<&'v str>) -> Option<Setting<'v>> {
         let (value, warns) = match (text, &self.values) {
-            (None, Values::One(on)) if self.by_default => (*on, false),
+            (None, Values::One(on)) if (self.by_default)() => (*on, false),
             (None | Some(OFF), _) => return None,
             (Some(WARN), Values::One(on)) => (*on, true),
             (Some(text), _) => match text.split_once(':') {

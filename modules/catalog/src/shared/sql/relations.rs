@@ -10,14 +10,17 @@ use quorate_guest::{ColumnType, Constraint, Failure, RelationColumn, RelationNam
 use super::columns::{Described, Line, Type};
 use super::filter;
 use crate::shared::names::{INFORMATION_SCHEMA, Name};
-use crate::shared::refusal;
+use crate::shared::{edition, refusal};
 
 mod layout;
 
-pub use layout::RELATIONS;
-
 /// The `TABLE_TYPE` of these relations.
 pub const SYSTEM_VIEW: &str = "SYSTEM VIEW";
+
+/// Returns all relations, sorted by name.
+pub fn all() -> impl Iterator<Item = &'static Relation> {
+    layout::RELATIONS.iter().filter(|it| it.name != layout::ADDITION || edition::is_second())
+}
 
 /// A relation that `SELECT` can read.
 pub struct Relation {
@@ -93,7 +96,7 @@ impl Relation {
 
 /// Returns the relation with this name. Case does not matter.
 pub fn find(name: &str) -> Option<&'static Relation> {
-    RELATIONS.iter().find(|relation| relation.name.eq_ignore_ascii_case(name))
+    all().find(|relation| relation.name.eq_ignore_ascii_case(name))
 }
 
 /// Returns the relation that a statement names. `schema` is information_schema, for the message.

@@ -92,7 +92,6 @@ fn rows(relation: &str) -> Rows {
         "schemata" => Rows::Databases(tables::schemata),
         "statistics" => Rows::Objects(columns::statistics),
         "table_constraints" => Rows::Objects(columns::table_constraints),
-        #[cfg(feature = "v2")]
         "table_summary" => Rows::Objects(tables::table_summary),
         "tables" => Rows::Names(tables::tables),
         "tables_config" => Rows::Objects(tables::tables_config),
@@ -107,7 +106,7 @@ mod tests {
 
     #[test]
     fn exactly_the_relations_with_rows_have_a_source() {
-        for relation in relations::RELATIONS {
+        for relation in relations::all() {
             let has_source = !matches!(rows(relation.name), Rows::None);
             assert_eq!(
                 has_source || relation.name == RECYCLE_BIN,

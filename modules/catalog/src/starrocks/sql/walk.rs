@@ -13,7 +13,7 @@ use crate::shared::grants::{Access, INTERNAL, Visible};
 use crate::shared::keys::tag;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
 use crate::shared::sql::page::{Page, Position, Row};
-use crate::shared::sql::relations::{RELATIONS, Relation};
+use crate::shared::sql::relations::{self, Relation};
 use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, SYNCHRONOUS};
 use crate::starrocks::model::{Database, Entry, Kind, Object, Partition, Table};
 
@@ -62,7 +62,7 @@ pub struct Subject<'a> {
 pub enum Item<'a> {
     /// A table or view, with its database.
     Object(&'a Database, &'a Object),
-    /// One of [`RELATIONS`].
+    /// One of [`relations::all`].
     Relation(&'static Relation),
 }
 
@@ -286,7 +286,7 @@ impl Walk<'_> {
         let wanted = |relation: &&Relation| {
             relation.name >= from.as_str() && self.table.admits(relation.name)
         };
-        for relation in RELATIONS.iter().filter(wanted) {
+        for relation in relations::all().filter(wanted) {
             match self.rows {
                 Rows::Names(row) => {
                     if let Some(row) = row(&Named { schema, name: relation.name, entry: None }) {

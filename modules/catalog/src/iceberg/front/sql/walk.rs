@@ -209,7 +209,7 @@ impl Walk<'_> {
             return page.add(row, || position(""));
         }
         let from = page.start.object.clone();
-        for relation in relations::RELATIONS {
+        for relation in relations::all() {
             if relation.name >= from.as_str() && self.table.admits(relation.name) {
                 let visited = self.visited(INFORMATION_SCHEMA, Item::Relation(relation));
                 self.object(&visited, &position(relation.name), page)?;

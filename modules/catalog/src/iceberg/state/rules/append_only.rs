@@ -16,7 +16,7 @@ const ADVANCE_MAX: usize = 1000;
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.append-only",
     values: Values::One("on"),
-    by_default: false,
+    by_default: || false,
     is_guard: true,
     check: Check::Full(check),
 };

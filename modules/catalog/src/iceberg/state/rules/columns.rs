@@ -2,11 +2,12 @@
 //! can neither be dropped nor renamed.
 
 use super::{Case, Rule};
+use crate::shared::edition;
 
 /// Version 2.0.0 of the module applies the rule to all tables, so that the demonstration shows a
 /// rule that begins to hold between two commits.
 pub(super) const RULE: Rule =
-    Rule { property: "rule.columns", on: "keep", by_default: cfg!(feature = "v2"), check };
+    Rule { property: "rule.columns", on: "keep", by_default: edition::is_second, check };
 
 fn check(case: &Case<'_>) -> Result<(), String> {
     let Some(summary) = case.summary.filter(|_| case.changes_columns()) else { return Ok(()) };

@@ -10,7 +10,7 @@ pub(super) const RULE: FullRule = FullRule {
         is_valid: |value| matches!(value, "1" | "2" | "3"),
         is_weaker: |new, old| new > old,
     },
-    by_default: false,
+    by_default: || false,
     is_guard: false,
     check: Check::Full(check),
 };

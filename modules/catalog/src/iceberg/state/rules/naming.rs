@@ -5,7 +5,7 @@ use super::{Case, Rule};
 use crate::iceberg::format::names::is_snake_case;
 
 pub(super) const RULE: Rule =
-    Rule { property: "rule.naming", on: "snake_case", by_default: false, check };
+    Rule { property: "rule.naming", on: "snake_case", by_default: || false, check };
 
 fn check(case: &Case<'_>) -> Result<(), String> {
     let is_named = case.before.is_none() || case.summary.is_none();

@@ -5,7 +5,7 @@ use super::{Check, FullCase, FullRule, Values};
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.no-drop",
     values: Values::One("on"),
-    by_default: false,
+    by_default: || false,
     is_guard: true,
     check: Check::Full(check),
 };

@@ -15,7 +15,7 @@ pub(super) const RULE: FullRule = FullRule {
         },
         is_weaker: |new, old| names(old).any(|name| names(new).all(|kept| kept != name)),
     },
-    by_default: false,
+    by_default: || false,
     is_guard: false,
     check: Check::Full(check),
 };

@@ -33,7 +33,7 @@ pub const RULES: [FullRule; 4] = [ROWS, NOT_NULL, UNKNOWN, STATISTICS];
 /// Returns a rule without a check of its own: [`objections`] judges for all four.
 const fn switch(property: &'static str, on: &'static str) -> FullRule {
     let (values, check) = (Values::One(on), Check::Full(|_, _| Ok(())));
-    FullRule { property, values, by_default: false, is_guard: false, check }
+    FullRule { property, values, by_default: || false, is_guard: false, check }
 }
 
 impl FullRule {

@@ -18,7 +18,10 @@ const fn of_host(name: &'static str, layout: &'static str) -> Relation {
     empty(name, layout)
 }
 
-/// All relations, sorted by name.
+/// The relation that exists only in version 2.0.0.
+pub const ADDITION: &str = "table_summary";
+
+/// The relations of all editions, sorted by name.
 pub const RELATIONS: &[Relation] = &[
     empty(
         "analyze_status",
@@ -230,9 +233,7 @@ pub const RELATIONS: &[Relation] = &[
         "table_privileges",
         "GRANTEE TABLE_CATALOG TABLE_SCHEMA TABLE_NAME PRIVILEGE_TYPE IS_GRANTABLE",
     ),
-    // This relation exists only in version 2.
-    #[cfg(feature = "v2")]
-    filled("table_summary", "TABLE_SCHEMA TABLE_NAME COLUMNS:int CREATED_LSN:int"),
+    filled(ADDITION, "TABLE_SCHEMA TABLE_NAME COLUMNS:int CREATED_LSN:int"),
     filled(
         "tables",
         "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME TABLE_TYPE ENGINE VERSION:int ROW_FORMAT \

@@ -153,7 +153,6 @@ fn json_string(text: &str, out: &mut String) {
 }
 
 /// Adds the row of a table or view in `table_summary`, which exists only in version 2.
-#[cfg(feature = "v2")]
 pub(super) fn table_summary(subject: &Subject<'_>, rows: &mut Vec<Row>) {
     let Item::Object(database, object) = subject.item else { return };
     let columns = match object {
