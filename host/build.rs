@@ -11,14 +11,6 @@ const PROTO_FOLDER: &str = "proto";
 const PROTOS: [&str; 3] = ["client.proto", "cluster.proto", "peer.proto"];
 /// The folder of the files that browsers get.
 const CONSOLE_FOLDER: &str = "console/web";
-/// The endings of these files, with their media types. Files with other endings are left out.
-const MEDIA_TYPES: [(&str, &str); 5] = [
-    (".html", "text/html; charset=utf-8"),
-    (".js", "text/javascript; charset=utf-8"),
-    (".css", "text/css; charset=utf-8"),
-    (".svg", "image/svg+xml"),
-    (".txt", "text/plain; charset=utf-8"),
-];
 
 fn main() -> Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -33,13 +25,16 @@ fn main() -> Result<()> {
         .bytes(".")
         .codec_path("crate::proto::SmallBuffers")
         .compile_fds(compiler.file_descriptor_set())?;
-    println!("cargo:rerun-if-changed={CONSOLE_FOLDER}");
+    // A build for tests reads the folder while it runs.
+    if cfg!(not(feature = "fault-injection")) {
+        println!("cargo:rerun-if-changed={CONSOLE_FOLDER}");
+    }
     fs::write(out.join("console.rs"), format!("&[\n{}]", console_files("")?))?;
     Ok(())
 }
 
-/// Returns the items of `FILES` in `src/http/console.rs`, for the files whose names begin with
-/// `folder`.
+/// Returns the items of `FILES` in `src/http/console/files.rs`, for the files whose names begin
+/// with `folder`.
 fn console_files(folder: &str) -> Result<String> {
     let entries = fs::read_dir(Path::new(CONSOLE_FOLDER).join(folder))?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
@@ -49,10 +44,10 @@ fn console_files(folder: &str) -> Result<String> {
         let name = format!("{folder}{}", path.file_name().unwrap_or_default().to_string_lossy());
         if path.is_dir() {
             items += &console_files(&format!("{name}/"))?;
-        } else if let Some((_, kind)) = MEDIA_TYPES.iter().find(|(end, _)| name.ends_with(end)) {
+        } else if !name.ends_with(".d.ts") {
             let path =
                 format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/{CONSOLE_FOLDER}/{name}\")");
-            writeln!(items, "({name:?}, {kind:?}, include_bytes!({path})),")?;
+            writeln!(items, "({name:?}, include_bytes!({path})),")?;
         }
     }
     Ok(items)

@@ -17,6 +17,7 @@
 //! | `/api/v1/providers/..` | the steps of a login at an identity provider |
 
 mod calls;
+mod files;
 mod guard;
 mod provider;
 mod storage;
@@ -36,9 +37,6 @@ use super::{Services, metrics, refusal};
 use crate::config::{Port, TlsMode};
 use crate::session::FrontendServices;
 use guard::Siblings;
-
-/// The name, media type and content of each file. `build.rs` writes the list.
-const FILES: &[(&str, &str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
 /// Returns the routes of the console. They do their own check of access.
 pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn FrontendServices>> {
@@ -63,7 +61,7 @@ pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn Fro
 
 /// Returns the path at which each file is served.
 pub(super) fn paths_of_files() -> Vec<String> {
-    FILES.iter().map(|(name, ..)| format!("/console/{name}")).collect()
+    files::names().map(|name| format!("/console/{name}")).collect()
 }
 
 async fn page(headers: HeaderMap) -> Response {
@@ -76,10 +74,10 @@ async fn part(Path(name): Path<String>, headers: HeaderMap) -> Response {
 
 /// Returns a file. Browsers keep it, and ask each time whether an upgrade has changed it.
 fn file(name: &str, headers: &HeaderMap) -> Response {
-    let Some(&(_, media_type, content)) = FILES.iter().find(|(known, ..)| *known == name) else {
+    let Some((media_type, content)) = files::find(name) else {
         return refusal(StatusCode::NOT_FOUND, "the console has no such file");
     };
-    let tag = format!("\"{}\"", blake3::hash(content));
+    let tag = format!("\"{}\"", blake3::hash(&content));
     let kept = [(ETAG, tag.as_str()), (CACHE_CONTROL, "no-cache")];
     if headers.get(IF_NONE_MATCH).is_some_and(|known| known == tag.as_str()) {
         return (StatusCode::NOT_MODIFIED, kept).into_response();

@@ -1,0 +1,78 @@
+//! The files of `host/console/web`. The program contains them. Only a build for tests reads the
+//! folder instead, so that an edit of the console needs no build.
+
+use std::borrow::Cow;
+
+/// The endings of the files that browsers get, with their media types.
+const MEDIA_TYPES: [(&str, &str); 5] = [
+    (".html", "text/html; charset=utf-8"),
+    (".js", "text/javascript; charset=utf-8"),
+    (".css", "text/css; charset=utf-8"),
+    (".svg", "image/svg+xml"),
+    (".txt", "text/plain; charset=utf-8"),
+];
+
+/// Returns the names of the files that browsers get, in their order.
+pub(super) fn names() -> impl Iterator<Item = String> {
+    source::names().filter(|name| media_type(name).is_some())
+}
+
+/// Returns the media type and the content of a file.
+pub(super) fn find(name: &str) -> Option<(&'static str, Cow<'static, [u8]>)> {
+    Some((media_type(name)?, source::content(name)?))
+}
+
+fn media_type(name: &str) -> Option<&'static str> {
+    MEDIA_TYPES.iter().find(|(ending, _)| name.ends_with(ending)).map(|(_, kind)| *kind)
+}
+
+#[cfg(not(feature = "fault-injection"))]
+mod source {
+    use super::Cow;
+
+    /// The name and content of each file. `build.rs` writes the list.
+    const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
+
+    pub fn names() -> impl Iterator<Item = String> {
+        FILES.iter().map(|(name, _)| (*name).to_owned())
+    }
+
+    pub fn content(name: &str) -> Option<Cow<'static, [u8]>> {
+        FILES.iter().find(|(known, _)| *known == name).map(|(_, content)| Cow::Borrowed(*content))
+    }
+}
+
+#[cfg(feature = "fault-injection")]
+mod source {
+    use std::path::Path;
+
+    use super::Cow;
+
+    const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console/web");
+
+    pub fn names() -> impl Iterator<Item = String> {
+        let entries = walkdir::WalkDir::new(FOLDER).sort_by_file_name().into_iter().flatten();
+        entries.filter_map(|it| Some(it.path().strip_prefix(FOLDER).ok()?.to_str()?.to_owned()))
+    }
+
+    pub fn content(name: &str) -> Option<Cow<'static, [u8]>> {
+        // A name from a request could lead out of the folder.
+        let known = names().find(|known| known == name)?;
+        std::fs::read(Path::new(FOLDER).join(known)).ok().map(Cow::Owned)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_files_within_the_folder_are_found() {
+        assert!(
+            names().any(|name| name == "core/wording.js") && names().all(|it| find(&it).is_some())
+        );
+        for name in ["../tests/console.test.js", "core/../index.html", "/etc/hosts.txt", "core"] {
+            assert!(find(name).is_none(), "{name}");
+        }
+    }
+}
