@@ -16,7 +16,8 @@ mod paths;
 
 /// Layers of the host, lowest first. A file may import from its own module and from lower layers,
 /// but not from another module of the same layer.
-const LAYERS: [&[&str]; 18] = [
+const LAYERS: [&[&str]; 19] = [
+    &["compile_cache"],
     &["faults"],
     &["types"],
     &["config"],

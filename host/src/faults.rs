@@ -1,17 +1,17 @@
 //! Faults that tests inject: crash points, defects known from other consensus implementations, and
-//! a wrong clock or machine id. Also the folder in which the frontends of tests share compiled
-//! modules.
+//! a wrong clock or machine id.
 //!
 //! Without the cargo feature `fault-injection`, the functions here do nothing, and the compiler
 //! removes their calls. Only a build of the tests turns the feature on.
 
 use std::cell::Cell;
-use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::{fs, io};
 
 use rustix::process::{Signal, getpid, kill_process};
+
+// Earlier releases have these items here.
+pub use crate::compile_cache::{COMPILED_FOLDER, COMPILED_MODULES, fetch_compiled, share_compiled};
 
 const ENABLED: bool = cfg!(feature = "fault-injection");
 
@@ -22,11 +22,6 @@ pub const CRASH_AT: &str = "QUORATE_CRASH_AT";
 pub const CLOCK_OFFSET_US: &str = "QUORATE_CLOCK_OFFSET_US";
 /// The environment variable that replaces the id of the machine.
 pub const MACHINE_ID: &str = "QUORATE_MACHINE_ID";
-/// The environment variable with the folder in which frontends share compiled modules. By default,
-/// it is [`COMPILED_FOLDER`] beside the program. An absent folder is not used.
-pub const COMPILED_MODULES: &str = "QUORATE_COMPILED_MODULES";
-/// The name of the folder beside the program, which the build of the tests creates.
-pub const COMPILED_FOLDER: &str = "compiled-modules";
 
 /// All crash points, grouped by operation.
 pub const CRASH_POINTS: [&str; 37] = [
@@ -176,52 +171,6 @@ pub fn clock_offset_us() -> i64 {
 /// machine.
 pub fn machine_id() -> Option<String> {
     variable(MACHINE_ID)
-}
-
-/// Copies a compiled module from the shared folder to `file` in a data directory, if `file` is
-/// missing. Each frontend of a test starts with an empty data directory, and would spend seconds on
-/// compiling the catalog.
-pub fn fetch_compiled(file: &Path) {
-    if let Some(shared) = shared_path(file)
-        && !file.exists()
-        && shared.exists()
-    {
-        // After an error, the frontend compiles the module.
-        let _ = copy_whole(&shared, file);
-    }
-}
-
-/// Reads a compiled module from the shared folder, for a command that has no data directory.
-pub(crate) fn read_compiled(file: &Path) -> io::Result<Vec<u8>> {
-    fs::read(shared_path(file).ok_or(io::ErrorKind::NotFound)?)
-}
-
-/// Copies a module that this frontend has compiled to the shared folder.
-pub fn share_compiled(file: &Path) {
-    if let Some(shared) = shared_path(file) {
-        // After an error, the next frontend compiles the module.
-        let _ = copy_whole(file, &shared);
-    }
-}
-
-/// Returns the path of a compiled module in the shared folder, or `None` if that folder is absent.
-fn shared_path(file: &Path) -> Option<PathBuf> {
-    if !ENABLED {
-        return None;
-    }
-    let folder = match variable(COMPILED_MODULES) {
-        Some(folder) => PathBuf::from(folder),
-        None => std::env::current_exe().ok()?.with_file_name(COMPILED_FOLDER),
-    };
-    let name = file.file_name().filter(|_| folder.is_dir())?;
-    Some(folder.join(name))
-}
-
-/// Copies a file. Renames it at the end, so that no other process reads an incomplete one.
-fn copy_whole(from: &Path, to: &Path) -> io::Result<()> {
-    let partial = to.with_extension(format!("{}.partial", std::process::id()));
-    fs::copy(from, &partial)?;
-    fs::rename(partial, to)
 }
 
 fn variable(name: &str) -> Option<String> {

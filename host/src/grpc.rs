@@ -57,7 +57,7 @@ const SUBSCRIBE: AllOf = &[SystemPrivilege::Repository];
 pub const RECOVERY_HEADER: &str = "quorate-recovery";
 /// The privileges for the installation of a module.
 const INSTALL: AllOf = &[SystemPrivilege::Plugin];
-/// The timeout of a module installation, from the beginning of the call.
+/// The timeout of a module installation, without the time in which the module is compiled.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The server sends a ping on each connection at this interval, and closes the connection if no
 /// reply arrives within [`ALIVE_TIMEOUT`].

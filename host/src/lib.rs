@@ -10,6 +10,7 @@
 pub mod access;
 mod backend;
 pub mod cluster;
+pub mod compile_cache;
 pub mod config;
 pub mod documents;
 pub mod faults;

@@ -350,8 +350,12 @@ impl Runtime {
         };
         let Engines { apply, read, rule, limiter } = &**engines;
         let artefacts = self.artefacts.as_deref();
+        let is_rule = structure::is_rule(bytes);
+        // A thread of the compiler must not wait for the lock: it may be the one that has it.
+        let last = if is_rule { rule } else { &read.engine };
+        let _lock = artefacts.and_then(|directory| artefact::lock(last, digest, directory));
         let load = || {
-            if structure::is_rule(bytes) {
+            if is_rule {
                 return Module::load_rule(rule, bytes, artefacts).map(Arc::new);
             }
             Module::load(apply, read, limiter, bytes, artefacts, self.dialect).map(Arc::new)

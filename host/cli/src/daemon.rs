@@ -16,18 +16,22 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use quorate::compile_cache::shared_folder;
 use quorate::config::Config;
 use tokio::sync::watch;
 
 use super::systemd::Systemd;
+use super::waiting::StartLimit;
 use super::{Exit, exit, log, start, table};
 
-/// Time limit for the start of the frontend. If it does not serve clients by then, the parent exits
-/// with an error, and the frontend keeps running.
+/// Time limit for the start of the frontend, without compilations. If it does not serve clients by
+/// then, the parent exits with an error, and the frontend keeps running.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time between two checks of that limit.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts a frontend in the background and returns when it serves clients. Fails if the frontend
 /// exits first, or does not serve clients within [`WAIT_TIMEOUT`].
@@ -62,32 +66,30 @@ fn spawn(config: &Config) -> anyhow::Result<(UnixStream, Child)> {
 
 /// Reads messages from the frontend until it serves clients or exits.
 fn follow(config: &Config, socket: UnixStream, mut child: Child) -> Result<(), Exit> {
-    let started = Instant::now();
+    let modules = shared_folder().unwrap_or_else(|| config.meta_dir.join("modules"));
+    let mut limit = StartLimit::new(WAIT_TIMEOUT, modules);
+    socket.set_read_timeout(Some(LOOK_INTERVAL))?;
     let logs = config.sys_log_dir.display();
     let process = child.id();
     let mut lines = BufReader::new(&socket);
     let (mut waits, mut failed) = (String::new(), None);
+    let mut line = String::new();
     loop {
-        let left = WAIT_TIMEOUT.saturating_sub(started.elapsed());
-        let mut line = String::new();
-        let read = match left {
-            Duration::ZERO => Err(io::ErrorKind::TimedOut.into()),
-            left => socket.set_read_timeout(Some(left)).and_then(|()| lines.read_line(&mut line)),
-        };
-        match read {
+        if limit.is_over() {
+            let error = anyhow!(
+                "process {process} does not serve clients after {} s, but keeps running: {waits}; \
+                 its log is {logs}/fe.log",
+                WAIT_TIMEOUT.as_secs()
+            );
+            return Err(error.into());
+        }
+        match lines.read_line(&mut line) {
             Ok(0) => break,
             Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(_) => {
-                let error = anyhow!(
-                    "process {process} does not serve clients after {} s, but keeps running: \
-                     {waits}; its log is {logs}/fe.log",
-                    WAIT_TIMEOUT.as_secs()
-                );
-                return Err(error.into());
-            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => continue,
+            Err(error) => return Err(anyhow!("cannot follow process {process}: {error}").into()),
         }
-        match line.trim_end().split_once(' ') {
+        match std::mem::take(&mut line).trim_end().split_once(' ') {
             Some(("serves", who)) => {
                 let line = format!("{who} serves as process {process}; its log is {logs}/fe.log");
                 return Ok(table::print(&line)?);

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use indicatif::ProgressBar;
+use quorate::compile_cache::{self, COMPILED_FOLDER, COMPILED_MODULES};
 use quorate::outside;
 use quorate::proto::client::Rows;
 use quorate_lake::statements::is_error;
@@ -26,9 +27,11 @@ use tokio::process::{Child, Command};
 use super::client::{Client, Connector, execute, rows};
 use super::login::LoginArguments;
 use super::signals::{StopSignals, stdin_closed};
+use super::waiting::StartLimit;
 use super::{Exit, log, table};
 
-/// Time limit for the start. If not all frontends have joined by then, all are stopped.
+/// Time limit for the start, without compilations. If not all frontends have joined by then, all
+/// are stopped.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time after which a refused login counts, even if the frontend is not ready. At first, no
 /// frontend may know the users.
@@ -137,10 +140,11 @@ async fn serve(
     mut connector: Connector,
 ) -> Result<(), Exit> {
     let helper = members[0].address();
+    let compiled = shared_modules(&arguments.dir).map_err(Exit::usage)?;
     for member in members.iter_mut() {
-        member.start(&helper, arguments.module.as_deref()).map_err(Exit::usage)?;
+        member.start(&helper, arguments.module.as_deref(), &compiled).map_err(Exit::usage)?;
     }
-    let frontends = match form(members, &connector).await {
+    let frontends = match form(members, &connector, &compiled).await {
         Err(error) if is_error(&error, errors::ACCESS_DENIED) && !connector.has_secret() => {
             if arguments.stop_with_stdin || !std::io::stdin().is_terminal() {
                 return Err(Exit::from(anyhow!(
@@ -150,7 +154,7 @@ async fn serve(
                 )));
             }
             connector = arguments.login.as_root().connector().await?;
-            form(members, &connector).await?
+            form(members, &connector, &compiled).await?
         }
         formed => formed?,
     };
@@ -160,6 +164,14 @@ async fn serve(
         false => greeting::for_people(&arguments.dir, members, &connector, &frontends, contents)?,
     }
     watch(members).await
+}
+
+/// Returns the folder through which one frontend compiles each module for all.
+fn shared_modules(dir: &Path) -> anyhow::Result<PathBuf> {
+    let folder = compile_cache::shared_folder().unwrap_or_else(|| dir.join(COMPILED_FOLDER));
+    let created = std::fs::create_dir_all(&folder);
+    created.with_context(|| format!("cannot create {}", folder.display()))?;
+    Ok(folder)
 }
 
 /// Binds a port without listening; 0 means a free port. While the socket exists, the kernel chooses
@@ -267,11 +279,16 @@ impl Member {
         format!("{} start --set {}", program.display(), self.settings().join(" --set "))
     }
 
-    fn start(&mut self, helper: &str, module: Option<&Path>) -> anyhow::Result<()> {
+    fn start(
+        &mut self,
+        helper: &str,
+        module: Option<&Path>,
+        compiled: &Path,
+    ) -> anyhow::Result<()> {
         let log = log::append(&self.dir, "fe.log")?;
         let program = std::env::current_exe().context("cannot find the path of this program")?;
         let mut command = Command::new(program);
-        command.arg("start").arg("--stop-with-stdin");
+        command.arg("start").arg("--stop-with-stdin").env(COMPILED_MODULES, compiled);
         for setting in self.settings() {
             command.arg("--set").arg(setting);
         }
@@ -308,13 +325,18 @@ impl Member {
 
 /// Registers the frontends and waits until all are alive and have joined. Returns the rows of `SHOW
 /// FRONTENDS`.
-async fn form(members: &mut [Member], connector: &Connector) -> anyhow::Result<Rows> {
+async fn form(
+    members: &mut [Member],
+    connector: &Connector,
+    compiled: &Path,
+) -> anyhow::Result<Rows> {
     let progress = ProgressBar::new_spinner().with_message("starting frontends");
     progress.enable_steady_tick(LOOK_INTERVAL);
     let started = Instant::now();
     let mut last = anyhow!("no frontend answered");
     let mut knows_users = false;
-    while started.elapsed() < START_TIMEOUT {
+    let mut limit = StartLimit::new(START_TIMEOUT, compiled.to_owned());
+    while !progress.suspend(|| limit.is_over()) {
         for member in members.iter_mut() {
             if let Some(how) = member.ended() {
                 bail!("frontend {} did not start ({how}): {}", member.number, member.last_words());
@@ -356,9 +378,6 @@ async fn look(members: &[Member], connector: &Connector) -> anyhow::Result<Resul
         let mut rows = frontends.rows.iter();
         match rows.find(|row| table::cell(&frontends, row, "EditLogPort") == port) {
             None => {
-                if !share_modules(&members[0], member) {
-                    return Ok(Err(format!("frontend {} is starting", member.number)));
-                }
                 let kind = if member.observes { "OBSERVER" } else { "FOLLOWER" };
                 let add = format!("ALTER SYSTEM ADD {kind} \"{}\"", member.address());
                 execute(&mut client, &add, STATEMENT_TIMEOUT).await?;
@@ -375,23 +394,6 @@ async fn look(members: &[Member], connector: &Connector) -> anyhow::Result<Resul
         return Ok(Err(format!("{ready} of {} frontends have joined", members.len())));
     }
     Ok(Ok(frontends))
-}
-
-/// Gives a frontend that has not joined yet the modules that the first one has compiled. Otherwise
-/// all new frontends would compile the same modules at the same time, on the processors of one
-/// machine. Returns false if the data directory of the new frontend does not exist yet.
-fn share_modules(first: &Member, new: &Member) -> bool {
-    let [from, to] = [first, new].map(|member| member.dir.join("meta/modules"));
-    if !to.is_dir() {
-        return false;
-    }
-    for file in std::fs::read_dir(from).into_iter().flatten().flatten() {
-        if file.path().extension().is_some_and(|it| it == "module" || it == "functions") {
-            // A frontend compiles what it does not get.
-            let _ = std::fs::hard_link(file.path(), to.join(file.file_name()));
-        }
-    }
-    true
 }
 
 /// Stops the frontends: closes the standard input of each one, and waits until its process has

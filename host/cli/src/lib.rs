@@ -41,6 +41,7 @@ mod table;
 mod token;
 mod upgrade;
 mod verify;
+mod waiting;
 
 use std::num::NonZero;
 

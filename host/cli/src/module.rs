@@ -4,6 +4,7 @@ pub mod activate;
 mod bindings;
 mod cargo;
 pub mod check;
+mod compiling;
 mod dev;
 mod inspect;
 mod logs;
@@ -26,7 +27,7 @@ use quorate_lake::statements::{failure_in, is_transient};
 use quorate_wire::errors;
 
 use super::client::{Client, Endpoints, call_error, execute, rows};
-use super::{Exit, table};
+use super::{Exit, table, waiting};
 
 /// Number of bytes of a module's file in one message of an upload.
 const PART_BYTES: usize = 512 << 10;
@@ -180,11 +181,9 @@ pub async fn upload(
     if let Some(first) = parts.first_mut() {
         first.signature = signature;
     }
-    let response = client
-        .install_module(tokio_stream::iter(parts))
-        .await
-        .map_err(|status| call_error(&status))?
-        .into_inner();
+    let call = client.install_module(tokio_stream::iter(parts));
+    let response = waiting::with_progress("the cluster is compiling the module", call).await;
+    let response = response.map_err(|status| call_error(&status))?.into_inner();
     let (name, version) = (&response.name, &response.version);
     table::print(&format!("installed {name}@{version} at LSN {}", response.lsn))?;
     table::print(&format!("sha256 {}", response.digest))?;

@@ -8,10 +8,11 @@ mod plan;
 
 use std::io::{IsTerminal, stdin};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
+use quorate::compile_cache::COMPILE_TIMEOUT;
 use quorate::types::Level;
 use quorate_sql::quote_string;
 
@@ -19,12 +20,10 @@ use self::plan::{Catalog, Plan};
 use crate::client::{Client, Endpoints, execute, rows};
 use crate::module::{self, TIMEOUT, activate, check};
 use crate::start::CATALOG;
-use crate::{Exit, table};
+use crate::{Exit, table, waiting};
 
-/// Maximum time that frontends get to announce their levels, or to compile the catalog.
-const FRONTENDS_TIMEOUT: Duration = Duration::from_secs(300);
-/// Pause between two questions to the cluster.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+/// Maximum time that frontends get to announce their levels.
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The subjects of findings that the token of a breaking change accepts.
 const BREAKS: [&str; 2] = ["statements", "relations"];
@@ -112,7 +111,7 @@ fn is_confirmed() -> std::io::Result<bool> {
 /// Raises the level. A frontend announces its levels a moment after its start.
 async fn raise_level(client: &mut Client) -> Result<(), Exit> {
     let level = Level::NEWEST;
-    wait_for(&format!("announce level {level}"), async || {
+    waiting::for_frontends(&format!("announce level {level}"), ANNOUNCE_TIMEOUT, async || {
         let frontends = plan::frontends(client).await?;
         let silent = frontends.into_iter().filter(|frontend| frontend.newest < level);
         Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
@@ -137,7 +136,7 @@ async fn replace(
         statement = format!("{statement} BREAKING {}", quote_string(token));
     }
     let explain = format!("EXPLAIN {statement}");
-    wait_for(&format!("compile {to}"), async || {
+    waiting::for_frontends(&format!("compile {to}"), COMPILE_TIMEOUT, async || {
         let plan = rows(client, &explain, TIMEOUT).await?;
         match plan::property(&plan, "RefusedBy") {
             Some(refusal) => Err(anyhow!("{to} cannot run on {refusal}")),
@@ -161,28 +160,4 @@ async fn replace(
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
     activate::watch_migration(client).await
-}
-
-/// Waits until `missing` names no frontend any more. `task` is what these frontends must do.
-async fn wait_for(
-    task: &str,
-    mut missing: impl AsyncFnMut() -> anyhow::Result<String>,
-) -> anyhow::Result<()> {
-    let (deadline, mut shown) = (Instant::now() + FRONTENDS_TIMEOUT, String::new());
-    loop {
-        let names = missing().await?;
-        if names.is_empty() {
-            return Ok(());
-        }
-        anyhow::ensure!(
-            Instant::now() < deadline,
-            "{names} did not {task} within {} s; see ErrMsg in SHOW FRONTENDS",
-            FRONTENDS_TIMEOUT.as_secs()
-        );
-        if names != shown {
-            table::print_error(&format!("waiting for {names} to {task}"));
-            shown = names;
-        }
-        tokio::time::sleep(LOOK_INTERVAL).await;
-    }
 }

@@ -10,7 +10,7 @@
 mod attached;
 mod functions;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use self::functions::CompiledFunctions;
 use super::attempts::Attempt;
 use super::call_error::Fault;
 use super::module::LoadError;
-use crate::faults;
+use crate::compile_cache::{self, CompileLock};
 use crate::types::ModuleDigest;
 
 const MAGIC: [u8; 8] = *b"QRMODULE";
@@ -53,14 +53,15 @@ pub(super) fn component(
 ) -> Result<Component, LoadError> {
     let Some(directory) = directory else {
         let name = path(engine, digest, Path::new(""));
-        let carried = of_program(&name).or_else(|_| faults::read_compiled(&name));
+        let shared = || compile_cache::shared_path(&name).ok_or(io::ErrorKind::NotFound);
+        let carried = of_program(&name).or_else(|_| fs::read(shared()?));
         return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => Ok(component),
             Err(_) => load(engine, &compile(engine, bytes, None)?).map_err(invalid),
         };
     };
     let path = path(engine, digest, directory);
-    faults::fetch_compiled(&path);
+    compile_cache::fetch_compiled(&path);
     for read in [of_program, |path: &Path| fs::read(path)] {
         match read(&path).map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => return Ok(component),
@@ -78,10 +79,11 @@ pub(super) fn component(
         let Some(functions) = functions else { return Ok(()) };
         let (new, all) = (functions.count_new(), functions.count());
         tracing::info!("compiled {new} of the {all} functions of module {}", digest.short());
-        write(&path.with_extension(FUNCTIONS), &functions.pack())
+        let path = path.with_extension(FUNCTIONS);
+        write(&path, &functions.pack()).map(|()| compile_cache::share_compiled(&path))
     });
     match written {
-        Ok(()) => faults::share_compiled(&path),
+        Ok(()) => compile_cache::share_compiled(&path),
         Err(error) => {
             tracing::warn!("cannot keep compiled module {} in {path:?}: {error:#}", digest.short());
         }
@@ -89,8 +91,13 @@ pub(super) fn component(
     load(engine, &compiled).map_err(invalid)
 }
 
-/// Returns the functions of the program's own module and of the latest modules in `directory`, or
-/// `None` if the component is too small to gain from them.
+/// Waits while the module is being compiled elsewhere. `engine` is the last one that it needs.
+pub(super) fn lock(engine: &Engine, digest: ModuleDigest, directory: &Path) -> Option<CompileLock> {
+    CompileLock::take(&digest.to_string(), &path(engine, digest, directory))
+}
+
+/// Returns the functions of the program's own module and of the latest modules in `directory` and
+/// in the shared folder, or `None` if the component is too small to gain from them.
 fn earlier_functions(
     engine: &Engine,
     bytes: &[u8],
@@ -100,12 +107,19 @@ fn earlier_functions(
         return None;
     }
     let ending = format!("-{}.{FUNCTIONS}", settings(engine));
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let by_time: BTreeSet<_> = entries
+    let folders = [Some(directory.to_owned()), compile_cache::shared_folder()];
+    let entries = folders.into_iter().flatten().flat_map(fs::read_dir).flatten().flatten();
+    let by_name: BTreeMap<_, _> = entries
         .filter(|entry| entry.file_name().as_encoded_bytes().ends_with(ending.as_bytes()))
-        .filter_map(|entry| Some((entry.metadata().ok()?.modified().ok()?, entry.path())))
+        .map(|entry| (entry.file_name(), entry.path()))
         .collect();
-    let latest = by_time.iter().rev().take(FUNCTION_FILES_MAX).map(|(_, path)| fs::read(path));
+    let rank = |path: PathBuf| {
+        let facts = path.metadata().ok()?;
+        // Machine code is larger than WebAssembly, so a smaller file is that of another module.
+        Some((facts.len() >= bytes.len() as u64, facts.modified().ok()?, path))
+    };
+    let ranked: BTreeSet<_> = by_name.into_values().filter_map(rank).collect();
+    let latest = ranked.iter().rev().take(FUNCTION_FILES_MAX).map(|(.., path)| fs::read(path));
     let mut functions = CompiledFunctions::default();
     for file in latest.chain([of_program(Path::new(&ending))]).flatten().map(Bytes::from) {
         if let Ok(packed) = checked(&file) {

@@ -35,7 +35,7 @@ const ADVICE: [(&str, &str); 10] = [
 ];
 
 /// The frontends that must be able to run the module. By default, all voters must.
-#[derive(Args)]
+#[derive(Args, Clone, Copy, Default)]
 #[group(multiple = false)]
 pub struct GateArguments {
     /// Require only a majority of the voters to be able to run the module; the others stop applying
@@ -221,6 +221,15 @@ fn migration(modules: &Rows, beside: Option<&str>) -> Option<String> {
 }
 
 impl GateArguments {
+    /// Returns how many of the voters must be able to run the module.
+    pub(super) fn needed(&self, voters: usize) -> usize {
+        match (self.force, self.quorum) {
+            (true, _) => 0,
+            (_, true) => voters / 2 + 1,
+            _ => voters,
+        }
+    }
+
     pub(super) fn words(&self) -> &'static str {
         match (self.force, self.quorum) {
             (true, _) => " FORCE",

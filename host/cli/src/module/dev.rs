@@ -7,6 +7,7 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use quorate_sql::quote_string;
 
+use super::activate::GateArguments;
 use super::publish::{Approval, Listed, Order, put_in_force};
 use super::sources::{self, Sources};
 use super::{TIMEOUT, is_refusal, may_pass, project, stamp};
@@ -189,7 +190,7 @@ impl Publisher<'_> {
         let order = Order {
             as_default: self.arguments.default,
             approval: if is_development { Approval::All } else { Approval::Nothing },
-            gate: "",
+            gate: GateArguments::default(),
             // An author changes outcomes on purpose.
             replay_limit: Some(0),
             check_timeout: TIMEOUT,

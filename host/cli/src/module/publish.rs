@@ -10,7 +10,7 @@ use quorate_lake::statements::retold;
 use quorate_sql::quote_string;
 
 use super::activate::{self, GateArguments};
-use super::{TIMEOUT, bindings, check, project};
+use super::{TIMEOUT, bindings, check, compiling, project, stamp};
 use crate::client::{Client, Endpoints, latest_rows, rows};
 use crate::{Exit, table};
 
@@ -26,6 +26,9 @@ pub(super) struct Arguments {
     /// exists)
     #[arg(long)]
     signature: Option<PathBuf>,
+    /// Add digits of the file's digest to its version, so that each build can be published
+    #[arg(long, conflicts_with = "signature")]
+    stamp: bool,
     /// Replace the default module, such as the catalog, instead of running beside it
     #[arg(long)]
     default: bool,
@@ -49,8 +52,7 @@ pub(super) struct Arguments {
 pub(super) struct Order<'a> {
     pub as_default: bool,
     pub approval: Approval<'a>,
-    /// The words of the activation that say which frontends must be able to run the module.
-    pub gate: &'static str,
+    pub gate: GateArguments,
     pub replay_limit: Option<u64>,
     pub check_timeout: Duration,
     pub moves_bindings: bool,
@@ -80,20 +82,23 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
         project::manifest(folder).map_err(Exit::usage)?;
         project::build(folder).await?.component
     };
-    let (component, signature) = super::read_signed(&file, arguments.signature.as_deref())?;
+    let (component, signature) = match arguments.stamp {
+        true => (stamp::stamped(super::read(&file)?)?, None),
+        false => super::read_signed(&file, arguments.signature.as_deref())?,
+    };
     let (mut client, _) = endpoints.reach(&connector).await?;
     table::print_error(&format!("installing {}", file.display()));
     let uploaded = super::upload(&mut client, &component, signature).await;
     let module = uploaded.map_err(|Exit { code, error }| {
         let manifest = project::manifest_name(folder);
-        let own = &format!("raise the version in {manifest}, or use `quorate module dev`");
+        let own = &format!("raise the version in {manifest}, or add --stamp");
         let advised = |text: &str| text.replace("give the new file another version", own);
         Exit::new(code, retold(&error, advised))
     })?;
     let order = Order {
         as_default: arguments.default,
         approval: arguments.breaking.as_deref().map_or(Approval::Nothing, Approval::Token),
-        gate: arguments.gate.words(),
+        gate: arguments.gate,
         replay_limit: arguments.limit,
         check_timeout: Duration::from_secs(arguments.timeout),
         moves_bindings: arguments.move_bindings,
@@ -130,6 +135,7 @@ pub(super) async fn put_in_force(
         return activate::watch_migration_at(client, own.is_beside().then_some(&*own.name)).await;
     }
 
+    compiling::wait(client, module, order.gate).await?;
     table::print_error(&format!("checking {module} on a copy of the state"));
     let (limit, timeout) = (order.replay_limit, order.check_timeout);
     let checked = check::check_at(client, (module, is_beside), limit, timeout, &BREAKS);
@@ -150,7 +156,7 @@ pub(super) async fn put_in_force(
         }
     };
     let breaking = token.map(|token| format!(" BREAKING {}", quote_string(&token)));
-    let how = format!("{}{}", order.gate, breaking.unwrap_or_default());
+    let how = format!("{}{}", order.gate.words(), breaking.unwrap_or_default());
     activate::at_once(client, (&what, &how)).await?;
     if is_beside {
         table::print_error(&format!("next: quorate sql --module {} STATEMENT", own.name));

@@ -110,7 +110,8 @@ fn said(module: &ModuleStatus, node: NodeId) -> Option<&Option<String>> {
 
 /// Checks a module on this frontend and installs it through the log. Then waits until every voter
 /// has acknowledged or refused it, the deadline passes, or the remaining voters seem to be down.
-/// Installing the same file again is no error.
+/// Installing the same file again is no error. The deadline moves by the time that this frontend
+/// needs to compile the module.
 ///
 /// # Errors
 /// [`errors::UNUSABLE_MODULE`] for a file that is no usable module; a refusal by the state; no
@@ -129,7 +130,9 @@ pub async fn install(
         );
         return Err(Failure::of(errors::UNUSABLE_MODULE, message));
     }
+    let began = Instant::now();
     let manifest = inspect(cluster, component.clone()).await?;
+    let deadline = deadline + began.elapsed();
     upload(cluster, caller, manifest.digest, &component, deadline).await?;
     let command = HostCommand::InstallModule { manifest: manifest.clone(), signature };
     let lsn = cluster.run(caller, command, deadline).await?;
