@@ -11,7 +11,7 @@
 #   kubernetes helm, kubectl, kube-apiserver, kube-controller-manager, etcd and docker-compose, from
 #              conda-forge. Needs micromamba. Prints the folder of the programs
 #   c          the linker lld, which builds of modules in C need besides clang
-#   component  `cargo component`, with which authors can build modules (compiles for four minutes)
+#   component  `cargo component`, with which authors can build modules, from source
 #   python     Python 3.10 or later. Prints its name
 #   ruff       the linter for Python. Prints its path
 #   wheel      wheel, auditwheel and mypy. Prints their folder
@@ -25,11 +25,12 @@
 #   lychee     the checker of that site's links. Prints its path
 #   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
+#   qemu       qemu-x86_64, which emulates old processors
 #   etcd       etcd, for the comparison in `make bench`
 #   zookeeper  ZooKeeper with Java, for the same comparison
 #   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
-#              MB installed, under a minute). Prints their folder
+#              MB installed). Prints their folder
 #   s3fs       the files of PyIceberg for remote signing. Prints their folder
 #   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
@@ -110,15 +111,14 @@ source_of() {
 }
 
 # Compiles the source of RocksDB in the crate librocksdb-sys, with RocksDB's own build files and
-# clang. Forty files are compiled together, which takes four minutes on two cores instead of 22. On
-# x86-64, the target processor is `westmere`, the first with instructions for CRC32C. RocksDB
-# checksums every block with CRC32C, and would compute it in software otherwise.
+# clang, for every processor of this architecture. Many files are compiled together, which takes a
+# fifth of the time. xtask/rocksdb.cmake has the changes to that build.
 setup_rocksdb() {
-    local sys lz4 library portable=1 config="$root/.cargo/rocksdb.toml" wanted
+    local sys lz4 library recipe config="$root/.cargo/rocksdb.toml" wanted
     sys=$(source_of librocksdb-sys) && lz4=$(source_of lz4-sys)
     [ -n "$sys" ] && [ -n "$lz4" ] || die "cannot find the sources of RocksDB with cargo metadata"
-    [ "$(uname -m)" = x86_64 ] && portable=westmere
-    library=${QUORATE_CACHE:-$HOME/.cache/quorate}/rocksdb-${sys##*+}-$portable
+    recipe=$(cat "$root"/xtask/rocksdb{.cmake,-crc32c.cc} | sha256sum | cut -c 1-12)
+    library=${QUORATE_CACHE:-$HOME/.cache/quorate}/rocksdb-${sys##*+}-$recipe
     # Without ROCKSDB_STATIC, Cargo needs the library only when it links a program. The linker still
     # takes the static library, because the folder has no other.
     wanted=$(printf '# Written by xtask/setup.sh.\n[env]\nROCKSDB_LIB_DIR = "%s"' "$library")
@@ -130,15 +130,12 @@ setup_rocksdb() {
     install_packages cmake ninja-build procps
     local build="$library.build" log="$library.log" ninja
     mkdir -p "$build"
-    # RocksDB's library contains its command line tools, which no option leaves out.
-    printf '%s\n' 'file(GLOB_RECURSE tools tools/*.cc)' \
-        'set_source_files_properties(${tools} PROPERTIES HEADER_FILE_ONLY ON)' >"$build/no-tools.cmake"
     cmake -S "$sys/rocksdb" -B "$build" -G Ninja -Wno-dev \
         -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ \
-        -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG" \
-        -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib" -DPORTABLE=$portable \
-        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40 \
-        -DCMAKE_PROJECT_INCLUDE="$build/no-tools.cmake" \
+        -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG -w" \
+        -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib -ffunction-sections -fdata-sections" \
+        -DPORTABLE=1 -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=64 \
+        -DCMAKE_PROJECT_INCLUDE="$root/xtask/rocksdb.cmake" \
         -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
         -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
         >"$log" || die "cannot configure RocksDB: see $log"
@@ -146,10 +143,10 @@ setup_rocksdb() {
     nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
     ninja=$!
     if [ "${#meanwhile[@]}" != 0 ]; then
-        say "compiling Quorate and its libraries (fifteen minutes on two cores, RocksDB beside them)"
+        say "compiling Quorate and its libraries, and RocksDB beside them"
         "${meanwhile[@]}"
     fi
-    say "compiling RocksDB ${sys##*+} (up to four minutes on two cores, once for all clones)"
+    say "compiling RocksDB ${sys##*+} (once for all clones)"
     tail --pid=$ninja -s 0.2 -n 1 -f "$log" | sed -nu '/^\[/p' >&2
     wait $ninja || die "cannot compile RocksDB: see $log"
     mkdir -p "$library"
@@ -164,7 +161,7 @@ debian_target=/usr/lib/rustlib/wasm32-unknown-unknown/lib
 # Builds the standard library for wasm32-unknown-unknown with Debian's compiler and copies it into
 # the compiler's sysroot. Bitcode is embedded, because link-time optimisation of modules needs it.
 build_debian_std() {
-    say "building the standard library for wasm32-unknown-unknown (about two minutes)"
+    say "building the standard library for wasm32-unknown-unknown"
     local scratch
     scratch=$(mktemp -d)
     mkdir -p "$scratch/src"
@@ -211,7 +208,7 @@ setup_component() {
     setup_guest
     cargo component --version 2>/dev/null | grep -qF "$version" && return 0
     pkg-config --exists openssl 2>/dev/null || install_packages pkg-config libssl-dev
-    say "installing cargo-component $version from source (about four minutes on two cores)"
+    say "installing cargo-component $version from source"
     cargo install --quiet --locked --debug "cargo-component@$version" ||
         die "could not install cargo-component $version"
 }
@@ -229,7 +226,7 @@ setup_cargo_command() {
         return 0
     fi
     command -v cc >/dev/null || install_packages g++
-    say "installing cargo-$name $version from source (some minutes)"
+    say "installing cargo-$name $version from source"
     cargo install --quiet --locked --debug --force "cargo-$name@$version" ||
         die "could not install cargo-$name $version"
 }
@@ -241,7 +238,7 @@ setup_rust_program() {
     if command -v micromamba >/dev/null; then
         setup_conda "$1-$2" "$1 $2" "$1=$2" >/dev/null
     elif [ ! -x "$folder/bin/$1" ]; then
-        say "installing $1 $2 from source (some minutes)"
+        say "installing $1 $2 from source"
         cargo install --quiet --locked --debug --root "$folder" "$1@$2" ||
             die "could not install $1 $2"
     fi
@@ -271,7 +268,7 @@ setup_profdata() {
     fi
     command -v "$of_rustup" && return 0
     (install_packages "llvm-$llvm") && command -v "llvm-profdata-$llvm" ||
-        die "install llvm-profdata-$llvm, or add PGO=no to the command of make"
+        die "install llvm-profdata-$llvm, or leave out PGO=yes"
 }
 
 # Prints a Python that can create virtual environments and is not too old for the packages.
@@ -411,7 +408,7 @@ setup_lake() {
     # The folder is useless after an upgrade of Python, whose version is in the paths below.
     if [ ! -f "$folder/complete" ] || ! "$folder/bin/python" -c 'import pyiceberg' 2>/dev/null; then
         python=$(setup_python)
-        say "installing PyIceberg, DuckDB and an S3 server (150 MB to download, under a minute)"
+        say "installing PyIceberg, DuckDB and an S3 server (150 MB to download)"
         rm -rf "$folder"
         "$python" -m venv "$folder"
         # Prints the large downloads, which take most of the time.
@@ -443,7 +440,7 @@ setup_lake_tools() {
     exec 9>"$folder.lock"
     flock 9
     if [ ! "$folder/complete" -nt "$lake/complete" ]; then
-        say "installing Zamboni, dbt and Polars (under a minute)"
+        say "installing Zamboni, dbt and Polars"
         "$lake/bin/python" -m venv --clear --without-pip "$folder"
         echo "$lake"/lib/python3*/site-packages >"$(echo "$folder"/lib/python3*/site-packages)/lake.pth"
         "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-deps \
@@ -485,7 +482,7 @@ setup_azurite() {
     flock 9
     if [ ! -f "$folder/complete" ]; then
         command -v npm >/dev/null || install_packages nodejs npm
-        say "installing Azurite $version (up to three minutes)"
+        say "installing Azurite $version"
         rm -rf "$folder"
         npm install --silent --no-audit --no-fund --ignore-scripts --omit=optional \
             --prefix "$folder" "azurite@$version" >&2 || die "npm could not install Azurite $version"
@@ -525,7 +522,7 @@ setup_conda() {
     flock 9
     if [ ! -f "$folder/complete" ]; then
         command -v micromamba >/dev/null || die "$what need micromamba, which is missing"
-        say "installing $what (up to three minutes)"
+        say "installing $what"
         rm -rf "$folder"
         micromamba create --yes --quiet --prefix "$folder" --override-channels -c conda-forge \
             "$@" >&2 || die "micromamba could not install $what"
@@ -565,7 +562,7 @@ setup_spark() {
     setup_java
     if [ ! -f "$folder/complete" ]; then
         python=$(setup_python)
-        say "installing Spark $spark with Iceberg $iceberg (550 MB to download, two minutes)"
+        say "installing Spark $spark with Iceberg $iceberg (550 MB to download)"
         rm -rf "$folder"
         "$python" -m venv "$folder/installer"
         "$folder/installer/bin/python" -m pip install --quiet --disable-pip-version-check \
@@ -647,7 +644,7 @@ setup_rustberg() {
     folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/rustberg-$version-s3
     install_packages postgresql
     if [ ! -x "$folder/bin/rustberg" ]; then
-        say "installing rustberg $version from source (a quarter of an hour on two cores)"
+        say "installing rustberg $version from source"
         cargo install --quiet --locked --root "$folder" --no-default-features \
             --features cli,catalog-postgres,storage-s3 "rustberg@$version" >&2 ||
             die "could not install rustberg $version"
@@ -689,6 +686,7 @@ for part in "${parts[@]}"; do
     spark) setup_spark ;;
     flink) setup_flink ;;
     hive) setup_hive ;;
+    qemu) install_packages qemu-user ;;
     etcd) install_packages etcd-server ;;
     zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;
