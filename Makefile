@@ -5,58 +5,67 @@ quorate := $(target)/debug/quorate
 # Prints a heading like those of the set-up.
 say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 faults = --features quorate/fault-injection
+export RUSTC_WRAPPER ?= $(abspath xtask/rustc.sh)
+# Builds modules into $(target)/modules, with the xtask that `make build` has compiled.
+modules = CARGO_MANIFEST_DIR=$(abspath xtask) $(target)/debug/xtask modules --out $(target)/modules
 proof = cargo run --locked -p quorate-tests $(faults) --bin proof --
+optimised = cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package
 # Runs the benchmark. It has the profile of the server that it measures: slow clients would take
 # processor time from all systems, and hide differences between them.
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-# Three kinds of tests have targets of their own, which `.ci/run all` runs. The first kind needs a
-# tool that compiles for four minutes. The second tests the simulation instead of the program. The
-# third needs Trino, Spark and MinIO.
+# `make test` runs each test of today's product that needs only this build. The tests below have
+# targets of their own, which `make test-all` runs.
+release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_six::/)) & binary_id(quorate-tests::it))
+package_tests = (test(/^package::the_(debian|service|start)/) or test(/^package::systemd/) or test(/^deploy_guide::frontends/))
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
+author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|the_bindings)/)) - $(component_tests))
+slow_tests = ($(package_tests) or $(author_tests) or test(~outwait_a_compilation) or test(/^processors::/))
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino)::/) or test(/^lake_import::hive_/)
-# These need Flink, and run before a release.
 streaming_tests = test(/^flink::/)
-tests = not ($(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
+tests = not ($(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
 quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
+nextest = cargo nextest run --locked --workspace --no-fail-fast
 
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
+# Lists the targets of the sections that match $(1).
+list = @sed -n '/^\#\#\# $(1)/,/^\#\#\# /{s/^\#\#\# \($(1)\)/\n\1/p; s/^\([a-z-]*\):.*\#\# /  make \1\t/p}' Makefile | expand -t $(2)
+
 ### Every day
 
-help:             ## this list
-	@sed -n 's/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 26
+help:
+	$(call list,Every day,19)
 
 # A first cluster needs no optimised server, which compiles for more than twice as long.
-run demo: sooner = $(foreach crate,quorate quorate-host,--config profile.dev.package.$(crate).opt-level=0)
+run demo: sooner = --config profile.dev.package.quorate-host.opt-level=0
+# All clusters of this checkout compile each module once.
+run demo: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
 
-run: build        ## a cluster of three frontends on this machine; args=--reset starts over
-	@$(quorate) dev --frontends 3 $(args)
+run: build        ## three frontends with a sample; args=--reset starts over
+	@xtask/run.sh $(quorate) $(args)
 
-demo: build       ## the main job shown: SQL, a restore, failover, hot swap, a rule, dbt on a branch
-	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+demo: build       ## SQL, a restore, failover, hot swap, a rule, dbt on a branch
+	@QUORATE_QUICK_CATALOG=yes $(modules) catalog@2.0.0 needs-owner
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
 		$(target)/modules/needs-owner-1.0.0.wasm "$$(xtask/setup.sh lake-tools)"
 
-test-quick: test-build  ## the tests that start no cluster
-	@xtask/setup.sh c
-	@cargo nextest run --locked --workspace --no-fail-fast -E '$(quick_tests)'
+t:                ## name=PART: the tests with such a name, by the cheapest build
+	@xtask/one-test.sh "$$name" $(args)
 
-test: test-build  ## all tests but those of the other targets that begin with test-
-	@xtask/setup.sh c package
-	@xtask/setup.sh promtool >/dev/null
-	$(call say,compiling the tests (ten minutes on two cores the first time))
-	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+test: compile-tests  ## the tests of today's product, with real clusters and clients
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
-	@$(target)/debug/proof precompile
-	@cargo nextest run --locked --workspace --no-fail-fast --test-threads $(threads) -E '$(tests)'
+	@$(nextest) --test-threads $(threads) -E '$(tests)'
+
+test-all:         ## also old releases, packages, engines, console and wheel
+	@xtask/test-all.sh
 
 lint: setup       ## formatting, lints and types of Rust, Python and the console
 	cargo fmt --check
@@ -67,28 +76,67 @@ lint: setup       ## formatting, lints and types of Rust, Python and the console
 	xtask/setup.sh console && cd host/console && npm run --silent lint
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
-sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
-	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
-
-docs:             ## the manual as a site with search, in target/docs/site; checks links and anchors
+docs:             ## the manual as a site, in target/docs/site; checks its links
 	@python=$$(xtask/setup.sh python) && "$$python" -B xtask/docs.py $(target)/docs
 
+wheel: $(if $(PROGRAM),,production)  ## an optimised program for pip, in target/package
+	$(call say,making the wheel)
+	@xtask/wheel.sh $(or $(PROGRAM),$(target)/package/production/quorate) $(target)/package
+
+package: production  ## the same as a Debian package and as a tarball
+	$(call say,making the packages)
+	@xtask/setup.sh package
+	@rm -f $(target)/package/quorate_*.deb $(target)/package/quorate-*.tar.gz
+	@xtask/package.sh $(target)/package/production/quorate $(target)/package
+
+help-all:         ## all other targets: single kinds of tests, proofs, benchmarks
+	$(call list,[A-Z].*,26)
+
+### Set-up and builds
+
 setup:            ## install what the build needs and this machine lacks
-	@xtask/setup.sh host guest client
+	@xtask/setup.sh host guest
+
+setup-component:  ## install `cargo component`
+	@xtask/setup.sh component
 
 build:            ## the program, with the catalog in it
-	@xtask/setup.sh guest client host -- cargo build --locked -p quorate --lib $(features) $(sooner)
-	$(call say,compiling Quorate (fifteen minutes on two cores the first time))
-	@cargo build --locked -p quorate $(features) $(sooner)
+	@xtask/setup.sh guest client host -- cargo build --locked -p quorate -p xtask --lib $(features) $(sooner)
+	$(call say,compiling Quorate; the README says how long a first build takes)
+	@cargo build --locked -p quorate -p xtask $(features) $(sooner)
+	@mkdir -p $(target)/debug/compiled-modules
 
 test-build:       ## the same with the crash points and defects that tests inject
 	@$(MAKE) --no-print-directory build features='$(faults)'
 	@xtask/setup.sh tests
 
+# One call of Cargo builds the program and the tests, so that no processor waits for the program.
+compile-tests:
+	@xtask/setup.sh guest client c tests host -- cargo build --locked --workspace --lib $(faults)
+	@xtask/setup.sh promtool >/dev/null
+	$(call say,compiling the program and the tests)
+	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	$(call say,compiling the modules to machine code)
+	@$(target)/debug/proof precompile
+
 bindings: setup   ## the SDK's bindings, after a change of wit/
 	cargo run --locked -p xtask --features bindings -- bindings
 
 ### More tests
+
+test-quick: test-build  ## the tests that start no cluster
+	@xtask/setup.sh c
+	@$(nextest) -E '$(quick_tests)'
+
+test-releases: compile-tests  ## the data and the modules of the releases before the last one
+	@$(nextest) -E '$(release_tests)'
+
+test-slow: compile-tests  ## packages, authors' crates, a slow compiler, and old processors under QEMU
+	@xtask/setup.sh package qemu
+	@$(nextest) -E '$(slow_tests)'
+
+sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
+	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
 trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
 	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
@@ -100,17 +148,18 @@ ifeq ($(shell command -v micromamba),)
 else
 	@$(MAKE) --no-print-directory test-build
 	@xtask/setup.sh lake engines spark hive provider >/dev/null
-	@cargo nextest run --locked --workspace --no-fail-fast -E '$(engine_tests)'
+	@$(nextest) -E '$(engine_tests)'
 endif
 
 test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
-	@cargo run --locked --quiet -p xtask -- modules --out $(target)/modules catalog needs-owner
+	@$(modules) catalog needs-owner
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		nginx=$$(xtask/setup.sh nginx) && spark=$$(xtask/setup.sh spark) && QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
-		"$$node" --test --test-concurrency=1 --test-reporter=spec host/console/tests/*.test.js
+		"$$node" --test --test-concurrency=1 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \
+		$(or $(files),host/console/tests/*.test.js)
 
 test-wheel: $(if $(PROGRAM),,test-build)  ## the wheel in a new environment: sample, compaction, pytest fixtures, the README's commands
 	@tests/wheel/run.sh $(or $(PROGRAM),$(quorate)) $(args)
@@ -122,10 +171,10 @@ else
 	@python=$$(xtask/setup.sh python) && xtask/api-server.sh "$$python" -B tests/chart/test_chart.py $(args)
 endif
 
-test-component: test-build  ## modules built by `cargo component` behave as the shipped ones
+test-component: compile-tests  ## modules built by `cargo component` behave as the shipped ones
 	@xtask/setup.sh component
 	@node=$$(xtask/setup.sh node) && PATH="$$PATH:$${node%/*}" \
-		cargo nextest run --locked --workspace --no-fail-fast -E '$(component_tests)'
+		$(nextest) -E '$(component_tests)'
 
 test-defects: test-build  ## the simulation finds each defect that is injected on purpose
 	@cargo nextest run --locked --workspace -E '$(defect_tests)'
@@ -158,23 +207,15 @@ advisories:       ## known holes in the dependencies; needs the internet
 	@xtask/setup.sh deny
 	cargo deny --locked check advisories
 
-production: setup ## the program with all optimisations: target/package/production/quorate; PGO=no takes half as long
-ifeq ($(PGO),no)
-	$(call say,compiling Quorate without a profile (twenty minutes the first time))
-	@cargo build --locked -p quorate $(also) --profile production --target-dir $(target)/package
-else
+production:       ## the optimised program: target/package/production/quorate; PGO=yes builds twice, with a profile
+ifeq ($(PGO),yes)
+	@xtask/setup.sh host guest
 	@xtask/pgo.sh $(target)/package
+else
+	@xtask/setup.sh guest host -- $(optimised) --lib
+	$(call say,compiling the optimised program)
+	@$(optimised)
 endif
-
-package: production  ## the same as a Debian package and as a tarball, in target/package
-	$(call say,making the packages)
-	@xtask/setup.sh package
-	@rm -f $(target)/package/quorate_*.deb $(target)/package/quorate-*.tar.gz
-	@xtask/package.sh $(target)/package/production/quorate $(target)/package
-
-wheel: $(if $(PROGRAM),,production)  ## the same as a wheel for pip, in target/package
-	$(call say,making the wheel)
-	@xtask/wheel.sh $(or $(PROGRAM),$(target)/package/production/quorate) $(target)/package
 
 test-package: production  ## installs, starts, upgrades and removes the Debian package; needs root
 	@xtask/setup.sh package
@@ -187,7 +228,7 @@ image: production ## the program as a container image: target/package/image, and
 
 ### Proofs
 
-sim-long: setup   ## the same for hours: MINUTES=n
+sim-long: setup   ## the simulation for hours: MINUTES=n
 	$(proof) sim --minutes $(or $(MINUTES),120) --from $(or $(FROM),10000) $(args)
 
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
@@ -218,13 +259,13 @@ prove-kubernetes: $(if $(PROGRAM),,build)  ## the chart's pods restart, lose vol
 
 security_tests = access|accounts|connections|greedy|join_token|outsiders|secure_clients|strangers|tls
 prove-security: test-build  ## the tests that attack every port; those from another machine need root
-	@cargo nextest run --locked --workspace --no-fail-fast \
+	@$(nextest) \
 		-E 'binary_id(quorate-tests::it) & test(/^($(security_tests))::/)' $(args)
 
 ### Benchmarks
 
 # The clients of the benchmarks link `catalog`, which is also a `cdylib`, so Cargo compiles its
-# libraries with other flags. With PGO=no, naming it in the server's build lets both builds share
+# libraries with other flags. Without a profile, naming it in the server's build lets both builds share
 # all libraries.
 bench bench-lake: also = -p catalog
 

@@ -54,7 +54,7 @@ files="
 644 README.md             usr/share/doc/quorate/README.md         README.md
 644 SECURITY.md           usr/share/doc/quorate/SECURITY.md       SECURITY.md
 644 ARCHITECTURE.md       usr/share/doc/quorate/ARCHITECTURE.md   ARCHITECTURE.md
-$(printf '644 %s usr/share/doc/quorate/%s %s\n' $(printf '%s\n' docs/*.md docs/*/*.md docs/*/*.png | sed 'p;p'))
+$(printf '644 %s usr/share/doc/quorate/%s %s\n' $(printf '%s\n' docs/*.md docs/*/*.md docs/*/*.{png,svg} | sed 'p;p'))
 "
 
 version=${version:-$("$program" --version | cut -d ' ' -f 2)}

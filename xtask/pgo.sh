@@ -35,11 +35,11 @@ counting() {
         LLVM_PROFILE_FILE="$work/%m.profraw" "$@"
 }
 
-say "compiling Quorate with counters (twenty minutes on two cores the first time)"
+say "compiling Quorate with counters"
 build "$first" -Cprofile-generate
 
 if [ "$first/$program" -nt "$counts" ]; then
-    say "counting under load (two minutes)"
+    say "counting under load"
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cargo run --locked --quiet -p xtask -- modules --out "$work" kv@1.0.0 >/dev/null
@@ -54,7 +54,7 @@ if [ "$first/$program" -nt "$counts" ]; then
     mv "$counts.new" "$counts"
 fi
 
-say "compiling Quorate for these counts (twenty minutes on two cores)"
+say "compiling Quorate for these counts"
 build "$target" -Cprofile-use="$counts"
 # The old file can be a link to one of Cargo's own.
 cp --remove-destination "$target/$program" "$target/production/quorate"

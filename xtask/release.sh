@@ -17,11 +17,11 @@ if [ ! -x "$folder/quorate" ]; then
         echo "this clone lacks commit $release: run \`git fetch --unshallow\`" >&2
         exit 1
     fi
-    printf '\033[1m==> compiling release %s (a quarter of an hour, once)\033[0m\n' "$release" >&2
+    printf '\033[1m==> compiling release %s (once for all clones)\033[0m\n' "$release" >&2
     mkdir -p "$folder/source"
     git -C "$root" archive "$release" | tar -x -C "$folder/source"
     # The release has its own set-up, compiler version and flags.
-    env -u CARGO_TARGET_DIR -u MAKEFLAGS make -C "$folder/source" build >&2 9>&-
+    env -u CARGO_TARGET_DIR -u MAKEFLAGS -u RUSTC_WRAPPER make -C "$folder/source" build >&2 9>&-
     mv "$folder/source/target/debug/quorate" "$folder/quorate"
     rm -rf "$folder/source"
 fi

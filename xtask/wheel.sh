@@ -36,7 +36,7 @@ info=$work/files/quorate-$version.dist-info
 mkdir -p "$scripts"
 # Crash reports need the names of functions. `strip` would remove what `precompile` adds.
 strip --strip-debug -o "$work/stripped" "$program"
-"$work/stripped" precompile "$scripts/quorate"
+"$work/stripped" precompile --small "$scripts/quorate"
 install -D -m 644 -t "$work/files/quorate" python/quorate/*.py python/quorate/py.typed
 install -D -m 644 -t "$info" python/dist-info/*
 install -D -m 644 -t "$info/licenses" LICENSE

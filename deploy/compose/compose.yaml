@@ -32,7 +32,7 @@ services:
   quorate:
     <<: *quorate
     # Only if the image is missing. Profile-guided optimisation would double the time.
-    build: {context: ../.., args: {PGO: "no"}}
+    build: {context: ../..}
     depends_on:
       minio: {condition: service_healthy}
     environment:

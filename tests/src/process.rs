@@ -27,7 +27,7 @@ pub struct Frontend {
     pub(crate) forwarded: Option<(u16, u16)>,
     /// A command that sets up the environment of the program and then replaces itself by the
     /// program (`exec`). Empty if there is none.
-    pub(crate) wrapper: Vec<String>,
+    pub wrapper: Vec<String>,
     /// The address of a frontend to join through, for the next starts.
     pub helper: Option<String>,
     module: Option<PathBuf>,
@@ -231,7 +231,7 @@ impl Frontend {
     }
 
     /// Returns the arguments `--set KEY=VALUE` for all settings of this frontend.
-    pub(crate) fn setting_arguments(&self) -> Vec<String> {
+    pub fn setting_arguments(&self) -> Vec<String> {
         let [edit_log, rpc, query, http, rest] = self.ports;
         let own = [
             format!("meta_dir={}", self.meta_dir().display()),

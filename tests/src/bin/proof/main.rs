@@ -11,7 +11,7 @@ mod sim;
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use quorate::wasm::{Runtime, RuntimeOptions};
-use quorate_tests::modules::{CATALOG_1, CATALOG_2};
+use quorate_tests::modules::{CATALOG_1, CATALOG_2, FAULTY, KV, KV_2, KV_TWIN, LEASE};
 use quorate_tests::prove::network::Internal;
 use quorate_tests::prove::{Selection, lake, maintenance, upgrade, writers};
 
@@ -59,7 +59,7 @@ enum Command {
         #[command(flatten)]
         options: upgrade::Options,
     },
-    /// Puts the machine code of both catalogs among the compiled modules that tests share
+    /// Puts the machine code of this repository's modules among the compiled modules that tests share
     Precompile,
     #[command(flatten)]
     Internal(Internal),
@@ -119,8 +119,8 @@ fn precompile() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let runtime = Runtime::new(RuntimeOptions { read_slots: 1 })?;
     let runtime = runtime.with_artefact_directory(folder.path());
-    for catalog in [CATALOG_1, CATALOG_2] {
-        runtime.load(&std::fs::read(catalog)?)?;
+    for module in [KV, KV_TWIN, KV_2, LEASE, FAULTY, CATALOG_1, CATALOG_2] {
+        runtime.load(&std::fs::read(module)?)?;
     }
     Ok(())
 }

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Starts the cluster of `make run`: three frontends with the sample and the compactor. Writes the
+# file target/env, which gives a shell the program, and a Python with PyIceberg and DuckDB.
+#
+# Usage: xtask/run.sh PROGRAM [ARGUMENT OF `quorate dev`]...
+set -euo pipefail
+program=$(realpath "${1:?usage: xtask/run.sh PROGRAM [ARGUMENT]...}")
+root=$(cd "$(dirname "$0")/.." && pwd)
+shift
+
+folders=${program%/*}
+if clients=$("$root/xtask/setup.sh" lake-tools); then
+    folders+=:$clients/bin
+else
+    echo 'The cluster starts without the compactor, and target/env has no Python clients.' >&2
+fi
+mkdir -p target
+printf 'export PATH=%q:"$PATH"\n' "$folders" >target/env
+. target/env
+printf 'In another terminal, `. target/env` gives you quorate, and python with the clients.\n' >&2
+
+defaults=()
+[[ " $* " == *" --frontends"* ]] || defaults+=(--frontends 3)
+[[ " $* " == *" --sample "* || " $* " == *" --module"* ]] || defaults+=(--sample)
+PYTHONPATH=$root/python exec "$program" dev "${defaults[@]}" "$@"
