@@ -6,12 +6,25 @@ use std::process::Command;
 use quorate_tests::lake::{self, Python, S3};
 use quorate_tests::{Cluster, Ended};
 
+/// Returns the folder of the Python that has the packages of `xtask/lake-tools.txt`.
+fn programs() -> PathBuf {
+    let tools =
+        Ended::of(Command::new(xtask::workspace().join("xtask/setup.sh")).arg("lake-tools"));
+    PathBuf::from(tools.expect(0, &[]).trim()).join("bin")
+}
+
+/// Runs tests of the compactor that need no cluster.
+fn run_alone(names: &[&str]) {
+    let root = xtask::workspace();
+    let mut command = Python::new().prepare(Command::new(programs().join("python")));
+    command.env("PYTHONPATH", root.join("python")).current_dir(root.join("tests/lake"));
+    Ended::of(command.args(["-B", "-m", "unittest"]).args(names)).expect(0, &[]);
+}
+
 /// Runs tests of `tests/lake` with the packages of `xtask/lake-tools.txt`, on a frontend that finds
 /// the compactor. The warehouse is a folder unless there is a server.
 fn run(names: &str, server: Option<&S3>) {
-    let (root, dir) = (xtask::workspace(), crate::folder());
-    let tools = Ended::of(Command::new(root.join("xtask/setup.sh")).arg("lake-tools"));
-    let programs = PathBuf::from(tools.expect(0, &[]).trim()).join("bin");
+    let (root, dir, programs) = (xtask::workspace(), crate::folder(), programs());
     let path = std::env::var("PATH").expect("tests have a PATH");
     let mut environment = server.map(S3::environment).unwrap_or_default();
     environment.extend([
@@ -38,6 +51,16 @@ fn run(names: &str, server: Option<&S3>) {
 #[test]
 fn the_compactor_keeps_all_rows_or_refuses_the_table() {
     run("test_compaction.Kinds", None);
+}
+
+#[test]
+fn the_compactor_keeps_values_and_layout_or_names_the_column() {
+    run_alone(&["test_compaction_values", "test_compaction_layout"]);
+}
+
+#[test]
+fn the_proof_of_a_compaction_finds_a_wrong_writer_and_passes_random_files() {
+    run_alone(&["test_compaction_proof", "test_compaction_random"]);
 }
 
 #[test]

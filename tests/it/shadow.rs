@@ -227,6 +227,10 @@ fn one_check_runs_at_a_time_and_ends_with_its_statement() {
     eventually("the copies of the check are removed", || {
         (!frontend.meta_dir().join("shadow").exists()).then_some(())
     });
-    let error = client.error("SET query_timeout = 2; CHECK MODULE 'faulty@1.0.0'", "3024");
-    assert!(error.contains("query_timeout"), "{error}");
+    // The thread of the check has a low priority, and ends a moment after its copies.
+    let error = eventually("another check may begin", || {
+        let error = client.error("SET query_timeout = 2; CHECK MODULE 'faulty@1.0.0'", "ERROR");
+        (!error.contains("one at a time")).then_some(error)
+    });
+    assert!(error.contains("3024") && error.contains("query_timeout"), "{error}");
 }
