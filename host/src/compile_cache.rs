@@ -1,14 +1,14 @@
 //! The folder in which the frontends of one machine share compiled modules. With it, one frontend
 //! compiles a module while the others wait. `quorate dev` and the tests use such a folder.
 //!
-//! The folder is only a cache: after any error, a frontend compiles the module itself. Frontends run
-//! the machine code in it, so it needs the same protection as their data directories.
+//! The folder is only a cache: after any error, a frontend compiles the module itself. Frontends
+//! run the machine code in it, so it needs the same protection as their data directories.
 
 use std::cmp::Reverse;
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 /// The environment variable that names the shared folder. An absent folder is not used.
 pub const COMPILED_MODULES: &str = "QUORATE_COMPILED_MODULES";
@@ -18,8 +18,8 @@ pub const COMPILED_FOLDER: &str = "compiled-modules";
 /// a busy machine.
 pub const COMPILE_TIMEOUT: Duration = Duration::from_mins(20);
 
-/// The size of the shared folder, beyond which the least recently used files are removed. One
-/// build of the catalog takes about a twentieth.
+/// The size of the shared folder, beyond which the oldest files are removed. That is room for
+/// over ten builds of the catalog.
 const FOLDER_BYTES_MAX: u64 = 4 << 30;
 /// The extension of a file that is locked while a module is compiled.
 const LOCK: &str = "lock";
@@ -47,9 +47,8 @@ pub(crate) fn shared_path(file: &Path) -> Option<PathBuf> {
 pub fn fetch_compiled(file: &Path) {
     if let Some(shared) = shared_path(file)
         && !file.exists()
-        && link(&shared, file).is_ok()
     {
-        let _ = File::open(shared).and_then(|used| used.set_modified(SystemTime::now()));
+        let _ = link(&shared, file);
     }
 }
 
@@ -75,7 +74,7 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
     renamed
 }
 
-/// Removes the least recently used compiled files, until the others fit into `bytes_max`.
+/// Removes the oldest compiled files, until the others fit into `bytes_max`.
 fn shrink(folder: &Path, bytes_max: u64) {
     let found = with_extension(folder, &["module", "functions", "partial"]).filter_map(|path| {
         let facts = path.metadata().ok()?;
@@ -172,7 +171,7 @@ mod tests {
         for (second, name) in (0..).zip(names) {
             let file = File::create(folder.path().join(name)).unwrap();
             file.set_len(10).unwrap();
-            file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(second)).unwrap();
+            file.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(second)).unwrap();
         }
         shrink(folder.path(), 20);
         assert_eq!(names.map(|it| folder.path().join(it).exists()), [true, false, true, true]);

@@ -4,14 +4,20 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
+from pathlib import Path
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 # The first line of a block that the reader saves.
 FILE = re.compile(r"(?:#|--) ((?:\w+/)?\w+\.(?:py|sql|yml))\n")
 START = "quorate dev --sample --frontends 1"
 # `make test-wheel` has built the wheel and entered a new environment.
-PREPARED = "make wheel PGO=no\npython3 -m venv target/venv && . target/venv/bin/activate\n"
+PREPARED = "make wheel\npython3 -m venv target/venv && . target/venv/bin/activate\n"
+# The test has the program, so only the script that `make run` calls is left.
+RUN = "make run\n"
+RUN_SCRIPT = Path(__file__).resolve().parents[2] / "xtask/run.sh"
+ENTER = ". target/env\n"
 RUNNERS = {"sh": ["bash", "-euo", "pipefail"], "python": ["python"], "sql": ["quorate", "sql"]}
 BLOCK_SECONDS_MAX = 300
 
@@ -30,6 +36,18 @@ class Reader:
         server = subprocess.Popen(words, cwd=self.folder, env=self.variables, **pipes)
         addresses = json.loads(self.ending.enter_context(server).stdout.readline())
         self.join(addresses["iceberg"], f"127.0.0.1:{addresses['rpc_port']}")
+
+    def make_run(self):
+        """Starts the cluster of `make run`. Later blocks find only the programs of target/env."""
+        program = Path(shutil.which("quorate"))
+        alone = self.folder / "target/debug/quorate"
+        alone.parent.mkdir(parents=True)
+        os.link(program, alone)
+        folders = self.variables["PATH"].split(":")
+        self.variables["PATH"] = ":".join(one for one in folders if Path(one) != program.parent)
+        self.variables["QUORATE_CACHE"] = os.environ["QUORATE_CACHE"]
+        self.start(shlex.join([str(RUN_SCRIPT), str(alone)]))
+        _, self.variables["PATH"] = self.type("sh", f'{ENTER}printf %s "$PATH"')
 
     def join(self, uri, endpoints):
         """Sends the blocks to the cluster with these addresses."""
@@ -60,6 +78,9 @@ class Reader:
         assert any(kind == "text" for kind, _ in blocks), "the page shows no output"
         for (kind, code), (next_kind, text) in zip(blocks, [*blocks[1:], ("", "")], strict=True):
             if kind in ("text", "json"):
+                continue
+            if code == RUN:
+                self.make_run()
                 continue
             wanted = text if next_kind == "text" else ""
             code, start, rest = code.removeprefix(PREPARED).partition(START)

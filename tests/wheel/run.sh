@@ -13,9 +13,9 @@ cd "$work"
 python=$("$root/xtask/setup.sh" python)
 clients=$("$root/xtask/setup.sh" lake)
 QUORATE_NODE=$("$root/xtask/setup.sh" console chromium node)
-echo 'making the wheel (a minute)'
+echo 'making the wheel'
 QUORATE_WHEEL=$("$root/xtask/wheel.sh" --draft "$program" "$work")
-export QUORATE_NODE QUORATE_WHEEL
+export QUORATE_NODE QUORATE_WHEEL QUORATE_CACHE=${clients%/*}
 
 "$python" -m venv environment
 SECONDS=0

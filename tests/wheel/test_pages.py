@@ -11,6 +11,8 @@ import pytest
 from pages import START, Reader
 
 ROOT = Path(__file__).resolve().parents[2]
+# `tests/it/readme.rs` runs the first three sections, and a test below the last one.
+TESTED_ELSEWHERE = ("Deploy\n", "Build the catalog\n", "Swap it while", "Install with pip\n")
 # The first section of these guides is a task on the sample.
 GUIDES = [
     "engines/pyiceberg",
@@ -34,10 +36,16 @@ def reader(tmp_path):
 
 @pytest.mark.parametrize("page", ["README.md", "docs/start/quickstart.md"])
 def test_a_newcomer_sees_what_the_page_shows(reader, page):
+    sections = (ROOT / page).read_text("utf-8").split("\n## ")
+    reader.follow("\n".join(one for one in sections if not one.startswith(TESTED_ELSEWHERE)))
+
+
+def test_pip_installs_a_wheel_that_serves_the_sample(reader):
     wheel, packages = Path(os.environ["QUORATE_WHEEL"]), reader.folder / "target/package"
     packages.mkdir(parents=True)
     (packages / wheel.name).symlink_to(wheel.resolve())
-    reader.follow((ROOT / page).read_text("utf-8"))
+    _, _, *tasks, install = (ROOT / "docs/start/quickstart.md").read_text("utf-8").split("\n## ")
+    reader.follow("\n".join([install, *tasks]))
 
 
 @pytest.mark.parametrize("guide", GUIDES)
