@@ -8,13 +8,17 @@ program=$(realpath "${1:?usage: xtask/run.sh PROGRAM [ARGUMENT]...}")
 root=$(cd "$(dirname "$0")/.." && pwd)
 shift
 
-folders=${program%/*}
+mkdir -p target/bin
+ln -sf "$program" target/bin/quorate
+folders=$PWD/target/bin
 if clients=$("$root/xtask/setup.sh" lake-tools); then
     folders+=:$clients/bin
+    printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q "$@"\n' "$root/python" \
+        "$clients/bin/quorate-compact" >target/bin/quorate-compact
+    chmod +x target/bin/quorate-compact
 else
     echo 'The cluster starts without the compactor, and target/env has no Python clients.' >&2
 fi
-mkdir -p target
 printf 'export PATH=%q:"$PATH"\n' "$folders" >target/env
 . target/env
 printf 'In another terminal, `. target/env` gives you quorate, and python with the clients.\n' >&2
@@ -22,4 +26,4 @@ printf 'In another terminal, `. target/env` gives you quorate, and python with t
 defaults=()
 [[ " $* " == *" --frontends"* ]] || defaults+=(--frontends 3)
 [[ " $* " == *" --sample "* || " $* " == *" --module"* ]] || defaults+=(--sample)
-PYTHONPATH=$root/python exec "$program" dev "${defaults[@]}" "$@"
+exec "$program" dev "${defaults[@]}" "$@"

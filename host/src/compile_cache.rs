@@ -109,11 +109,20 @@ impl CompileLock {
         let result = shared_path(file).unwrap_or_else(|| file.to_owned());
         let path = result.with_file_name(format!("{name}.{LOCK}"));
         let deadline = Instant::now() + COMPILE_TIMEOUT;
+        let mut has_told = false;
         while !file.exists() && !result.exists() && Instant::now() < deadline {
             let lock = File::create(&path).ok()?;
             match lock.try_lock() {
                 Ok(()) => return Some(Self { path, _file: lock }),
-                Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),
+                Err(TryLockError::WouldBlock) => {
+                    if !std::mem::replace(&mut has_told, true) {
+                        tracing::info!(
+                            "waiting for the holder of {path:?} to compile the module; if that \
+                             process hangs, end it or delete the file"
+                        );
+                    }
+                    std::thread::sleep(LOCK_PAUSE);
+                }
                 Err(TryLockError::Error(_)) => break,
             }
         }

@@ -140,7 +140,7 @@ fn publish_dev_and_a_daemon_outwait_a_compilation_of_over_two_minutes() {
 
     let seconds = |line: &str| line.rsplit_once('(')?.1.strip_suffix(" s)")?.parse::<u32>().ok();
     for (command, _) in &mut commands {
-        command.read_until(|line| line.contains("compiling") && seconds(line) > Some(125));
+        command.read_until(|line| line.contains("compil") && seconds(line) > Some(125));
     }
     drop(locks);
     for (command, success) in &mut commands {

@@ -182,8 +182,15 @@ pub async fn upload(
         first.signature = signature;
     }
     let call = client.install_module(tokio_stream::iter(parts));
-    let response = waiting::with_progress("the cluster is compiling the module", call).await;
-    let response = response.map_err(|status| call_error(&status))?.into_inner();
+    let response =
+        waiting::with_progress("waiting for the frontend to compile and install it", call).await;
+    let response = response.map_err(|status| match call_error(&status) {
+        refusal if failure_in(&refusal).is_some() => refusal,
+        lost => {
+            lost.context("the installation has no answer; it is safe to run this command again")
+        }
+    });
+    let response = response?.into_inner();
     let (name, version) = (&response.name, &response.version);
     table::print(&format!("installed {name}@{version} at LSN {}", response.lsn))?;
     table::print(&format!("sha256 {}", response.digest))?;

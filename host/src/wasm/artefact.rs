@@ -116,7 +116,9 @@ fn earlier_functions(
     let rank = |path: PathBuf| {
         let facts = path.metadata().ok()?;
         // Machine code is larger than WebAssembly, so a smaller file is that of another module.
-        Some((facts.len() >= bytes.len() as u64, facts.modified().ok()?, path))
+        let is_large = facts.len() >= bytes.len() as u64;
+        let is_installed = directory.join(path.file_name()?).with_extension("module").exists();
+        Some((is_large, is_installed, facts.modified().ok()?, path))
     };
     let ranked: BTreeSet<_> = by_name.into_values().filter_map(rank).collect();
     let latest = ranked.iter().rev().take(FUNCTION_FILES_MAX).map(|(.., path)| fs::read(path));

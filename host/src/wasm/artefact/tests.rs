@@ -54,6 +54,18 @@ fn a_module_keeps_its_functions_after_its_predecessor_is_removed() {
 }
 
 #[test]
+fn the_functions_of_an_installed_module_count_before_newer_ones() {
+    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    let installed = keep(&engine, &multiplying_by(&[3, 5]), directory.path());
+    fs::File::open(installed).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    for factor in (7..).step_by(2).take(FUNCTION_FILES_MAX) {
+        let other = keep(&engine, &multiplying_by(&[factor]), directory.path());
+        fs::remove_file(other.with_extension("module")).unwrap();
+    }
+    assert_eq!(newly_compiled(&engine, &multiplying_by(&[5, 3]), directory.path()), 0);
+}
+
+#[test]
 fn damaged_functions_and_those_of_another_engine_are_not_used() {
     let (apply, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
     let bytes = multiplying_by(&[3, 5, 7]);
