@@ -30,18 +30,16 @@ quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
 threads = $(shell expr $$(getconf _NPROCESSORS_ONLN) \* 3 / 2 + 2)
-nextest = cargo nextest run --locked --workspace --no-fail-fast
+nextest = cargo nextest run --locked --workspace --no-fail-fast $(if $(COSTS),$(record_costs))
+record_costs = --config 'target."cfg(unix)".runner = ["$(abspath xtask/cost.sh)"]'
 
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
-# Lists the targets of the sections that match $(1).
-list = @sed -n '/^\#\#\# $(1)/,/^\#\#\# /{s/^\#\#\# \($(1)\)/\n\1/p; s/^\([a-z-]*\):.*\#\# /  make \1\t/p}' Makefile | expand -t $(2)
-
 ### Every day
 
 help:
-	$(call list,Every day,19)
+	@sed -n '1,/^help-all:/s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 19
 
 # A first cluster needs no optimised server, which compiles for more than twice as long.
 run demo: sooner = --config profile.dev.package.quorate-host.opt-level=0
@@ -90,12 +88,12 @@ package: production  ## the same as a Debian package and as a tarball
 	@xtask/package.sh $(target)/package/production/quorate $(target)/package
 
 help-all:         ## all other targets: single kinds of tests, proofs, benchmarks
-	$(call list,[A-Z].*,26)
+	@sed -n '1,/^help-all:/d; s/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 26
 
 ### Set-up and builds
 
 setup:            ## install what the build needs and this machine lacks
-	@xtask/setup.sh host guest
+	@xtask/setup.sh host guest client
 
 setup-component:  ## install `cargo component`
 	@xtask/setup.sh component

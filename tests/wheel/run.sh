@@ -12,6 +12,8 @@ cd "$work"
 
 python=$("$root/xtask/setup.sh" python)
 clients=$("$root/xtask/setup.sh" lake)
+# The script of `make run` needs these, and the tests let it download nothing.
+"$root/xtask/setup.sh" lake-tools >/dev/null
 QUORATE_NODE=$("$root/xtask/setup.sh" console chromium node)
 echo 'making the wheel'
 QUORATE_WHEEL=$("$root/xtask/wheel.sh" --draft "$program" "$work")
