@@ -20,11 +20,11 @@ first=$target/counting
 program=$platform/production/quorate
 counts=$target/quorate.profdata
 
-# Builds in the folder $1, with the flag $2. With --target, build scripts and macros do not get it.
+# Builds in the folder $1, with further flags. With --target, build scripts and macros do not get them.
 build() {
     local flags IFS=$'\x1f'
     IFS=' ' read -ra flags <<<"${RUSTFLAGS:-}"
-    flags+=("$2")
+    flags+=("${@:2}")
     CARGO_ENCODED_RUSTFLAGS="${flags[*]}" cargo build --locked -p quorate --profile production \
         --target "$platform" --target-dir "$1"
 }
@@ -36,7 +36,8 @@ counting() {
 }
 
 say "compiling Quorate with counters"
-build "$first" -Cprofile-generate
+# With counters, rustc keeps unused functions, and those name parts of RocksDB that are not compiled.
+build "$first" -Cprofile-generate -Clink-arg=-Wl,--gc-sections
 
 if [ "$first/$program" -nt "$counts" ]; then
     say "counting under load"
