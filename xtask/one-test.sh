@@ -62,7 +62,9 @@ if [ -z "$targets" ]; then
 fi
 
 xtask/setup.sh guest tests
-failed=0
+# The exit code of nextest if no test has the name.
+readonly none=4
+result=$none
 while read -r -u 3 package target; do
     options=(--locked --package "$package" "$target")
     case $package in
@@ -76,6 +78,10 @@ while read -r -u 3 package target; do
         [ "$target" != --test=it ] || "$programs/proof" precompile
         ;;
     esac
-    cargo nextest run "${options[@]}" --no-fail-fast --no-tests=warn "$@" -- "$name" || failed=1
+    # The name of a test program, such as `tidy`, chooses all its tests.
+    filter=(-- "$name") code=0
+    [ "$target" != "--test=$name" ] || filter=()
+    cargo nextest run "${options[@]}" --no-fail-fast "$@" "${filter[@]}" || code=$?
+    if [ $code != $none ] && [[ $result = 0 || $result = "$none" ]]; then result=$code; fi
 done 3<<<"$targets"
-exit $failed
+exit $result
