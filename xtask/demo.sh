@@ -99,7 +99,7 @@ count(DISTINCT StateDigest) = 1 FROM quorate.frontends WHERE Alive = 'true'" 2>/
 say "1. Start three frontends"
 "$program" dev --frontends 3 --dir "$work" --base-port "$base_port" >"$work/dev.out" 2>&1 &
 dev=$!
-until_ok is_ready || until_ok is_ready || die "the cluster did not start within a minute"
+until_ok is_ready || until_ok is_ready || die "the cluster did not start in time"
 sed "s#$work#DIR#" "$work/dev.out"
 
 first=$(leader 1)
