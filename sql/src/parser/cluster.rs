@@ -3,6 +3,29 @@
 use crate::ast::{ClusterStatement, FrontendKind};
 use crate::parser::{Parser, Result};
 
+/// Parses `ALTER SYSTEM { CONFIRM | RESET } CLOCK`. Returns `None` for any other text.
+///
+/// [`host_statement`](crate::host_statement) refuses these statements, because its type cannot grow.
+pub fn clock_statement(text: &str) -> Option<ClockStatement> {
+    let parsed = Parser::whole(text, |parser| {
+        parser.expect_words(&["ALTER", "SYSTEM"])?;
+        let verb = parser.expect_any(&["CONFIRM", "RESET"])?;
+        parser.expect("CLOCK")?;
+        Ok(if verb == "RESET" { ClockStatement::Reset } else { ClockStatement::Confirm })
+    });
+    parsed.ok()
+}
+
+/// A statement about the cluster's time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ClockStatement {
+    /// `ALTER SYSTEM CONFIRM CLOCK`: the time has leapt, and is right.
+    Confirm,
+    /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the clocks.
+    Reset,
+}
+
 impl Parser<'_> {
     /// Parses `ALTER SYSTEM ..` or `ADMIN .. FRONTEND CONFIG ..`.
     pub(super) fn cluster(&mut self) -> Result<ClusterStatement> {
@@ -56,8 +79,8 @@ impl Parser<'_> {
             return Ok(ClusterStatement::SetEngineEpoch(self.integer_in("level", 0..=u32::MAX)?));
         }
         Err(self.expected(
-            "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE or SET \
-             LEVEL",
+            "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE, SET \
+             LEVEL, CONFIRM CLOCK or RESET CLOCK",
         ))
     }
 

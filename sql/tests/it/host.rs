@@ -441,3 +441,13 @@ fn activations_at_once_and_later() {
     }
     assert_eq!(host_statement("EXPLAIN SELECT 1").unwrap(), None);
 }
+
+#[test]
+fn the_statements_about_the_clock_take_nothing_else() {
+    use quorate_sql::{ClockStatement, clock_statement};
+    assert_eq!(clock_statement("alter system reset clock;"), Some(ClockStatement::Reset));
+    assert_eq!(clock_statement("ALTER SYSTEM /**/ CONFIRM CLOCK"), Some(ClockStatement::Confirm));
+    for other in ["ALTER SYSTEM RESET", "ALTER SYSTEM RESET CLOCK TO '2020-01-01'", "RESET CLOCK"] {
+        assert_eq!(clock_statement(other), None, "{other}");
+    }
+}
