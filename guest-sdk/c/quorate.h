@@ -341,6 +341,27 @@ QR_TURNS("serve") void qr_serve(uint32_t index);
 __attribute__((import_module("quorate:folders/folders@0.3.0"), import_name("survey")))
 void qr_survey_folder(const uint8_t *folder, uint32_t length, qr_bytes *location);
 
+/* ---- clock ----------------------------------------------------------------------------------- */
+
+/* `wit/deps/clock` describes these functions. A module that calls one needs level 7. */
+#define QR_CLOCK(function) \
+    __attribute__((import_module("quorate:clock/clock@0.4.0"), import_name(function)))
+
+typedef struct {
+    bool is_paused;
+    uint64_t time_us;
+} qr_pause;
+
+typedef struct {
+    bool is_some;
+    uint64_t lsn, from_us, to_us;
+} qr_reset;
+
+/* Tells the last time that can be trusted, while deletion by age is paused. */
+QR_CLOCK("paused-at") void qr_paused_at(qr_pause *pause);
+/* Tells the last step of the cluster's time backwards. */
+QR_CLOCK("last-reset") void qr_last_reset(qr_reset *reset);
+
 /* ---- functions that a module defines --------------------------------------------------------- */
 
 /* The reason for a refusal: MySQL error number, SQLSTATE of five characters, message to clients. */

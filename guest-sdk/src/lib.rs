@@ -87,6 +87,7 @@
 //! ```
 
 mod accounts;
+pub mod clock;
 pub mod documents;
 pub mod folders;
 #[cfg(target_family = "wasm")]

@@ -94,6 +94,13 @@ pub trait ReadStore {
         panic!("only a `testing::MemoryStore` has rules");
     }
 
+    /// Stands for the host in [`clock`](crate::clock): returns the pause and the last reset.
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_clock(&self) -> (Option<u64>, Option<crate::clock::Reset>) {
+        (None, None)
+    }
+
     /// Stands for the host in [`parts`](crate::parts) and [`turns`](crate::turns).
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]

@@ -100,6 +100,10 @@ impl ReadStore for EvaluationStore<'_> {
         self.store.native_judge(rule, change, settings)
     }
 
+    fn native_clock(&self) -> (Option<u64>, Option<crate::clock::Reset>) {
+        self.store.native_clock()
+    }
+
     fn native_round(&self) -> &Round<'_> {
         &self.round
     }

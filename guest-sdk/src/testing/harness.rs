@@ -199,10 +199,15 @@ impl<M: Machine> Harness<M> {
     /// # Errors
     /// Returns the refusal of the first job that fails. That job stays in the store.
     pub fn run_jobs(&mut self) -> Result<u64, Failure> {
+        let mut parked = std::collections::BTreeSet::new();
         for count in 0..PAGES_MAX as u64 {
             let due = self.store.jobs().filter(|job| job.due_us <= self.time_us);
-            let Some(job) = due.min_by_key(|job| job.due_us) else { return Ok(count) };
-            self.work(Work::Job(job.key.clone()))?;
+            let next = due.filter(|job| !parked.contains(&job.key)).min_by_key(|job| job.due_us);
+            let Some(key) = next.map(|job| job.key.clone()) else { return Ok(count) };
+            match self.work(Work::Job(key.clone())) {
+                Err(failure) if crate::errors::DELETION_PAUSED.is(&failure) => parked.insert(key),
+                ended => ended.map(|_| false)?,
+            };
         }
         panic!("jobs are still due after {PAGES_MAX} of them");
     }

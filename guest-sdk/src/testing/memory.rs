@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use quorate_wire::codec;
 
 use super::rules::MemoryRules;
+use crate::clock::Reset;
 use crate::rules::Verdict;
 use crate::store::{
     Deletion, JOB_CHANGES_MAX, JOB_KEY_BYTES_MAX, JOB_PAYLOAD_BYTES_MAX, Job, KEY_BYTES_MAX,
@@ -44,6 +45,8 @@ pub struct MemoryStore {
     /// The previous values of the jobs changed since the last savepoint, oldest first.
     jobs_undo: Vec<(Vec<u8>, Option<Job>)>,
     pub(super) rules: MemoryRules,
+    paused_at: Option<u64>,
+    last_reset: Option<Reset>,
 }
 
 /// The effects of one call on a store.
@@ -66,6 +69,17 @@ impl MemoryStore {
     /// Returns the waiting jobs, ordered by key.
     pub fn jobs(&self) -> impl Iterator<Item = &Job> {
         self.jobs.values()
+    }
+
+    /// Begins a [pause of deletion](crate::clock::paused_at), or ends it with `None`.
+    pub fn pause_deletion(&mut self, at_us: Option<u64>) {
+        self.paused_at = at_us;
+    }
+
+    /// Ends a pause with a [reset](crate::clock::last_reset). The test itself sets the time of its
+    /// harness back. Jobs keep their due times, as on a cluster that cannot tell their age.
+    pub fn note_reset(&mut self, lsn: u64, from_us: u64, to_us: u64) {
+        (self.paused_at, self.last_reset) = (None, Some(Reset { lsn, from_us, to_us }));
     }
 
     /// Removes and returns a job, as the host does before it runs the job.
@@ -156,6 +170,10 @@ fn check_ends(low: &[u8], high: &[u8]) {
 }
 
 impl ReadStore for MemoryStore {
+    fn native_clock(&self) -> (Option<u64>, Option<Reset>) {
+        (self.paused_at, self.last_reset)
+    }
+
     fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
         self.rules.judge(rule, change, settings)
     }

@@ -208,6 +208,9 @@ table! {
     1105 "08S01" NO_LEADER:
         "No leader could be reached in time. Nothing was changed.",
         "Check with SHOW FRONTENDS that a majority of the followers is alive, then repeat it.";
+    1105 "55000" DELETION_PAUSED:
+        "The time of the cluster has leapt, so nothing is deleted by age. A job of a module waits.",
+        "If the clocks are right, run ALTER SYSTEM CONFIRM CLOCK.";
     1105 "HY000" OTHER:
         "Any error without a number of its own. The message has the reason.",
         "Follow the message. If it gives no reason, search the log: docs/reference/errors.md says how.";
