@@ -14,6 +14,7 @@ pub(crate) mod backups;
 mod barrier;
 mod browse;
 mod choice;
+mod clock;
 mod cluster;
 mod configuration;
 mod evaluator;
@@ -37,6 +38,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
+use quorate_sql::ClockStatement;
 use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
 use tokio::task::JoinError;
 
@@ -159,6 +161,14 @@ impl Backend for Services {
         };
         let answer = answer.map_err(|failure| self.with_awaited_votes(failure));
         answer.map_ok(|answer| self.with_contact_warning(answer)).boxed()
+    }
+
+    fn execute_clock(
+        &self,
+        context: StatementContext,
+        statement: ClockStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        self.run_clock(context, statement).boxed()
     }
 
     fn describe(

@@ -49,6 +49,7 @@ mod kill;
 pub mod membership;
 pub mod modules;
 pub mod service;
+mod time;
 pub mod upgrade;
 
 use std::sync::Arc;
@@ -88,6 +89,8 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 const OWN_APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A leader from which this frontend has received nothing for this time counts as unreachable.
 const LEADER_SILENT: Duration = Duration::from_secs(1);
+/// The round trips of TCP's and TLS's handshakes and of one call.
+const CALL_ROUND_TRIPS: u32 = 3;
 
 /// Version of this program, as `SHOW FRONTENDS` prints it.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -216,7 +219,14 @@ impl Cluster {
     /// Returns whether this frontend leads with a majority, or had contact with a leader within the
     /// last second.
     fn hears_leader(&self) -> bool {
-        self.inner.node.leader_heard().is_some_and(|age| age < LEADER_SILENT)
+        self.inner.node.leader_heard().is_some_and(|age| age < self.at_distance(LEADER_SILENT))
+    }
+
+    /// Returns a time limit of a local network, extended by the round trips of a new connection and
+    /// a call if those count.
+    fn at_distance(&self, limit: Duration) -> Duration {
+        let trips = CALL_ROUND_TRIPS * self.inner.node.round_trip();
+        if trips < limit / 4 { limit } else { limit + trips }
     }
 
     /// Proposes a host command for a client, and waits for this frontend to apply it as
@@ -302,7 +312,7 @@ impl Cluster {
     /// # Errors
     /// If no leader answers, or this frontend applies the entries too slowly.
     async fn catch_up(&self) -> Result<(), Failure> {
-        self.catch_up_until(Instant::now() + LEADER_SILENT).await
+        self.catch_up_until(Instant::now() + self.at_distance(LEADER_SILENT)).await
     }
 
     /// Waits until this frontend has applied all entries that were committed before the call.

@@ -20,6 +20,9 @@ const ENABLED: bool = cfg!(feature = "fault-injection");
 pub const CRASH_AT: &str = "QUORATE_CRASH_AT";
 /// The environment variable with an offset that is added to the wall clock, in microseconds.
 pub const CLOCK_OFFSET_US: &str = "QUORATE_CLOCK_OFFSET_US";
+/// The environment variable that names a file with a further offset, which a test changes while the
+/// frontend runs.
+pub const CLOCK_OFFSET_FILE: &str = "QUORATE_CLOCK_OFFSET_FILE";
 /// The environment variable that replaces the id of the machine.
 pub const MACHINE_ID: &str = "QUORATE_MACHINE_ID";
 
@@ -147,8 +150,35 @@ pub enum Defect {
     IgnoredTags,
 }
 
+/// A defence that a simulation takes out, to show that its checks find the fault behind it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Repair {
+    /// A frontend trusts its clock only as far as a majority agrees.
+    AgreedTime,
+    /// A leader that a majority cannot call hands over.
+    UncalledLeaderYields,
+    /// The time limits of heartbeats and votes allow a long round trip.
+    DistantReplies,
+    /// A frontend whose calls to the leader fail is not ready.
+    ReadyNeedsCalls,
+    /// A leader whose entries do not commit says so, and hands over.
+    StuckLeaderYields,
+}
+
+/// Takes a repair out of all frontends on this thread, or none.
+pub fn take_out(repair: Option<Repair>) {
+    LACKING.set(repair);
+}
+
+/// Returns whether the frontends on this thread lack a repair.
+pub(crate) fn lacks(repair: Repair) -> bool {
+    ENABLED && LACKING.get() == Some(repair)
+}
+
 thread_local! {
     static DEFECT: Cell<Option<Defect>> = const { Cell::new(None) };
+    static LACKING: Cell<Option<Repair>> = const { Cell::new(None) };
 }
 
 /// Gives all frontends on this thread a defect, or none. A simulated cluster runs on one thread.
@@ -165,6 +195,13 @@ pub fn has_defect(defect: Defect) -> bool {
 /// set.
 pub fn clock_offset_us() -> i64 {
     variable(CLOCK_OFFSET_US).and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// Returns a function that returns the whole offset of the wall clock, in microseconds.
+pub(crate) fn clock_offsets() -> impl Fn() -> i64 {
+    let (fixed_us, file) = (clock_offset_us(), variable(CLOCK_OFFSET_FILE));
+    let read = |file: &String| std::fs::read_to_string(file).ok()?.trim().parse::<i64>().ok();
+    move || fixed_us.saturating_add(file.as_ref().and_then(read).unwrap_or(0))
 }
 
 /// Returns the value of [`MACHINE_ID`], or `None` if the frontend must use the real id of the

@@ -25,16 +25,20 @@
 //! A voter that lost its data must join again under a new id.
 
 mod apply;
+mod clock;
 mod config;
 mod contact;
 mod feed;
 mod fence;
 mod forward;
 mod leadership;
+mod lease;
 mod network;
 mod node;
+mod probe;
 mod proposer;
 mod read_index;
+mod round_trips;
 mod route;
 mod service;
 mod snapshot;
@@ -48,6 +52,7 @@ mod wire;
 mod tests;
 
 pub use apply::{Apply, ApplyError, LogBarrier};
+pub(crate) use clock::{AgreedClock, Verdict};
 pub use config::{Profile, Timing};
 pub use contact::Contact;
 pub use feed::{AddressOf, FEEDS_MAX, FeedEnd, HOPS_MAX, LEADER_FEEDS_MAX, Upstream};

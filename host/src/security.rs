@@ -61,7 +61,7 @@ const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// Longest time to establish a TCP connection to one address of another frontend.
-pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The TLS of one frontend.
 pub struct Tls {

@@ -10,6 +10,7 @@ mod apply;
 pub mod assemble;
 mod backups;
 mod client_runtime;
+mod clock;
 pub mod doctor;
 mod earlier_names;
 mod engine;

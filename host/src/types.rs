@@ -6,6 +6,7 @@
 
 mod account;
 mod address;
+mod any_command;
 mod caller;
 mod cancel;
 mod command;
@@ -25,6 +26,7 @@ mod pages;
 mod problem;
 mod raft_type;
 mod time;
+pub(crate) mod timekeeping;
 mod view;
 pub mod wording;
 mod writes;
@@ -33,6 +35,7 @@ pub use account::{
     AccountCommand, AccountName, Granted, GranteeName, Role, RoleNames, Token, User, Verifier,
 };
 pub use address::{Address, AddressError};
+pub(crate) use any_command::{AnyAction, AnyCommand};
 pub use caller::Caller;
 pub use cancel::Cancel;
 pub use command::{Action, Command, HostCommand, ModuleManifest};

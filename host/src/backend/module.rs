@@ -9,7 +9,7 @@ mod queue;
 mod stages;
 mod turns;
 
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
@@ -23,9 +23,10 @@ use self::failures::rejected;
 use self::stages::{PendingCommand, StagedRequest};
 use self::turns::Progress;
 use super::Services;
+use crate::cluster::Cluster;
 use crate::raft::ProposeError;
 use crate::session::{Answer, Request, StatementContext};
-use crate::types::{Action, Caller, Lsn, Outcome, Rejection};
+use crate::types::{Action, AnyAction, Caller, Lsn, Outcome, Rejection};
 
 /// Maximum time by which an epilogue delays the answer to its request.
 const EPILOGUE_TIME: Duration = Duration::from_secs(3);
@@ -45,6 +46,23 @@ enum Ended {
     Again(Lsn, Failure),
     /// The command has surely changed nothing.
     Refused(Failure),
+}
+
+/// Proposes the command of a request. An HTTP client can turn to another frontend, so it does not
+/// wait at one that is cut off, unless the command may have been sent.
+fn proposal(
+    cluster: &Cluster,
+    (context, request): (&StatementContext, &Request),
+    action: Action,
+    deadline: Instant,
+) -> impl Future<Output = Proposed> + use<> {
+    let (cluster, caller) = (cluster.clone(), context.caller.clone());
+    let is_http = matches!(request, Request::Http(_));
+    async move {
+        let node = cluster.node();
+        let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
+        node.proposer().propose_any(&caller, AnyAction::Plain(action), deadline, give_up).await
+    }
 }
 
 impl Services {
@@ -135,8 +153,7 @@ impl Services {
         PendingCommand { digest, payload, written, .. }: &PendingCommand,
     ) -> Result<Ended, Failure> {
         let action = Action::Module { digest: *digest, payload: payload.clone() };
-        let proposer = self.cluster.node().proposer();
-        let proposed = proposer.propose(&context.caller, action, context.deadline).await;
+        let proposed = proposal(&self.cluster, (context, request), action, context.deadline).await;
         self.conclude(context, request, proposed, payload, written).await
     }
 

@@ -154,8 +154,8 @@ fn remaining(
 }
 
 fn now_us(cluster: &Cluster, view: &MachineView) -> u64 {
-    // The clock of the state never runs backwards, but the clock of this machine may.
-    cluster.environment().now_us().max(view.time_us())
+    // This is the time that a command would get.
+    cluster.node().clock().checked_us().unwrap_or(0).max(view.time_us())
 }
 
 #[cfg(test)]

@@ -72,11 +72,11 @@ impl Environment {
 
     /// Works as [`here`](Self::here), and shares the addresses of hosts with the users of `names`.
     pub fn with_names(config: DynamicConfig, names: Names) -> Self {
-        let offset_us = faults::clock_offset_us();
+        let offset_us = faults::clock_offsets();
         Self {
             machine_id: faults::machine_id().unwrap_or_else(|| text(BOOT_ID)),
             host_name: text(HOST_NAME),
-            clock: Arc::new(move || wall_clock_us().saturating_add(offset_us)),
+            clock: Arc::new(move || wall_clock_us().saturating_add(offset_us())),
             entropy: Arc::new(rand::random),
             resolver: Arc::new(move |host| ask_system(names.clone(), host).boxed()),
             notes: Notes::Folder(config.get().meta_dir.clone()),

@@ -97,6 +97,11 @@ impl Config {
         }
     }
 
+    /// Returns whether somebody has given the key with this name a value.
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        self.settings.contains_key(name)
+    }
+
     /// Returns the value of a key that is in force on this frontend.
     pub fn shown(&self, key: &Key) -> String {
         match key.name {

@@ -4,10 +4,17 @@ use std::time::Duration;
 
 use openraft::{Config, ConfigError, SnapshotPolicy, StepDownPolicy};
 
-use crate::faults::{Defect, has_defect};
+use crate::faults::{Defect, Repair, has_defect, lacks};
 
-/// Longest election timeout that any frontend uses, in milliseconds.
+/// Longest election timeout that any frontend uses on a local network, in milliseconds.
 const LONGEST_TIMEOUT_MS: u64 = 1200;
+/// Time limit for the reply to a heartbeat, in milliseconds. It allows the longest round trip.
+const HEARTBEAT_REPLY_MS: u64 = 1000;
+/// Time limit for the reply to a request for a vote, which may need a new connection.
+const VOTE_REPLY_MS: u64 = 1500;
+/// Age of a majority's last reply at which openraft refuses writes. A reply counts from the time of
+/// its heartbeat, which may have waited for the previous reply: two round trips in all.
+const WRITING_MS: u64 = 2 * HEARTBEAT_REPLY_MS;
 /// Part of a timeout that is left for the network and the processor after the fsyncs that the
 /// timeout must cover, in milliseconds.
 const SLACK_MS: u64 = 50;
@@ -28,7 +35,7 @@ const STATE_MACHINE_COMMANDS_MAX: u64 = 1 << 20;
 /// The election timing for a kind of network. [`Timing`] adapts it to the disk.
 ///
 /// A follower starts an election when it received nothing from the leader for the longest election
-/// timeout (openraft's lease) plus a random timeout between the shortest and the longest one.
+/// timeout (the lease) plus a random timeout between the shortest and the longest one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Profile {
     /// For frontends on one machine, or with a fast and reliable network. Failover takes about
@@ -53,10 +60,10 @@ impl Profile {
 }
 
 /// The election timing of a frontend: the timeouts of its profile, or longer ones if the log's disk
-/// is slow.
+/// is slow or the other frontends are far away.
 ///
-/// - The shortest timeout covers two fsyncs. openraft waits at most this long for the reply to a
-///   vote request. A voter replies once its vote is durable, and may have to finish another fsync
+/// - The shortest timeout covers two fsyncs. A candidate waits at least this long before it tries
+///   again. A voter replies once its vote is durable, and may have to finish another fsync
 ///   first.
 /// - The longest timeout covers three fsyncs. It is the lease of a leader, which stops its
 ///   heartbeats when no majority has replied for this long. A follower that writes entries replies
@@ -80,6 +87,7 @@ pub struct Timing {
     longest_ms: u64,
     /// Time after which this frontend has usually stored and sent a vote.
     vote_ms: u64,
+    follows_distance: bool,
 }
 
 impl Timing {
@@ -97,7 +105,28 @@ impl Timing {
             shortest_ms: shortest_ms.max(2 * sync_ms + SLACK_MS),
             longest_ms: longest_ms.max(3 * sync_ms + SLACK_MS),
             vote_ms: sync_ms + SLACK_MS,
+            follows_distance: false,
         }
+    }
+
+    /// Returns this timing with timeouts that grow with the measured round trips.
+    #[must_use]
+    pub fn following_distance(self) -> Self {
+        Self { follows_distance: true, ..self }
+    }
+
+    /// Returns the timing at a distance. The shortest timeout covers a request for a vote, and the
+    /// lease a heartbeat that TCP has to send again.
+    pub(super) fn at(self, round_trip: Duration) -> Self {
+        let trip_ms = u64::try_from(round_trip.as_millis()).unwrap_or(LONGEST_TIMEOUT_MS);
+        let trip_ms = if self.follows_distance { trip_ms } else { 0 };
+        let (shortest_ms, longest_ms) = (self.shortest_ms + trip_ms, self.longest_ms + 2 * trip_ms);
+        Self { shortest_ms, longest_ms, ..self }
+    }
+
+    /// Returns a random timeout between the shortest and the longest one.
+    pub(super) fn election_timeout(&self) -> Duration {
+        Duration::from_millis(rand::random_range(self.shortest_ms..self.longest_ms))
     }
 
     /// Returns the longest election timeout, which is also the duration of a leader's lease.
@@ -146,28 +175,32 @@ impl From<Profile> for Timing {
 
 /// Returns the settings for openraft. Fields that are not set here keep openraft's defaults.
 pub(super) fn config(timing: &Timing) -> Result<Config, ConfigError> {
+    let limits = match lacks(Repair::DistantReplies) {
+        false => (HEARTBEAT_REPLY_MS, VOTE_REPLY_MS, WRITING_MS),
+        true => (timing.heartbeat_ms, timing.shortest_ms, timing.longest_ms),
+    };
     Config {
         cluster_name: "quorate".to_owned(),
-        heartbeat_interval: timing.heartbeat_ms,
-        election_timeout_min: timing.shortest_ms,
-        election_timeout_max: timing.longest_ms,
+        // `node/timers.rs` sends heartbeats and starts elections. openraft uses these three only as
+        // time limits.
+        enable_tick: false,
+        heartbeat_interval: limits.0,
+        election_timeout_min: limits.1,
+        election_timeout_max: limits.2,
         // Never skip a heartbeat: with at most seven voters heartbeats are cheap, and they renew
         // the lease while replication replies slowly under load.
         heartbeat_min_interval: Some(0),
         // Entries are sent to followers before they are durable on the leader. A leader that
         // restarted and kept its term could therefore reuse log ids for other entries.
         enable_leader_restore: Some(has_defect(Defect::LeaderRestore)),
-        // `Node::admit` allows elections.
-        enable_elect: false,
         // A frontend that returns after a network partition must not depose a working leader.
         enable_pre_vote: Some(true),
         // A leader that lost its majority can still reach some followers. Its heartbeats would keep
         // them from voting, although a connected majority could elect a new leader. With this
         // setting such a leader alternates: it sends no heartbeats for this time, then sends them
         // for this time. The silence must be longer than the slowest election timer of all
-        // frontends: the lease, the longest timeout, and twice the longest timeout on a voter that
-        // knows of a longer log than its own. Otherwise the only voter that can win might never
-        // start an election.
+        // frontends, or the only voter that can win might never start an election. A shorter
+        // silence comes earlier, and is enough among equal frontends: see `lease.rs`.
         quorum_loss_probe_interval: (!has_defect(Defect::NoQuorumProbe))
             .then_some(5 * LONGEST_TIMEOUT_MS),
         // A follower whose log became shorter lost acknowledged entries. Never accept that (see
@@ -198,6 +231,7 @@ pub(super) fn config(timing: &Timing) -> Result<Config, ConfigError> {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::raft::round_trips::ROUND_TRIP_MAX;
 
     const PROFILES: [Profile; 3] = [Profile::Fast, Profile::Lan, Profile::Wan];
 
@@ -219,15 +253,12 @@ mod tests {
             let slowest = u64::try_from(Timing::SYNC_TIME_MAX.as_millis()).unwrap();
             for sync_ms in 0..=slowest {
                 let timing = Timing::new(profile, Duration::from_millis(sync_ms));
-                let config = config(&timing).unwrap();
-                assert!(config.election_timeout_min >= 2 * sync_ms);
-                assert!(config.election_timeout_max >= 3 * sync_ms);
+                assert!(timing.shortest_ms >= 2 * sync_ms && timing.longest_ms >= 3 * sync_ms);
                 assert!(timing.sync_time_max() >= Duration::from_millis(sync_ms));
                 // An election starts only after several heartbeats were missed.
-                let silence = config.election_timeout_max + config.election_timeout_min;
-                assert!(silence >= 5 * config.heartbeat_interval);
-                assert!(2 * config.election_timeout_min >= 3 * config.heartbeat_interval);
-                assert_eq!(timing.lease(), Duration::from_millis(config.election_timeout_max));
+                assert!(timing.longest_ms + timing.shortest_ms >= 5 * timing.heartbeat_ms);
+                assert!(2 * timing.shortest_ms >= 3 * timing.heartbeat_ms);
+                assert!(config(&timing).unwrap().election_timeout_min >= timing.shortest_ms);
             }
             let slower = Timing::new(profile, Duration::from_secs(9));
             assert_eq!(slower, Timing::new(profile, Timing::SYNC_TIME_MAX));
@@ -238,9 +269,17 @@ mod tests {
     fn a_leader_without_a_majority_is_silent_until_the_slowest_frontend_starts_an_election() {
         let silence = config(&Profile::Fast.into()).unwrap().quorum_loss_probe_interval.unwrap();
         for profile in PROFILES {
-            let slowest = config(&Timing::new(profile, Timing::SYNC_TIME_MAX)).unwrap();
-            assert!(silence > 4 * slowest.election_timeout_max);
+            let slowest = Timing::new(profile, Timing::SYNC_TIME_MAX).following_distance();
+            assert!(silence > 2 * slowest.at(ROUND_TRIP_MAX).longest_ms);
         }
+    }
+
+    #[test]
+    fn the_timeouts_follow_the_distance_unless_the_profile_is_fixed() {
+        let (fixed, far) = (Timing::from(Profile::Lan), Duration::from_millis(400));
+        assert_eq!(fixed.at(far), fixed);
+        let lease_ms = |trip| fixed.following_distance().at(trip).lease().as_millis();
+        assert_eq!([Duration::from_micros(900), far].map(lease_ms), [260, 1060]);
     }
 
     #[test]

@@ -22,11 +22,13 @@ use tonic::{Status, Streaming};
 
 use super::leadership::Leadership;
 use super::network::Remote;
+use super::probe::Unanswered;
 use super::proposer::{Answer, ProposalBatch, ProposalClass, Queue};
 use super::stages::WriteStages;
 use crate::proto::peer::{Fate, ForwardReply, ForwardRequest};
 use crate::types::{
-    Action, Command, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, Outcome, Rejection,
+    Action, AnyAction, AnyCommand, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, HostCommand, Lsn, Outcome,
+    Rejection,
 };
 
 /// Maximum number of groups of commands that a frontend has sent to the leader and that are not
@@ -49,6 +51,7 @@ pub(super) struct Link {
     /// The groups that the leader has not answered yet: when each was sent, the number of its
     /// commands, and the proposers who wait for their outcomes.
     pending: BTreeMap<u64, (Instant, usize, ProposalBatch)>,
+    unanswered: Arc<Unanswered>,
     groups: u64,
     /// The encoded outcomes of a group that have arrived so far, while more messages of the same
     /// reply are due.
@@ -58,7 +61,11 @@ pub(super) struct Link {
 
 impl Link {
     /// Opens the stream. Fails if the leader does not accept it in time.
-    pub async fn open(leader: &Remote, stages: Arc<WriteStages>) -> Result<Self, Status> {
+    pub async fn open(
+        leader: &Remote,
+        stages: Arc<WriteStages>,
+        unanswered: Arc<Unanswered>,
+    ) -> Result<Self, Status> {
         let (requests, queue) = mpsc::channel(GROUPS_MAX);
         let mut client = leader.bulk.clone();
         let call = client.forward(leader.request(ReceiverStream::new(queue)));
@@ -67,7 +74,7 @@ impl Link {
             .map_err(|_| Status::unavailable("the leader did not accept the stream"))??
             .into_inner();
         let (pending, outcomes) = (BTreeMap::new(), Vec::new());
-        Ok(Self { requests, replies, pending, groups: 0, outcomes, stages })
+        Ok(Self { requests, replies, pending, unanswered, groups: 0, outcomes, stages })
     }
 
     /// Returns the number of groups of commands that the leader has not answered yet.
@@ -84,6 +91,7 @@ impl Link {
         };
         self.groups += 1;
         let (commands, first_attempt) = (mem::take(&mut batch.commands), batch.first_attempt);
+        self.unanswered.sent(commands.iter().map(Bytes::len).sum());
         self.pending.insert(self.groups, (Instant::now(), commands.len(), batch));
         slot.send(ForwardRequest { group: self.groups, commands, first_attempt });
         true
@@ -116,6 +124,7 @@ impl Link {
         };
         let outcomes = mem::take(&mut self.outcomes);
         let (sent, commands, batch) = self.pending.remove(&reply.group)?;
+        self.unanswered.clear();
         self.stages.forward.record(sent.elapsed());
         match reply.fate() {
             Fate::Unknown => drop(batch),
@@ -227,22 +236,22 @@ fn accept(
     let mut class: Option<ProposalClass> = None;
     let (mut known, mut unknown) = (Vec::with_capacity(commands), Vec::new());
     for (place, command) in request.commands.into_iter().enumerate() {
-        let own = match Command::unpack_shared(&command) {
-            Ok(Command {
-                action: Action::Host(HostCommand::Found { .. } | HostCommand::Recover { .. }),
-                ..
-            }) => {
+        let own = match AnyCommand::unpack_shared(&command).map(|command| command.action) {
+            Ok(AnyAction::Plain(Action::Host(
+                HostCommand::Found { .. } | HostCommand::Recover { .. },
+            ))) => {
                 return Err(Status::permission_denied(
                     "the leader accepts no command that founds or recovers a cluster: the first \
                      frontend founds it, and `quorate recover` works on a stopped frontend",
                 ));
             }
-            Ok(Command { action, .. }) => {
+            Ok(action) => {
+                let class = ProposalClass::of(&action, request.first_attempt);
                 // A group has commands of modules or of the host, never both: see `Origin::Here`.
-                if action.module().is_some() && queue.is_full() {
+                if class.is_of_module() && queue.is_full() {
                     refused.get_or_insert(Answer::NoSpace);
                 }
-                ProposalClass::of(&action, request.first_attempt)
+                class
             }
             // This release could not apply the command, so it must not be logged.
             Err(DecodeError::Unknown(_)) => {

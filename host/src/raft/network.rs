@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use futures_util::stream::BoxStream;
+use futures_util::stream::{BoxStream, FuturesUnordered};
 use futures_util::{Stream, StreamExt};
 use openraft::errors::{
     NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
@@ -30,7 +30,7 @@ use openraft::raft::{
 use openraft::{RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Response, Status};
 
 pub use peers::{MESSAGE_BYTES_MAX, server};
@@ -40,10 +40,11 @@ pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 use self::shortcut::Shortcut;
 use super::contact::MajorityContact;
 use super::fence::Fence;
+use super::lease::Lease;
 use super::snapshot::{self, Handle, Snapshot, Transfer};
 use super::terms::TermLimit;
 use super::wire::{self, WireError};
-use crate::proto::peer::VoteReply;
+use crate::proto::peer::{AppendReply, AppendRequest, VoteReply};
 use crate::storage::Log;
 use crate::types::{NodeId, Peer, TypeConfig, Vote};
 
@@ -56,6 +57,7 @@ pub(super) struct Network {
     pub transfer: Arc<Transfer>,
     pub fence: Fence,
     pub majority: MajorityContact,
+    pub lease: Arc<Lease>,
     pub log: Log,
 }
 
@@ -81,15 +83,16 @@ impl Network {
     ) -> Self {
         let (peers, transfer) = (Arc::clone(peers), Arc::clone(transfer));
         let majority = MajorityContact::default();
-        Self { own, peers, transfer, fence: fence.clone(), majority, log: log.clone() }
+        let lease = Arc::new(Lease::new(Arc::clone(&peers.round_trips)));
+        Self { own, peers, transfer, fence: fence.clone(), majority, lease, log: log.clone() }
     }
 
     fn sender(&self, target: NodeId, node: &Peer, purpose: Purpose) -> Sender {
         let (own, peers) = (self.own, self.peers.clone());
         let (address, transfer) = (node.address.clone(), self.transfer.clone());
         let (fence, log) = (self.fence.clone(), self.log.clone());
-        let majority = self.majority.clone();
-        Sender { own, target, address, peers, purpose, transfer, fence, majority, log }
+        let (majority, lease) = (self.majority.clone(), self.lease.clone());
+        Sender { own, target, address, peers, purpose, transfer, fence, majority, lease, log }
     }
 }
 
@@ -111,6 +114,7 @@ pub(super) struct Sender {
     transfer: Arc<Transfer>,
     fence: Fence,
     majority: MajorityContact,
+    lease: Arc<Lease>,
     log: Log,
 }
 
@@ -133,6 +137,31 @@ impl Sender {
             Err(_elapsed) => {
                 let (id, target) = (self.own, self.target);
                 Err(Error::Timeout(Timeout { action, id, target, timeout: limit }))
+            }
+        }
+    }
+
+    /// Sends a heartbeat, and again after each interval until a reply comes. openraft sends the next
+    /// one only then, so a distant follower would hear too little. A reply to any copy shows what
+    /// one to the first would.
+    async fn beat(
+        &self,
+        remote: &Remote,
+        heartbeat: AppendRequest,
+    ) -> Result<Response<AppendReply>, Status> {
+        let mut copies = FuturesUnordered::new();
+        let interval = self.lease.round_trips.heartbeat();
+        loop {
+            if !self.lease.is_silent() {
+                let majority_age_ms = Some(self.majority.age_ms());
+                let copy = remote.request(AppendRequest { majority_age_ms, ..heartbeat.clone() });
+                let mut client = remote.control.clone();
+                copies.push(async move { client.heartbeat(copy).await });
+            }
+            tokio::select! {
+                biased;
+                Some(reply) = copies.next() => return reply,
+                () = sleep(interval) => {}
             }
         }
     }
@@ -177,11 +206,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, Error> {
         let remote = self.remote()?;
-        let mut client = remote.control.clone();
         let acknowledged = self.fence.entries_for(self.target, &rpc);
-        let mut heartbeat = wire::heartbeat_out(&rpc, &acknowledged);
-        heartbeat.majority_age_ms = Some(self.majority.age_ms());
-        let call = client.heartbeat(remote.request(heartbeat));
+        let call = self.beat(&remote, wire::heartbeat_out(&rpc, &acknowledged));
         let reply = self.call(RPCTypes::AppendEntries, option.hard_ttl(), call).await?;
         let reply = wire::appended_in(reply, TermLimit::of(&rpc.vote)).map_err(unusable)?;
         Ok(self.fence.check_reply(self.target, reply)?.into())
@@ -198,6 +224,10 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         match self.purpose {
             Purpose::Heartbeat => stream_append_sequential(self, input, option),
             Purpose::Replicate => Box::pin(async move {
+                // Entries that are sent again would count as heartbeats.
+                while self.lease.is_silent() {
+                    sleep(self.lease.round_trips.heartbeat()).await;
+                }
                 let shortcut = Arc::new(Shortcut {
                     target: self.target,
                     remote: self.remote()?,
@@ -239,8 +269,10 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
         let request = wire::vote_request_out(&rpc, option.hard_ttl(), &self.fence.known());
-        let call = client.pre_vote(remote.request(request));
+        let (began, call) = (Instant::now(), client.pre_vote(remote.request(request)));
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
+        // Without a leader there are no probes.
+        self.lease.round_trips.note(self.target, began.elapsed());
         self.voted(&rpc, reply)
     }
 
@@ -260,6 +292,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         req: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, Error> {
+        self.lease.note_handover(req.from_leader());
         let remote = self.remote()?;
         let mut client = remote.control.clone();
         let call = client.transfer_leader(remote.request(wire::transfer_out(&req)));

@@ -1,7 +1,9 @@
 //! The Raft node of a frontend: start, membership changes, status and shutdown.
 
 mod member;
+mod reach;
 mod snapshot;
+mod start;
 mod status;
 mod timers;
 mod watch;
@@ -11,7 +13,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fmt, io};
 
-use futures_util::FutureExt;
 use openraft::ConfigError;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::Fatal;
@@ -22,29 +23,28 @@ use tokio_util::task::TaskTracker;
 
 pub use member::MemberError;
 pub use status::NodeStatus;
-use timers::run_timers;
 
 use super::Raft;
-use super::apply::Apply;
-use super::config::{Timing, config};
-use super::contact::Contact;
-use super::feed::{AddressOf, Distance, FeedEnd, Feeds, Follower, Upstream};
+use super::config::Timing;
+use super::feed::{AddressOf, Distance, FeedEnd, Follower, Upstream};
 use super::fence::{Admission, Fence, LostEntries};
 use super::forward::Confirmed;
 use super::leadership::Leadership;
-use super::network::{Dial, MESSAGE_BYTES_MAX, Network, Peers, Tcp};
-use super::proposer::{Active, Batcher, Proposer, Queue, Stamp};
-use super::read_index::{ReadIndex, Reads};
-use super::route::RouteCheck;
-use super::service::{LeaderContact, PeerService, Service};
-use super::snapshot::{OVERHEAD, RATE_MAX, Receiver as SnapshotReceiver, Transfer};
-use super::state_machine::{ApplyStatus, ExecutionMode, StateMachine};
+use super::network::{Dial, MESSAGE_BYTES_MAX, Peers, Tcp};
+use super::probe::Probes;
+use super::proposer::{Active, Proposer, Stamp};
+use super::read_index::ReadIndex;
+use super::service::{PeerService, Service};
+use super::snapshot::{OVERHEAD, RATE_MAX, Transfer};
+use super::state_machine::{ApplyStatus, ExecutionMode};
 use super::turns::Turns;
-use crate::storage::{Log, Snapshots};
+use crate::storage::Snapshots;
 use crate::types::{BatchHeader, ClusterId, Generation, LogId, Lsn, NodeId, TypeConfig};
 
 /// Longest time that a leader waits for its successor before it stops.
 const HANDOVER_TIMEOUT: Duration = Duration::from_millis(500);
+/// The round trips that come on top: the request, the vote and the first heartbeat.
+const HANDOVER_ROUND_TRIPS: u32 = 3;
 /// Longest time that a stop waits until the run of entries that is being applied has ended.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -141,6 +141,7 @@ pub struct Node {
     reads: ReadIndex,
     turns: Turns,
     service: Service,
+    probes: Arc<Probes>,
     peers: Arc<Peers>,
     distance: Distance,
     started: Instant,
@@ -156,113 +157,6 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts with the existing log and state. Does not wait until committed entries are applied,
-    /// because this frontend may be unable to apply them. A frontend without a membership waits
-    /// until [`initialize`](Self::initialize) founds a cluster or a leader adds this frontend. The
-    /// frontend neither votes nor leads until [`admit`](Self::admit).
-    ///
-    /// # Errors
-    /// See [`StartError`].
-    pub async fn start(
-        options: NodeOptions,
-        log: Log,
-        apply: Box<dyn Apply>,
-        snapshots: Arc<dyn Snapshots>,
-    ) -> Result<Self, StartError> {
-        let NodeOptions { id, cluster, generation, timing, stamp, dial, .. } = options;
-        let route = Arc::new(RouteCheck::new(cluster, generation, id));
-        let peers = Arc::new(Peers::new(dial.clone(), route.clone()));
-        let (state_machine, applying) =
-            StateMachine::start(apply, options.execution_mode, log.clone(), snapshots.clone())?;
-        let transfer = Transfer::new(snapshots.clone(), options.snapshot_rate);
-        let transfer = Arc::new(transfer.with_overhead(options.snapshot_overhead));
-        let fence = Fence::new(id, log.clone());
-        let network = Network::new(id, &peers, &transfer, &fence, &log);
-        let majority = network.majority.clone();
-        let config = Arc::new(config(&timing)?);
-        let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
-
-        let (publish, leadership) = tokio::sync::watch::channel(Leadership::default());
-        let queue = Arc::new(Queue::default());
-        let proposer = Proposer::new(options.client, queue.clone(), leadership.clone());
-        let (reads, asking) = Reads::new(raft.clone(), peers.clone(), id, leadership.clone());
-        let batcher = Batcher {
-            own: id,
-            raft: raft.clone(),
-            queue: queue.clone(),
-            peers: peers.clone(),
-            leadership: leadership.clone(),
-            stamp: stamp.clone(),
-            active: options.active,
-        };
-        let (applied, cluster) = (applying.applied.clone(), (cluster, generation));
-        let receiver = SnapshotReceiver::new(raft.clone(), applied, snapshots.clone(), cluster);
-        let follower = Follower::new(raft.clone(), peers.clone(), majority.clone());
-        let distance = Distance::new(&follower);
-        let feeds = Feeds::new(
-            raft.clone(),
-            log,
-            peers.clone(),
-            options.address_of,
-            transfer.clone(),
-            distance.clone(),
-            applying.clone(),
-        );
-        let watch = watch::Watch {
-            raft: raft.clone(),
-            stall: applying.stall.clone(),
-            peers: peers.clone(),
-            publish,
-            fence: fence.clone(),
-        };
-        let timers = run_timers(raft.clone(), distance.heard.clone(), majority.clone(), timing);
-        let service = Service {
-            raft: raft.clone(),
-            route,
-            queue,
-            leadership: leadership.clone(),
-            confirmed: options.confirmed,
-            receiver: Arc::new(receiver),
-            feeds: Arc::new(feeds),
-            votes_from: Instant::now() + timing.lease(),
-            timing,
-            heard: distance.heard.clone(),
-            called: LeaderContact::default(),
-            majority,
-            fence: fence.clone(),
-            turns: Arc::default(),
-        };
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-        let turns = Turns::new((id, options.client), peers.clone(), &service, stop.clone());
-        let (watch, batcher, asking) = (watch.run(), batcher.run(), asking.run());
-        for task in [watch.boxed(), timers.boxed(), batcher.boxed(), asking.boxed()] {
-            tasks.spawn(stop.clone().run_until_cancelled_owned(task));
-        }
-        tasks.close();
-        Ok(Self {
-            id,
-            raft,
-            leadership,
-            applying,
-            proposer,
-            reads,
-            turns,
-            service,
-            peers,
-            distance,
-            started: Instant::now(),
-            snapshots,
-            follower,
-            fence,
-            snapshots_made: AtomicU64::new(0),
-            transfer,
-            stamp,
-            dial,
-            stop,
-            tasks,
-        })
-    }
-
     /// Returns this frontend's id.
     pub fn id(&self) -> NodeId {
         self.id
@@ -315,33 +209,6 @@ impl Node {
         self.applying.committed.clone()
     }
 
-    /// Returns the time since this frontend last had contact with a leader. An observer has contact
-    /// through its upstream. On a leader, returns the time since a majority replied. `None` if
-    /// there was no contact yet, or if an observer has no upstream now. [`watch`](Self::watch) may
-    /// name a leader that has been silent for long.
-    pub fn leader_heard(&self) -> Option<Duration> {
-        self.distance.measure().map(|(_, silence)| silence)
-    }
-
-    /// Returns this frontend's contact with a leader that has a majority.
-    pub fn contact(&self) -> Contact {
-        self.service.majority.look(&self.raft);
-        let age = self.service.majority.age();
-        let silence = age.unwrap_or_else(|| self.started.elapsed());
-        Contact { has_begun: age.is_some(), silence, limit: self.service.timing.contact_limit() }
-    }
-
-    /// Waits until this frontend has had no such contact for longer than an election takes.
-    pub async fn until_cut_off(&self) {
-        loop {
-            let Contact { silence, limit, .. } = self.contact();
-            if silence >= limit {
-                return;
-            }
-            tokio::time::sleep(limit.saturating_sub(silence)).await;
-        }
-    }
-
     /// Uses `address` for calls to a member that has moved, until the membership has another
     /// address for the member.
     pub fn redirect(&self, node: NodeId, address: String) {
@@ -392,13 +259,6 @@ impl Node {
     /// Returns the frontend whose feed this frontend follows, if any.
     pub fn upstream(&self) -> Option<Upstream> {
         self.follower.upstream.borrow().clone()
-    }
-
-    /// Returns the time since the arrival of the last heartbeat that this frontend has accepted
-    /// from a leader. `None` before the first one. Unlike [`leader_heard`](Self::leader_heard),
-    /// does not count contact through an upstream.
-    pub fn leader_called(&self) -> Option<Duration> {
-        self.service.heard.age()
     }
 
     /// Records whether this frontend was demoted, that is, changed from a voter to an observer,
@@ -463,7 +323,8 @@ impl Node {
                 };
                 let _ = leadership.wait_for(other).await;
             };
-            if timeout(HANDOVER_TIMEOUT, handover).await.is_err() {
+            let limit = HANDOVER_TIMEOUT + HANDOVER_ROUND_TRIPS * self.round_trip();
+            if timeout(limit, handover).await.is_err() {
                 tracing::warn!(%successor, "no other voter took over leadership in time; stopping anyway");
             }
         }

@@ -14,10 +14,12 @@ mod queue;
 mod returning;
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use quorate_wire::{Codec, Failure, errors};
 use tokio::sync::watch;
@@ -31,7 +33,8 @@ pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 use super::leadership::Leadership;
 use super::stages::WriteStages;
 use crate::types::{
-    Action, BatchHeader, Caller, Command, ENTRY_BYTES_MAX, Lsn, Outcome, Rejection, RequestId,
+    Action, AnyAction, AnyCommand, BatchHeader, Caller, ENTRY_BYTES_MAX, Lsn, Outcome, Rejection,
+    RequestId,
 };
 
 /// Creates the header of the next entry: the time and fresh entropy. Simulations supply their own.
@@ -109,11 +112,24 @@ impl Proposer {
         action: Action,
         deadline: Instant,
     ) -> Result<(Lsn, Outcome), ProposeError> {
-        let frees_room = matches!(action, Action::Host(_));
+        self.propose_any(caller, AnyAction::Plain(action), deadline, std::future::pending()).await
+    }
+
+    /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
+    /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent.
+    pub(crate) async fn propose_any(
+        &self,
+        caller: &Caller,
+        action: AnyAction,
+        deadline: Instant,
+        give_up: impl Future<Output = ()>,
+    ) -> Result<(Lsn, Outcome), ProposeError> {
+        let class = ProposalClass::of(&action, true);
+        let frees_room = !class.is_of_module();
         if self.is_full() && !frees_room {
             return Err(ProposeError::NoSpace);
         }
-        let class = ProposalClass::of(&action, true);
+        let mut give_up = pin!(give_up.fuse());
         let mut request = Request::open(&self.shared);
         let mut command = request.command(caller, &action);
         if command.len() > ENTRY_BYTES_MAX {
@@ -128,7 +144,16 @@ impl Proposer {
             leadership.mark_unchanged();
             let class = ProposalClass { first_attempt: !unknown, ..class };
             let answer = self.shared.queue.push_own(command.clone(), class, &ticket);
-            match timeout_at(deadline, answer).await {
+            let mut answer = pin!(timeout_at(deadline, answer));
+            let answer = tokio::select! {
+                biased;
+                answer = &mut answer => answer,
+                () = &mut give_up, if !unknown => match ticket.withdraw() {
+                    true => return Err(ProposeError::NoLeader),
+                    false => answer.await,
+                },
+            };
+            match answer {
                 Ok(Ok(Answer::Outcomes { all, first })) => match all[first].clone() {
                     // An earlier attempt may have run, and its outcome may no longer be stored.
                     (_, Outcome::Rejected(Rejection::Stale)) if unknown => {
@@ -187,12 +212,15 @@ impl<'a> Request<'a> {
         Self { shared, id: RequestId { client: shared.client, sequence }, floor }
     }
 
-    fn command(&self, caller: &Caller, action: &Action) -> Bytes {
+    fn command(&self, caller: &Caller, action: &AnyAction) -> Bytes {
         /// The size of everything but the payload, if the user has few roles.
         const HEAD_BYTES: usize = 200;
-        let payload = if let Action::Module { payload, .. } = action { payload.len() } else { 0 };
+        let payload = match action {
+            AnyAction::Plain(Action::Module { payload, .. }) => payload.len(),
+            _ => 0,
+        };
         let (caller, action) = (caller.clone(), action.clone());
-        let command = Command { request: self.id, floor: self.floor, caller, action };
+        let command = AnyCommand { request: self.id, floor: self.floor, caller, action };
         command.pack_with_capacity(HEAD_BYTES + payload).into()
     }
 }
@@ -286,8 +314,6 @@ impl ProposeError {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use futures_util::FutureExt;
-
     use super::queue::{COMMANDS_MAX, Origin};
     use super::*;
     use crate::types::ModuleDigest;
@@ -324,6 +350,24 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn only_a_command_that_was_never_sent_is_given_up() {
+        let queue = Arc::new(Queue::default());
+        let (_publish, leadership) = watch::channel(Leadership::default());
+        let (proposer, caller) = (Proposer::new(7, queue.clone(), leadership), Caller::HOST);
+        for (is_sent, expected) in [(false, Some(Err(ProposeError::NoLeader))), (true, None)] {
+            let (cut_off, is_cut_off) = tokio::sync::oneshot::channel::<()>();
+            let action = AnyAction::Plain(put());
+            let mut waiting =
+                pin!(proposer.propose_any(&caller, action, later(), is_cut_off.map(drop)));
+            assert_eq!(waiting.as_mut().now_or_never(), None);
+            let _sent = is_sent.then(|| queue.pack(Origin::Here).unwrap());
+            drop(cut_off);
+            assert_eq!(waiting.now_or_never(), expected);
+            assert!(queue.pack(Origin::Here).is_none());
+        }
+    }
+
+    #[tokio::test]
     async fn a_command_that_has_not_run_gets_a_new_number_when_its_own_is_too_old() {
         let queue = Arc::new(Queue::default());
         let (_publish, leadership) = watch::channel(Leadership::default());
@@ -334,7 +378,7 @@ mod tests {
             for outcome in [Outcome::Rejected(Rejection::Stale), applied.clone()] {
                 queue.ready(None).await;
                 let batch = queue.pack(Origin::Here).unwrap();
-                numbers.push(Command::unpack(&batch.commands[0]).unwrap().request.sequence);
+                numbers.push(AnyCommand::unpack(&batch.commands[0]).unwrap().request.sequence);
                 batch.answer(&vec![(Lsn(9), outcome)].into());
             }
             numbers

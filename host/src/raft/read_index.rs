@@ -33,6 +33,8 @@ use crate::types::{Lsn, NodeId, TypeConfig, Vote};
 const WAITING_MAX: usize = 1 << 16;
 /// Longest time of one request. Then it is sent again, perhaps to another leader.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
+/// The round trips that come on top: to the leader, and for two of its heartbeats.
+const ASK_ROUND_TRIPS: u32 = 3;
 /// Pause before a request is sent again. A new leader ends it early.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// Minimum number of reads in a request for a pause after it. A few clients would lose more time
@@ -187,8 +189,9 @@ impl Reads {
         loop {
             self.leadership.mark_unchanged();
             let mut seen = self.leadership.clone();
+            let limit = ASK_TIMEOUT + ASK_ROUND_TRIPS * self.peers.round_trips.longest();
             let asked = tokio::select! {
-                asked = timeout(ASK_TIMEOUT, self.ask()) => asked,
+                asked = timeout(limit, self.ask()) => asked,
                 _ = seen.changed() => Ok(Err(Status::unavailable("leadership changed"))),
             };
             match asked {
@@ -247,7 +250,7 @@ pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Res
         let voters = state.membership_state.effective().get_joint_config();
         // Only a committed entry of its own term shows a leader which entries are committed.
         let committed = state.local_committed().filter(|id| id.leader_id == vote.leader_id)?;
-        (leads && is_majority([vote.leader_id.node_id, sender], voters))
+        (leads && is_majority(&[vote.leader_id.node_id, sender].into(), voters))
             .then_some(Lsn(committed.index))
     });
     match confirmed.await? {
@@ -258,7 +261,7 @@ pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Res
 
 /// Reads the state of openraft in its own task. `Raft::with_raft_state` does the same, but logs an
 /// error if the caller has stopped waiting, as reads do whenever the leader changes.
-async fn read_state<T: Send + 'static>(
+pub(super) async fn read_state<T: Send + 'static>(
     raft: &Raft,
     read: impl FnOnce(&RaftState<TypeConfig>) -> T + Send + 'static,
 ) -> Result<T, Status> {
@@ -268,10 +271,10 @@ async fn read_state<T: Send + 'static>(
     answer.await.map_err(stopped)
 }
 
-/// Returns whether two frontends are a majority of each set of voters. A membership has two sets
+/// Returns whether some frontends are a majority of each set of voters. A membership has two sets
 /// while it changes (joint consensus).
-fn is_majority(pair: [NodeId; 2], sets: &[BTreeSet<NodeId>]) -> bool {
-    sets.iter().all(|set| 2 * set.iter().filter(|voter| pair.contains(voter)).count() > set.len())
+pub(super) fn is_majority(some: &BTreeSet<NodeId>, sets: &[BTreeSet<NodeId>]) -> bool {
+    sets.iter().all(|set| 2 * set.intersection(some).count() > set.len())
 }
 
 #[cfg(test)]
@@ -284,7 +287,7 @@ mod tests {
     fn a_leader_and_one_voter_are_a_majority_of_at_most_three_voters_in_each_set() {
         let holds = |pair: [u64; 2], sets: &[&[u64]]| {
             let set = |ids: &&[u64]| ids.iter().copied().map(NodeId).collect();
-            is_majority(pair.map(NodeId), &sets.iter().map(set).collect::<Vec<_>>())
+            is_majority(&pair.map(NodeId).into(), &sets.iter().map(set).collect::<Vec<_>>())
         };
         assert!(holds([1, 2], &[&[1, 2, 3]]));
         assert!(holds([1, 2], &[&[1, 2, 3], &[1, 2, 4]]));

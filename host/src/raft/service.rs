@@ -7,10 +7,10 @@
 //! granted before the frontend is admitted, and none if the voter or the candidate has lost entries
 //! that it had acknowledged (see `fence`).
 //!
-//! A candidate with a fast disk waits only briefly for a vote, and the vote of a frontend with a
-//! slow disk would come too late. The candidate would request it again in the next term, and each
-//! request would keep the voter from starting an election itself. The voter prevents that when it
-//! answers the pre-vote: see `answer_impatient`.
+//! A candidate of a release before 0.4.0 waits only briefly for a vote, and the vote of a frontend
+//! with a slow disk would come too late. The candidate would request it again in the next term, and
+//! each request would keep the voter from starting an election itself. The voter prevents that when
+//! it answers the pre-vote: see `answer_impatient`.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status, Streaming};
@@ -28,6 +29,7 @@ use super::feed::Feeds;
 use super::fence::Fence;
 use super::forward::Confirmed;
 use super::leadership::Leadership;
+use super::lease::{Lease, Standing};
 use super::proposer::Queue;
 use super::route::RouteCheck;
 use super::snapshot::Receiver;
@@ -61,6 +63,7 @@ pub struct Service {
     pub(super) receiver: Arc<Receiver>,
     pub(super) feeds: Arc<Feeds>,
     pub(super) timing: Timing,
+    pub(super) lease: Arc<Lease>,
     /// The time from which on this frontend grants votes. Before, it votes only for the successor
     /// in a leadership transfer.
     pub(super) votes_from: Instant,
@@ -77,29 +80,19 @@ pub struct Service {
 /// The arrival time of the last heartbeat from a leader. Clones share it.
 #[derive(Clone, Default)]
 pub(super) struct LeaderContact {
-    at: watch::Sender<Option<Instant>>,
+    at: Arc<Mutex<Option<Instant>>>,
 }
 
 impl LeaderContact {
     /// Records a heartbeat that arrived at `at`.
     fn note(&self, at: Instant) {
-        self.at.send_if_modified(|last| {
-            let is_later = *last < Some(at);
-            if is_later {
-                *last = Some(at);
-            }
-            is_later
-        });
+        let mut last = self.at.lock();
+        *last = Some(at).max(*last);
     }
 
     /// Returns the time since the last heartbeat from a leader, or `None` before the first one.
     pub fn age(&self) -> Option<Duration> {
-        self.at.borrow().map(|at| at.elapsed())
-    }
-
-    /// Returns a receiver for the arrival times.
-    pub fn watch(&self) -> watch::Receiver<Option<Instant>> {
-        self.at.subscribe()
+        self.at.lock().map(|at| at.elapsed())
     }
 }
 
@@ -172,6 +165,29 @@ impl Service {
         }
     }
 
+    async fn has_lease(&self) -> Result<bool, Status> {
+        Ok(self.lease.holds(&Standing::read(&self.raft).await?))
+    }
+
+    /// Votes although openraft's own lease, which is longer, has not ended.
+    async fn vote_freely(
+        &self,
+        request: VoteRequest<TypeConfig>,
+    ) -> Result<VoteResponse<TypeConfig>, Status> {
+        self.raft.vote(VoteRequest { leadership_transfer: true, ..request }).await.map_err(stopped)
+    }
+
+    /// Returns the answer that a request for a vote would get, and changes nothing.
+    async fn would_vote(
+        &self,
+        request: &VoteRequest<TypeConfig>,
+    ) -> Result<VoteResponse<TypeConfig>, Status> {
+        let VoteResponse { vote, last_log_id, .. } =
+            self.raft.pre_vote(request.clone()).await.map_err(stopped)?;
+        let is_current = request.last_log_id >= last_log_id && request.vote >= vote;
+        Ok(VoteResponse::new(vote, last_log_id, is_current && !self.has_lease().await?))
+    }
+
     /// Answers the pre-vote of a candidate that would not wait until this frontend has stored its
     /// vote. `response` grants it.
     ///
@@ -193,7 +209,7 @@ impl Service {
         {
             return Ok(VoteResponse::new(response.vote, response.last_log_id, false));
         }
-        self.raft.vote(request).await.map_err(stopped)
+        self.vote_freely(request).await
     }
 }
 
@@ -238,8 +254,8 @@ impl Peer for Service {
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
         let (raft, heard, fence) = (self.raft.clone(), self.heard.clone(), self.fence.clone());
-        // The leader gives up the call after one heartbeat interval, which drops this handler. On a
-        // slow disk the reply takes longer, but shows that this frontend follows a leader.
+        // The leader may give up the call, which drops this handler. On a slow disk the reply takes
+        // longer, but shows that this frontend follows a leader.
         let answered = tokio::spawn(async move {
             let response = timeout(HEARTBEAT_TIMEOUT, raft.append_entries(request)).await;
             let response = response
@@ -264,7 +280,7 @@ impl Peer for Service {
         // it sends entries again at once.
         let candidate = request.vote.leader_id.node_id;
         self.raft.trigger().reset_backoff([candidate]).await.map_err(stopped)?;
-        let mut response = self.raft.pre_vote(request.clone()).await.map_err(stopped)?;
+        let mut response = self.would_vote(&request).await?;
         if response.vote_granted && patience < self.timing.vote_time() {
             response = self.answer_impatient(request, response).await?;
         }
@@ -273,7 +289,11 @@ impl Peer for Service {
 
     async fn vote(&self, request: Request<VoteMessage>) -> Result<Response<VoteReply>, Status> {
         let request = self.ballot(request)?;
-        let response = self.raft.vote(request).await.map_err(stopped)?;
+        let response = if request.leadership_transfer || !self.has_lease().await? {
+            self.vote_freely(request).await?
+        } else {
+            VoteResponse { vote_granted: false, ..self.would_vote(&request).await? }
+        };
         Ok(Response::new(wire::voted_out(&response, &self.fence.known())))
     }
 
@@ -286,6 +306,7 @@ impl Peer for Service {
         let request = wire::transfer_in(request.into_inner(), limit).map_err(unusable)?;
         check_vote(request.from_leader(), sender, true)?;
         self.check_admitted()?;
+        self.lease.note_handover(request.from_leader());
         let response = self.raft.handle_transfer_leader(request).await.map_err(stopped)?;
         Ok(Response::new(wire::transferred_out(response)))
     }

@@ -35,7 +35,7 @@ pub(super) const PEER_PROTOCOL: &[u8] = b"quorate/1";
 const HTTP_2: &[u8] = b"h2";
 const HTTP_1: &[u8] = b"http/1.1";
 /// Longest duration of a TLS handshake with another frontend.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The TLS configurations from one reading of the files.
 pub(super) struct Credentials {

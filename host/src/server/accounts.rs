@@ -65,7 +65,7 @@ impl AccountSource for AppliedAccounts {
     }
 
     fn now_us(&self) -> u64 {
-        self.cluster.environment().now_us().max(self.cluster.machine().view().time_us())
+        self.cluster.now_us()
     }
 
     fn level(&self) -> Level {

@@ -11,6 +11,7 @@ use tonic::service::Routes;
 
 use super::accounts::AppliedAccounts;
 use super::apply::DurableApplier;
+use super::clock::stamp_agreed_time;
 use super::space::DiskSpace;
 use super::tasks::{TaskParts, Tasks};
 use super::{Services, SetLogLevel, StartError, engine};
@@ -144,12 +145,14 @@ impl Assembly {
     /// Returns the services for other frontends, for a network without IP addresses.
     pub fn peer_services(&self) -> Routes {
         let peers = Routes::new(self.cluster.node().service()).add_service(self.copies.service());
+        let peers = peers.add_service(self.cluster.node().probe_service());
         peers.add_service(service::service(self.operations.clone(), self.kill()))
     }
 
     /// Returns the services for other frontends, which check the address of every caller.
     pub fn guarded_peer_services(&self, access: &PeerAccess) -> Routes {
         let peers = Routes::new(access.guard_consensus(self.cluster.node().service()));
+        let peers = peers.add_service(access.guard(self.cluster.node().probe_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
         peers.add_service(access.identify(service::service(self.operations.clone(), self.kill())))
     }
@@ -194,7 +197,8 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         Arc::new(move |node| registry.view().frontend(node).map(Frontend::address));
     let applier = DurableApplier { applier, machine: machine.clone(), log: log.clone() };
     let applier = decorator.applier(applier);
-    let node = Node::start(options, log.clone(), applier, Arc::clone(&snapshots)).await?;
+    let (clock, state) = (stamp_agreed_time(&mut options, &environment), Arc::clone(&snapshots));
+    let node = Node::start_with(options, log.clone(), (applier, state), clock).await?;
 
     let shadows = parts.check_folders.map(|CheckFolders { copies, modules }| {
         Shadows::new(machine.clone(), log.clone(), snapshots, &copies, &modules)

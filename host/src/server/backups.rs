@@ -87,7 +87,7 @@ impl Schedule {
     }
 
     fn now(&self) -> i64 {
-        self.cluster.clock_us() / 1_000_000
+        (self.cluster.now_us() / 1_000_000).cast_signed()
     }
 
     /// Returns the folder and the record if a backup is due.

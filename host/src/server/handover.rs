@@ -1,6 +1,7 @@
 //! Transfers leadership away from a leader that stops, that is far behind in applying entries,
 //! whose disk is full or hangs, or that does not run at its registered address.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
@@ -32,11 +33,21 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// this frontend does not lead or is the only voter, and true after an attempt, even if the attempt
 /// failed.
 pub(super) async fn hand_over(health: &Health, why: &str) -> bool {
-    hand_over_to(health, 0, why).await
+    hand_over_to(health, None, 0, why).await
 }
 
-/// Like [`hand_over`], but only to a voter that has applied the entry at `applied_min`.
-async fn hand_over_to(health: &Health, applied_min: u64, why: &str) -> bool {
+/// Like [`hand_over`], but only to one of these voters.
+pub(super) async fn hand_over_among(health: &Health, voters: &BTreeSet<NodeId>, why: &str) {
+    hand_over_to(health, Some(voters), 0, why).await;
+}
+
+/// Like [`hand_over_among`], but only to a voter that has applied the entry at `applied_min`.
+async fn hand_over_to(
+    health: &Health,
+    among: Option<&BTreeSet<NodeId>>,
+    applied_min: u64,
+    why: &str,
+) -> bool {
     let cluster = health.cluster();
     let known = cluster.node().watch().borrow().clone();
     let own = cluster.identity().node;
@@ -46,7 +57,8 @@ async fn hand_over_to(health: &Health, applied_min: u64, why: &str) -> bool {
     let attempt = async {
         let committed = position(cluster.node().status().committed_lsn);
         let asked = health.ask_all().await.into_iter();
-        let voters = asked.filter(|asked| asked.node != own && known.voters.contains(&asked.node));
+        let among = among.unwrap_or(&known.voters);
+        let voters = asked.filter(|asked| asked.node != own && among.contains(&asked.node));
         let voters = voters.filter_map(|asked| Some((asked.node, asked.status.ok()?)));
         let Some(to) = successor(voters, committed, applied_min) else { return };
         tracing::warn!(%to, "transferring leadership: {why}");
@@ -117,7 +129,7 @@ pub(super) async fn watch_backlog(health: Health) {
         } else if seen.is_overdue(applied, committed, Instant::now()) {
             let backlog = committed.saturating_sub(applied);
             let why = format!("this frontend has not applied {backlog} committed entries yet");
-            hand_over_to(&health, applied + backlog.div_ceil(2), &why).await;
+            hand_over_to(&health, None, applied + backlog.div_ceil(2), &why).await;
         }
         sleep(LOOK_INTERVAL).await;
     }

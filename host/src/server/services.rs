@@ -90,7 +90,7 @@ impl FrontendServices for LocalServices {
     }
 
     fn added_metrics(&self) -> String {
-        self.local.metrics.lock().clone()
+        super::clock::metrics(self.health.cluster()) + &self.local.metrics.lock()
     }
 
     fn not_ready(&self) -> Option<String> {

@@ -180,7 +180,7 @@ impl Frontend {
             connection_limits: limits,
             tls,
             backups,
-            subscriptions: Subscriptions::new(cluster.machine().clone(), draining.clone()),
+            subscriptions: Subscriptions::of(&cluster, draining.clone()),
             readiness: readiness.clone(),
             local: local.clone(),
         });
@@ -462,6 +462,8 @@ fn node_options(
     };
     let sync_time = log.measure_sync_time()?;
     let timing = Timing::new(profile, sync_time);
+    let timing =
+        if config.is_set("election_profile") { timing } else { timing.following_distance() };
     tracing::info!(?sync_time, lease = ?timing.lease(), "measured the fsyncs of the log's disk");
     Ok(NodeOptions::new(identity.node, identity.cluster, identity.generation, timing))
 }

@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::SetLogLevel;
+use super::clock::keep_time;
 use super::engine::remove_artefacts;
 use super::handover::{watch_address, watch_backlog, watch_log};
 use super::rejections::log_rejections;
@@ -114,6 +115,7 @@ impl Tasks {
         let snapshots = SnapshotKeeper { cluster: cluster.clone(), log: log.clone() };
         tasks.add("snapshots", |stop| snapshots.run(stop));
         tasks.add_loop("slow-log", watch_sync_time(log.clone(), parts.timing));
+        tasks.add_loop("time", keep_time(health.clone()));
         tasks.add_loop("backlog", watch_backlog(health.clone()));
         tasks.add_loop("moved", watch_address(health.clone()));
         tasks.add_loop("hung-log", watch_log(health.clone(), log));

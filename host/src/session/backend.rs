@@ -165,6 +165,16 @@ pub trait Backend: Send + Sync + 'static {
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>>;
 
+    /// Executes a statement about the cluster's time, which is no [`Statement`].
+    fn execute_clock(
+        &self,
+        _context: StatementContext,
+        _statement: quorate_sql::ClockStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        let unsupported = quorate_wire::errors::UNSUPPORTED;
+        Box::pin(std::future::ready(Err(Failure::of(unsupported, "this backend keeps no time"))))
+    }
+
     /// Returns the columns of a query's result without running the query.
     fn describe(
         &self,

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
-    Account, AccountStatement, Assignment, ClusterStatement, HostStatement, ModuleStatement,
-    ParseError, RoleChoice, Scope, SessionStatement, SetValue, host_statement, is_query,
-    quote_ident, redacted, tokens,
+    Account, AccountStatement, Assignment, ClockStatement, ClusterStatement, HostStatement,
+    ModuleStatement, ParseError, RoleChoice, Scope, SessionStatement, SetValue, clock_statement,
+    host_statement, is_query, quote_ident, redacted, tokens,
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
 
@@ -19,6 +19,7 @@ use crate::session::{
 
 /// A parsed statement.
 enum Parsed {
+    Clock(ClockStatement),
     /// The session answers the statement itself.
     Session(SessionStatement),
     /// `SET ROLE`.
@@ -144,6 +145,7 @@ impl Session {
                 let running = self.begin(&shown, false);
                 self.execute_as(&user, &running).await
             }
+            Ok(Parsed::Clock(statement)) => self.execute_clock(statement, &shown).await,
             Ok(Parsed::Backend(statement)) => {
                 is_query = matches!(statement, Statement::Select(..));
                 let closes =
@@ -248,7 +250,10 @@ impl Session {
         let found = match host_statement(sql) {
             // A module may have a grammar of its own for savepoints.
             Err(_) if begins_like_a_savepoint(sql) => None,
-            found => found.map_err(syntax)?,
+            Err(error) => {
+                return clock_statement(sql).map(Parsed::Clock).ok_or_else(|| syntax(error));
+            }
+            Ok(found) => found,
         };
         Ok(Parsed::Backend(match found {
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
@@ -287,6 +292,22 @@ impl Session {
         }
         self.sessions.begin_statement();
         Running::new(&self.entry, sql, timeout)
+    }
+
+    /// Lets the backend execute a statement about the cluster's time, and then the module its part.
+    async fn execute_clock(
+        &mut self,
+        statement: ClockStatement,
+        sql: &str,
+    ) -> Result<Reply, Failure> {
+        let running = self.begin(sql, false);
+        let backend = self.sessions.backend();
+        let answer = backend.execute_clock(self.context(&running), statement);
+        let Answer { reply, lsn, follow_up, .. } = running.wait(Effect::Possible, answer).await?;
+        drop(running);
+        self.take_over(lsn, &[]);
+        let Some(follow_up) = follow_up else { return Ok(reply) };
+        self.ask(Statement::Module(Request::Text(follow_up.statement)), sql).await
     }
 
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.

@@ -8,6 +8,7 @@
 
 mod accounts;
 mod activation;
+mod clock;
 mod crash_points;
 mod entry;
 mod explain;
@@ -94,6 +95,8 @@ struct Run<'a> {
     registry: Arc<Registry>,
     requests: Requests,
     position: Position,
+    /// The time of the state before the entry that is being applied.
+    time_before_us: u64,
     /// Bytes of the outcomes and events in the run.
     answered_bytes: u64,
     /// The LSN of the first digest barrier in the run, and the last barrier.
@@ -216,6 +219,7 @@ impl Applier {
             registry: Arc::clone(&published.registry),
             requests,
             position: published.position,
+            time_before_us: 0,
             answered_bytes: 0,
             digest_barriers: None,
             tracer: observer.tracer(),

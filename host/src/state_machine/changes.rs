@@ -27,7 +27,7 @@ use crate::types::Lsn;
 pub(super) use capture::Recorder;
 pub use capture::{BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX};
 pub(super) use describe::{
-    CommandDescription, describe_command, membership as describe_membership,
+    CommandDescription, describe_clock, describe_command, membership as describe_membership,
 };
 pub(super) use read::is_recorded;
 pub use read::{ChangeCursor, ChangesError};

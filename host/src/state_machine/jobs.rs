@@ -5,12 +5,16 @@
 //! too, and the jobs of an inactive module wait until it is active again. The leader proposes a
 //! command for the first job that is due (`cluster::jobs`). The command removes the job and calls
 //! the module.
+//!
+//! A job that would delete by age during a pause is *parked*: its first row moves aside, with its due
+//! time, until a [`review`] brings it back.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
 use super::keys;
 use super::rows;
+use crate::types::timekeeping::JobReview;
 use crate::types::{JobId, Lsn, Range, Scan, View, ViewError};
 use crate::wasm::{JobChange, Overlay};
 
@@ -18,6 +22,11 @@ use crate::wasm::{JobChange, Overlay};
 const RETRY_PAUSE_US: u64 = 1_000_000;
 /// Longest such pause: one hour.
 const RETRY_PAUSE_MAX_US: u64 = 3600 * RETRY_PAUSE_US;
+
+/// Maximum number of jobs in one step of a review.
+const REVIEW_JOBS_MAX: usize = 1024;
+/// The size of those jobs at which a step ends, in bytes.
+const REVIEW_BYTES: usize = 1 << 20;
 
 /// A waiting job: work that a module has scheduled for a later time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +78,43 @@ pub fn change(
 pub fn put(overlay: &mut Overlay, module: &str, job: &Job) {
     overlay.put(keys::job_by_key(module, &job.id.key), job.id.pack().into());
     overlay.put(keys::job(module, &job.id), job.pack().into());
+}
+
+/// Keeps a job that was taken until the next [`review`]. The module can still replace or remove it.
+pub fn park(overlay: &mut Overlay, module: &str, job: Job) {
+    overlay.put(keys::job_by_key(module, &job.id.key), job.id.pack().into());
+    overlay.put(keys::parked_job(module, &job.id), Job { error: None, ..job }.pack().into());
+}
+
+/// Takes a step of a review at `lsn`. Returns the rest of the review.
+pub fn review(
+    overlay: &mut Overlay,
+    JobReview { next, shift }: JobReview,
+    lsn: Lsn,
+) -> Result<Option<JobReview>, ViewError> {
+    let is_parked = next[..] >= *keys::PARKED_JOBS;
+    let high = keys::end(if is_parked { keys::PARKED_JOBS } else { keys::JOBS });
+    let range = Range { low: &next, high: &high, reverse: false };
+    let Scan { pairs, done } = overlay.scan(range, REVIEW_JOBS_MAX, REVIEW_BYTES)?;
+    for (key, row) in &pairs {
+        let module = keys::module_of_job(key).ok_or_else(|| rows::damaged(key, "no module"))?;
+        let job: Job = rows::unpack(key, row)?;
+        let due_us = shift.map_or(job.id.due_us, |it| it.due_us(job.id.since, job.id.due_us));
+        if !is_parked && due_us == job.id.due_us {
+            continue;
+        }
+        overlay.delete(key.clone());
+        let present = overlay.get(&keys::job_by_key(module, &job.id.key))?;
+        if present.is_some_and(|id| id == job.id.pack()) {
+            // With this LSN, no later step shifts the job again.
+            put(overlay, module, &Job { id: JobId { due_us, since: lsn, ..job.id }, ..job });
+        }
+    }
+    let next = match pairs.last().filter(|_| !done) {
+        Some((last, _)) => Some([last, &[0][..]].concat().into()),
+        None => (!is_parked).then_some(Bytes::from_static(keys::PARKED_JOBS)),
+    };
+    Ok(next.map(|next| JobReview { next, shift }))
 }
 
 /// Removes a job and returns it, if it exists.

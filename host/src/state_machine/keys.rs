@@ -8,6 +8,7 @@
 //! | `00 03`                                 | cluster id and generation                      |
 //! | `00 04`                                 | node id that was assigned last                 |
 //! | `00 05`                                 | level in force, if it was ever raised          |
+//! | `00 06`                                 | pause of deletion, and last reset of the time  |
 //! | `01 node:8`                             | a registered frontend                          |
 //! | `02 00 digest:32`                       | manifest of an installed module                |
 //! | `02 01 digest:32 node:8`                | a frontend's acknowledgement of a module       |
@@ -35,6 +36,7 @@
 //! | `09 node:8`                             | levels that a frontend knows                   |
 //! | `0a 00 length name due:8 lsn:8 key`     | a job of a module, sorted by due time          |
 //! | `0a 01 length name key`                 | id of the job with that key                    |
+//! | `0a 02 length name due:8 lsn:8 key`     | a job that waits for the end of that pause     |
 //! | `0b 00`                                 | number given last to a user, role or token     |
 //! | `0b 01 id:8`                            | a user                                         |
 //! | `0b 02 id:8`                            | a role                                         |
@@ -90,6 +92,7 @@ pub const JOIN_NONCES: &[u8] = &[0x08];
 pub const LEVELS: &[u8] = &[0x09];
 pub const JOBS: &[u8] = &[0x0a, 0];
 const JOBS_BY_KEY: &[u8] = &[0x0a, 1];
+pub const PARKED_JOBS: &[u8] = &[0x0a, 2];
 pub const NEWEST_ACCOUNT: Bytes = Bytes::from_static(&[0x0b, 0]);
 pub const USERS: &[u8] = &[0x0b, 1];
 pub const ROLES: &[u8] = &[0x0b, 2];
@@ -214,6 +217,16 @@ pub fn job(module: &str, id: &JobId) -> Bytes {
     join(&jobs(module), &[&id.due_us.to_be_bytes(), &id.since.0.to_be_bytes(), &id.key])
 }
 
+pub fn parked_job(module: &str, id: &JobId) -> Bytes {
+    join(PARKED_JOBS, &[&job(module, id)[JOBS.len()..]])
+}
+
+/// Returns the name of the module in the key of a job, which may be parked.
+pub fn module_of_job(key: &[u8]) -> Option<&str> {
+    let (length, rest) = key.get(JOBS.len()..)?.split_first()?;
+    std::str::from_utf8(rest.get(..usize::from(*length))?).ok()
+}
+
 pub fn job_by_key(module: &str, key: &[u8]) -> Bytes {
     join(JOBS_BY_KEY, &[&[length(module)], module.as_bytes(), key])
 }
@@ -271,6 +284,7 @@ pub fn name(key: &[u8]) -> String {
         [0x00, 3, ..] => "cluster",
         [0x00, 4, ..] => "newest frontend",
         [0x00, 5, ..] => "level",
+        [0x00, 6, ..] => "timekeeping",
         [0x01, ..] => "frontend",
         [0x02, 0, ..] => "module",
         [0x02, 1, ..] => "acknowledgement",

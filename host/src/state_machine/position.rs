@@ -31,7 +31,7 @@ pub struct Position {
     /// The state digest after that entry.
     pub digest: StateDigest,
     /// The latest time in the applied entries, by the leaders' clocks, in microseconds since 1970.
-    /// It never runs backwards.
+    /// Only a reset sets it back.
     pub clock_us: u64,
 }
 codec!(struct Position { log_id as RaftType, digest, clock_us });

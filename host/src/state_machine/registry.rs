@@ -19,6 +19,7 @@ use super::place::{Active, Place};
 use super::rows;
 use super::rules::Rules;
 use super::signature::Signed;
+use crate::types::timekeeping::Timekeeping;
 use crate::types::{
     ActivationRequest, ActivationTime, ClusterId, Frontend, Generation, Level, Levels, Lsn,
     ModuleDigest, ModuleManifest, NodeId, Outcome, RaftType, Range, StoredMembership, View,
@@ -62,6 +63,7 @@ pub struct Registry {
     /// The removal of a module's rows that is under way.
     pub purge: Option<Purge>,
     pub settings: BTreeMap<String, String>,
+    pub timekeeping: Timekeeping,
     /// Users, roles and tokens. They change rarely, so all versions of the tables share them.
     pub accounts: Arc<Accounts>,
 }
@@ -221,6 +223,7 @@ impl Registry {
                 .find_map(Activation::first_module),
             purge: rows::find(view, &keys::PURGE)?,
             settings: rows::map(view, keys::SETTINGS, rows::name)?,
+            timekeeping: rows::find(view, &Timekeeping::KEY)?.unwrap_or_default(),
             accounts: Arc::new(Accounts::load(view)?),
         };
         modules.check_level(tables.level).map_err(crate::wasm::LoadError::Fault)?;

@@ -5,6 +5,7 @@ mod accounts;
 mod activation;
 mod beside;
 mod changes;
+mod clock;
 mod cluster;
 mod determinism;
 mod digest_barriers;

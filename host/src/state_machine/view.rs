@@ -16,6 +16,7 @@ use super::position::{Position, digest_at};
 use super::recovery::Recovery;
 use super::registry::{Activation, Installed, Migration, Purge, Registry, Scheduled, Wait};
 use super::signature::Signed;
+use crate::types::timekeeping::Timekeeping;
 use crate::types::{
     ActivationRequest, BreakToken, Caller, Cancel, ClusterId, Frontend, Generation, JobId, Level,
     Levels, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
@@ -113,6 +114,11 @@ impl MachineView {
     /// since 1970.
     pub fn time_us(&self) -> u64 {
         self.published.position.clock_us
+    }
+
+    /// Returns the pause of deletion, and the last reset of the time.
+    pub(crate) fn timekeeping(&self) -> &Timekeeping {
+        &self.published.registry.timekeeping
     }
 
     /// Returns the id and the generation of the cluster, once it is founded.

@@ -39,8 +39,8 @@ pub struct Batch(pub Bytes);
 /// frontend needs its own clock or random numbers to apply the entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchHeader {
-    /// The leader's clock when it proposed the entry, in microseconds since 1970. When the entry is
-    /// applied, the value is raised if necessary so that time never runs backwards.
+    /// The time at which the leader proposed the entry, in microseconds since 1970. When the entry
+    /// is applied, the value is raised if necessary so that time does not run backwards.
     pub time_us: u64,
     /// Random bytes, from which the random seed of each command is derived.
     pub entropy: [u8; 16],

@@ -45,6 +45,10 @@ pub enum FrontendProblemKind {
     ClockDiffers,
     /// Another frontend runs on its machine.
     SharedMachine,
+    /// The time of the cluster's state is ahead of the clocks.
+    TimeAhead,
+    /// Nothing is deleted by age, because the time has leapt.
+    DeletionPaused,
     /// A kind of a later release, or a text of an earlier one.
     #[serde(other)]
     Unknown,
@@ -56,9 +60,9 @@ impl FrontendProblemKind {
         FrontendProblem { kind: self, text: text.into() }
     }
 
-    /// Returns whether this only says where a frontend runs. It serves and votes all the same.
+    /// Returns whether this needs no repair. The frontend serves and votes all the same.
     pub fn is_note(self) -> bool {
-        matches!(self, Self::HttpPortDiffers | Self::SharedMachine)
+        matches!(self, Self::HttpPortDiffers | Self::SharedMachine | Self::DeletionPaused)
     }
 }
 

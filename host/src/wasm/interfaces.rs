@@ -117,6 +117,12 @@ const INTERFACES: &[Interface] = &[
         functions: &["survey"],
         link: Some(imports::folders::link),
     },
+    Interface {
+        name: "quorate:clock/clock@0.4.0",
+        level: Level::SEVENTH,
+        functions: &["paused-at", "last-reset"],
+        link: Some(imports::clock::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

@@ -178,6 +178,11 @@ impl<'a> NativeStore<'a> {
         self.effects.jobs.push(change);
     }
 
+    /// Returns the last time that can be trusted, while deletion by age is paused.
+    pub fn paused_at(&self) -> Option<u64> {
+        self.noting(super::imports::clock::read(self.overlay)).pause.map(|pause| pause.age_us)
+    }
+
     /// Runs a commit rule.
     pub fn judge(
         &self,

@@ -136,6 +136,10 @@ impl ReadStore for Store<'_, '_> {
         store::Page { pairs, next }
     }
 
+    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+        (self.inner.paused_at(), None)
+    }
+
     fn native_judge(&self, rule: &str, change: &str, settings: &[(String, String)]) -> Verdict {
         match self.inner.judge(self.entry(), rule, change, settings) {
             wasm::Verdict::Accepted => Verdict::Accepted,

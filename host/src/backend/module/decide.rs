@@ -16,7 +16,7 @@ use crate::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
 use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
-use crate::types::{Caller, Cancel, ModuleDigest};
+use crate::types::{Caller, Cancel, Level, ModuleDigest};
 use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
@@ -168,7 +168,7 @@ impl Services {
         loop {
             // With the same time and seed, the module makes the same documents again.
             if begun.is_none() {
-                chance = (environment.now_us(), environment.seed());
+                chance = (self.cluster.now_us(), environment.seed());
             }
             let mut evaluated =
                 self.evaluate(context, request, view, reading, turn.clone(), chance).await?;
@@ -267,13 +267,17 @@ impl Services {
         let (cancel, module) = (context.cancel.clone(), context.module.clone());
         let evaluator = self.evaluator_of(module.as_deref())?;
         let share = self.user_share(context).filter(|share| share.has_company(now_us));
+        let is_ahead = self.cluster.time_ahead().is_some();
         let evaluation = move |limits, view: Option<_>, reading: Reading| {
             let (deadline, processor_time, gauge): (_, _, Option<Gauge>) = limits;
             let view: MachineView = view.unwrap_or_else(|| machine.view());
             let active = chosen(&view, &caller, module.as_deref())?;
+            // A module that knows of resets dates its documents by the real time.
+            let is_dated = is_ahead && active.module.needs().level >= Level::SEVENTH;
+            let time_us = if is_dated { now_us } else { view.time_us().max(now_us) };
             let call = || {
                 let mut call = view.read_call_of(active, caller.clone(), deadline, &cancel);
-                call.context.time_us = call.context.time_us.max(now_us);
+                call.context.time_us = time_us;
                 call.context.seed = seed;
                 call.processor_time = processor_time;
                 call

@@ -170,9 +170,8 @@ impl Services {
             served.iter().filter_map(|index| turn.offered.get(*index)).cloned().collect();
         let deadline =
             companions.iter().map(|waiter| waiter.deadline).fold(context.deadline, Ord::max);
-        let (proposer, caller) = (self.cluster.node().proposer(), context.caller.clone());
         let action = Action::Module { digest: *digest, payload: payload.clone() };
-        let proposal = async move { proposer.propose(&caller, action, deadline).await };
+        let proposal = super::proposal(&self.cluster, (context, request), action, deadline);
         let proposal = proposal.boxed().shared();
         let share =
             Arc::new(Share { proposal, payload: payload.clone(), written: written.for_answers() });

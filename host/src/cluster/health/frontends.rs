@@ -79,7 +79,8 @@ impl Health {
         let joined = report.joined(one);
         let lag = status.map_or(Duration::ZERO, |status| report.lag(status));
         let progress = Progress { joined, newest: report.newest, lag };
-        let problems = problems(one, report.asked, report.leader, &progress, &report.rules);
+        let mut problems = problems(one, report.asked, report.leader, &progress, &report.rules);
+        problems.extend(self.cluster().time_problem().filter(|_| leads));
         vec![
             text(&frontend.name()),
             text(&frontend.host),

@@ -128,7 +128,7 @@ impl Health {
         let quarantine = cluster.machine().quarantine();
         let stalled = raft.stopped.clone().or(quarantine).or_else(|| raft.stalled.clone());
         let contact =
-            cluster.node().contact().problem().map(|problem| match cluster.awaited_votes() {
+            cluster.node().leader_problem().map(|problem| match cluster.awaited_votes() {
                 Some(advice) => format!("{problem}. {advice}"),
                 None => problem,
             });
@@ -267,13 +267,14 @@ impl Health {
             let cause = self.cluster().node().dial().name_problem(&frontend.address());
             cause.map_or(symptom.clone(), |cause| format!("{symptom}: {cause}"))
         };
-        match tokio::time::timeout(STATUS_TIMEOUT, client.status(request)).await {
+        let limit = self.cluster().at_distance(STATUS_TIMEOUT);
+        match tokio::time::timeout(limit, client.status(request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
                 Err(status.message().to_owned())
             }
             Ok(Err(_)) => Err(silent("not reachable".to_owned())),
-            Err(_) => Err(silent(format!("no answer within {} ms", STATUS_TIMEOUT.as_millis()))),
+            Err(_) => Err(silent(format!("no answer within {} ms", limit.as_millis()))),
         }
     }
 }

@@ -111,6 +111,14 @@ impl PeerAccess {
         &self,
         service: PeerService,
     ) -> InterceptedService<PeerService, impl Interceptor + Clone + use<>> {
+        self.guard(service)
+    }
+
+    /// Works as [`guard_consensus`](Self::guard_consensus), for any service of `peer.proto`.
+    pub(crate) fn guard<S>(
+        &self,
+        service: S,
+    ) -> InterceptedService<S, impl Interceptor + Clone + use<S>> {
         let access = self.clone();
         InterceptedService::new(service, move |request: Request<()>| {
             let caller = access.caller(&request)?;

@@ -12,6 +12,8 @@ use tonic::transport::Server;
 use super::granted::SharedLogPrefix;
 use super::transport::{Dial, GrpcChannel, KEEPALIVE};
 use crate::proto::peer::peer_client::PeerClient;
+use crate::proto::peer::probes_client::ProbesClient;
+use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::{ROUTE_KEY, RouteCheck};
 use crate::types::NodeId;
 
@@ -38,6 +40,9 @@ pub(in crate::raft) struct Remote {
     pub control: PeerClient<GrpcChannel>,
     /// For snapshots, which take long and must not delay entries.
     pub snapshots: PeerClient<GrpcChannel>,
+    /// For probes of the first two connections.
+    pub bulk_probes: ProbesClient<GrpcChannel>,
+    pub control_probes: ProbesClient<GrpcChannel>,
     /// The last log entry that both had when the peer last voted for this frontend, if known.
     pub granted: Arc<SharedLogPrefix>,
 }
@@ -49,20 +54,21 @@ impl Remote {
         address: &str,
         route: AsciiMetadataValue,
     ) -> Result<Self, String> {
-        let client = || {
-            let client = PeerClient::new(GrpcChannel(dial.dial(node, address)?));
-            Ok::<_, String>(
-                client
-                    .max_decoding_message_size(MESSAGE_BYTES_MAX)
-                    .max_encoding_message_size(MESSAGE_BYTES_MAX),
-            )
+        let connect = || dial.dial(node, address).map(GrpcChannel);
+        let client = |channel| {
+            PeerClient::new(channel)
+                .max_decoding_message_size(MESSAGE_BYTES_MAX)
+                .max_encoding_message_size(MESSAGE_BYTES_MAX)
         };
+        let (bulk, control) = (connect()?, connect()?);
         Ok(Self {
             address: address.to_owned(),
             route,
-            bulk: client()?,
-            control: client()?,
-            snapshots: client()?,
+            bulk: client(bulk.clone()),
+            control: client(control.clone()),
+            snapshots: client(connect()?),
+            bulk_probes: ProbesClient::new(bulk),
+            control_probes: ProbesClient::new(control),
             granted: Arc::default(),
         })
     }
@@ -82,6 +88,7 @@ pub(in crate::raft) struct Peers {
     dial: Arc<dyn Dial>,
     route: Arc<RouteCheck>,
     book: Mutex<Book>,
+    pub round_trips: Arc<RoundTrips>,
 }
 
 #[derive(Default)]
@@ -111,8 +118,8 @@ impl Book {
 }
 
 impl Peers {
-    pub fn new(dial: Arc<dyn Dial>, route: Arc<RouteCheck>) -> Self {
-        Self { dial, route, book: Mutex::default() }
+    pub fn new(dial: Arc<dyn Dial>, route: Arc<RouteCheck>, round_trips: Arc<RoundTrips>) -> Self {
+        Self { dial, route, book: Mutex::default(), round_trips }
     }
 
     /// Returns the peer with this id. `address` is the address that the caller knows. It is only

@@ -1,19 +1,20 @@
-//! Sends heartbeats, and runs openraft's timers only while they have something to do.
+//! Sends the heartbeats of a leader, and starts an election when a voter's leader is silent.
 //!
-//! openraft looks at its timers five times in each heartbeat interval, up to 110 times a second. An
-//! idle frontend would spend much of its processor time on that. But a leader needs them only for
-//! heartbeats, which this task sends instead, and a voter only once its leader is silent.
+//! openraft's own timers never run: see [`lease`](crate::raft::lease).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
+use openraft::raft::TransferLeaderRequest;
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::raft::Raft;
 use crate::raft::config::Timing;
 use crate::raft::contact::MajorityContact;
-use crate::raft::service::LeaderContact;
+use crate::raft::lease::{Lease, Standing};
 use crate::types::TypeConfig;
 
 /// The part of a frontend in finding out whether the leader is alive.
@@ -23,6 +24,8 @@ enum Duty {
     Call,
     /// It is a voter, and stands for election when its leader is silent.
     Listen,
+    /// It is the only voter, and elects itself.
+    Found,
     /// It leads nobody else, or it has no vote.
     Nothing,
 }
@@ -34,6 +37,9 @@ impl Duty {
             let leads_others = server.membership_config.nodes().any(|(node, _)| *node != own);
             return if leads_others { Self::Call } else { Self::Nothing };
         }
+        if server.membership_config.voter_ids().eq([own]) {
+            return Self::Found;
+        }
         // A voter whose removal is not committed yet can still be needed as the leader.
         let memberships = [&server.membership_config, &server.committed_membership_config];
         let votes = memberships.iter().any(|one| one.voter_ids().any(|voter| voter == own));
@@ -41,41 +47,115 @@ impl Duty {
     }
 }
 
-/// Sends heartbeats while this frontend leads, and switches openraft's timers on and off. Returns
-/// when consensus stops. `heard` is the last heartbeat that this frontend has accepted from a
-/// leader.
-pub(super) async fn run_timers(
-    raft: Raft,
-    heard: LeaderContact,
-    majority: MajorityContact,
-    timing: Timing,
-) {
-    let (mut server, mut calls) = (raft.server_metrics(), heard.watch());
-    let quiet = timing.shortest();
-    loop {
-        let duty = Duty::of(&server.borrow_and_update());
-        let silence = heard.age().unwrap_or(Duration::MAX);
-        raft.runtime_config().tick(duty == Duty::Listen && silence >= quiet);
-        let pause = match duty {
-            Duty::Call => {
-                majority.look(&raft);
-                if raft.trigger().heartbeat().await.is_err() {
-                    return;
+pub(super) struct Timers {
+    pub raft: Raft,
+    pub lease: Arc<Lease>,
+    pub majority: MajorityContact,
+    /// True while this frontend may stand for election.
+    pub is_eligible: watch::Receiver<bool>,
+}
+
+impl Timers {
+    /// Returns when consensus stops.
+    pub async fn run(self) {
+        let mut server = self.raft.server_metrics();
+        loop {
+            let (duty, leader) = {
+                let server = server.borrow_and_update();
+                (Duty::of(&server), server.current_leader.map(|_| server.vote))
+            };
+            self.lease.note_interval(true);
+            let changed = async {
+                loop {
+                    server.changed().await.ok()?;
+                    let now = server.borrow_watched();
+                    if (Duty::of(&now), now.current_leader.map(|_| now.vote)) != (duty, leader) {
+                        return Some(());
+                    }
                 }
-                Some(timing.heartbeat())
+            };
+            let ended = tokio::select! {
+                biased;
+                changed = changed => changed,
+                ended = self.perform(duty) => ended,
+            };
+            if ended.is_none() {
+                return;
             }
-            // Each heartbeat begins this pause anew, so it ends only when they stop.
-            Duty::Listen => (silence < quiet).then(|| quiet.saturating_sub(silence)),
-            Duty::Nothing => None,
-        };
-        tokio::select! {
-            changed = server.changed() => {
-                if changed.is_err() {
-                    return;
-                }
-            }
-            _ = calls.changed() => {}
-            () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
         }
+    }
+
+    /// Returns only when consensus stops.
+    async fn perform(&self, duty: Duty) -> Option<()> {
+        match duty {
+            Duty::Call => self.call().await,
+            Duty::Listen => loop {
+                let standing = self.until_silent().await?;
+                self.stand(&standing).await?;
+                sleep(self.timing().election_timeout()).await;
+            },
+            Duty::Found => loop {
+                self.eligible().await?;
+                self.stand(&Standing::read(&self.raft).await.ok()?).await?;
+                // Only its disk delays this election, and another one would not be faster.
+                sleep(Timing::SYNC_TIME_MAX * 10).await;
+            },
+            Duty::Nothing => std::future::pending().await,
+        }
+    }
+
+    async fn call(&self) -> Option<()> {
+        let (interval, mut known) = (self.timing().heartbeat(), None);
+        loop {
+            self.majority.look(&self.raft);
+            self.raft.trigger().heartbeat().await.ok()?;
+            sleep(interval).await;
+            let (acked, is_alone) = {
+                let metrics = self.raft.metrics();
+                let metrics = metrics.borrow_watched();
+                (metrics.last_quorum_acked, metrics.membership_config.voter_ids().eq([metrics.id]))
+            };
+            self.lease.note_interval(std::mem::replace(&mut known, acked) != acked || is_alone);
+        }
+    }
+
+    /// Waits until this frontend may stand for election, and has heard no leader and given no vote
+    /// for an election timeout.
+    async fn until_silent(&self) -> Option<Standing> {
+        loop {
+            self.eligible().await?;
+            let standing = Standing::read(&self.raft).await.ok()?;
+            let timing = self.timing();
+            let lease = if standing.vote.committed { timing.lease() } else { Duration::ZERO };
+            sleep((lease + timing.election_timeout()).saturating_sub(standing.age)).await;
+            let now = Standing::read(&self.raft).await.ok()?;
+            // The distance may have grown meanwhile.
+            let is_overdue = !self.lease.holds(&now) && now.age >= lease + timing.shortest();
+            if is_overdue && now.vote == standing.vote && *self.is_eligible.borrow() {
+                return Some(now);
+            }
+        }
+    }
+
+    async fn eligible(&self) -> Option<()> {
+        self.is_eligible.clone().wait_for(|is_eligible| *is_eligible).await.ok().map(drop)
+    }
+
+    /// Asks the voters whether they would elect this frontend, and then for their votes.
+    async fn stand(&self, Standing { vote, .. }: &Standing) -> Option<()> {
+        let leader = vote.leader_id.node_id;
+        if vote.committed && leader != *self.raft.node_id() {
+            // openraft's own lease would forbid it. That ends when the leader hands over to anybody.
+            let handover = TransferLeaderRequest::new(*vote, leader, None);
+            if self.raft.handle_transfer_leader(handover).await.ok()?.is_err() {
+                // The vote has changed meanwhile.
+                return Some(());
+            }
+        }
+        self.raft.trigger().elect(true).await.ok()
+    }
+
+    fn timing(&self) -> Timing {
+        self.lease.round_trips.timing()
     }
 }

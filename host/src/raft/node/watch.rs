@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::raft::Raft;
 use crate::raft::fence::{Admission, Fence};
-use crate::raft::leadership::Leadership;
+use crate::raft::leadership::{Leader, Leadership};
+use crate::raft::lease::Lease;
 use crate::raft::network::Peers;
 use crate::raft::state_machine::Stall;
 use crate::types::{LogId, NodeId};
@@ -29,6 +30,9 @@ pub(super) struct Watch {
     pub peers: Arc<Peers>,
     pub publish: watch::Sender<Leadership>,
     pub fence: Fence,
+    pub lease: Arc<Lease>,
+    /// True while this frontend may stand for election.
+    pub is_eligible: watch::Sender<bool>,
 }
 
 impl Watch {
@@ -40,6 +44,7 @@ impl Watch {
         let mut reported = BTreeMap::new();
         let mut alive = true;
         let mut leads_since: Option<Instant> = None;
+        let mut last_leader = None;
         while alive {
             let stalled = self.stall.borrow_and_update().clone();
             let (now, addresses) = {
@@ -58,7 +63,8 @@ impl Watch {
                 reported = addresses;
             }
             let is_admitted = *admission.borrow_and_update() == Admission::Admitted;
-            self.raft.runtime_config().elect(is_admitted && now.stalled.is_none());
+            self.is_eligible.send_replace(is_admitted && now.stalled.is_none());
+            self.log_leader(&now, &mut last_leader);
             leads_since = now.is_leader.then(|| leads_since.unwrap_or_else(Instant::now));
             if leads_since.is_some_and(|since| since.elapsed() >= HAND_OVER_INTERVAL) {
                 self.hand_over(&now).await;
@@ -83,6 +89,28 @@ impl Watch {
             known.is_leader = false;
             known.stopped = Some(reason);
         });
+    }
+
+    /// Logs a new leader. `last` has the previous one with its term.
+    fn log_leader(&self, now: &Leadership, last: &mut Option<(u64, Leader)>) {
+        let Some(leader) = &now.leader else { return };
+        let previous = last.replace((now.term, leader.clone()));
+        let is_member = |own| now.voters.contains(own) || now.learners.contains(own);
+        let reason = match previous {
+            Some((term, previous)) if (term, previous.id) == (now.term, leader.id) => return,
+            None => "the first leader since the start of this frontend".to_owned(),
+            Some((term, previous)) if self.lease.is_handed_over(term) => {
+                format!("{} has handed over, and its log says why", previous.address)
+            }
+            Some((_, previous)) if is_member(self.raft.node_id()) => {
+                format!("a majority heard nothing of {}", previous.address)
+            }
+            Some((_, previous)) => {
+                format!("the logs of the voters say why not {}", previous.address)
+            }
+        };
+        let who = if now.is_leader { "this frontend" } else { &leader.address };
+        tracing::info!(term = now.term, leader = %leader.id, "{who} is the new leader: {reason}");
     }
 
     /// Stops openraft, if it has not stopped yet, and returns the reason of the end.

@@ -56,6 +56,7 @@ pub(in crate::raft) struct Batcher {
     pub leadership: watch::Receiver<Leadership>,
     pub stamp: Stamp,
     pub active: Option<Active>,
+    pub unanswered: Arc<crate::raft::probe::Unanswered>,
 }
 
 /// The destination of batches.
@@ -134,8 +135,9 @@ impl Batcher {
                 return None;
             }
         };
+        let stages = self.queue.stages.clone();
         tokio::select! {
-            opened = Link::open(&remote, self.queue.stages.clone()) => match opened {
+            opened = Link::open(&remote, stages, self.unanswered.clone()) => match opened {
                 Ok(link) => {
                     let (link, wait) = (Box::new(link), FollowerWait::default());
                     Some(ProposalTarget::Leader { link, wait })

@@ -20,8 +20,9 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use crate::raft::stages::WriteStages;
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, Lsn, ModuleDigest, Outcome, Rejection,
+    AnyAction, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX, Lsn, ModuleDigest, Outcome, Rejection,
 };
 
 /// Maximum number of commands of this frontend's clients in flight. Further ones are refused.
@@ -68,12 +69,27 @@ pub(in crate::raft) struct ProposalClass {
     /// True if one of the commands activates another module. Commands behind the group then wait
     /// for the next entry: which module is active is known only after the activation was applied.
     pub(super) activates: bool,
+    /// True for the command with which the leader prepares to set its clock.
+    pub(super) precedes_time: bool,
 }
 
 impl ProposalClass {
     /// Returns the class of a group with one command.
-    pub fn of(action: &Action, first_attempt: bool) -> Self {
-        Self { first_attempt, module: action.module(), activates: action.activates() }
+    pub fn of(action: &AnyAction, first_attempt: bool) -> Self {
+        let plain = Self { first_attempt, ..Self::default() };
+        match action {
+            AnyAction::Plain(action) => {
+                Self { module: action.module(), activates: action.activates(), ..plain }
+            }
+            AnyAction::Clock(command) => {
+                Self { precedes_time: matches!(command, ClockCommand::Pause { .. }), ..plain }
+            }
+        }
+    }
+
+    /// Returns whether one module has created the commands.
+    pub fn is_of_module(self) -> bool {
+        self.module.is_some()
     }
 
     /// Returns the class of a group with the commands of both groups.
@@ -82,6 +98,7 @@ impl ProposalClass {
             first_attempt: self.first_attempt && other.first_attempt,
             module: self.module.filter(|module| other.module == Some(*module)),
             activates: self.activates || other.activates,
+            precedes_time: self.precedes_time && other.precedes_time,
         }
     }
 
@@ -224,6 +241,8 @@ pub(in crate::raft) struct Queue {
     ready: Notify,
     /// True if this frontend's disk is nearly full.
     is_full: AtomicBool,
+    /// True while this frontend does not know the time, and so cannot stamp an entry.
+    awaits_time: Arc<AtomicBool>,
     /// The time that writes spend in each stage, also outside of this queue.
     pub stages: Arc<WriteStages>,
 }
@@ -247,6 +266,12 @@ pub(super) struct Expected {
 }
 
 impl Queue {
+    /// Returns a queue that gives a leader no commands while `awaits_time` is true. Their proposers
+    /// try again.
+    pub fn awaiting(awaits_time: Arc<AtomicBool>) -> Self {
+        Self { awaits_time, ..Self::default() }
+    }
+
     /// Returns whether module commands are refused because this frontend's disk is nearly full.
     pub fn is_full(&self) -> bool {
         self.is_full.load(Ordering::Relaxed)
@@ -331,6 +356,7 @@ impl Queue {
             ProposalBatch { commands: Vec::new(), first_attempt: true, replies: Vec::new() };
         let mut bytes = 0;
         let (mut of_module, now) = (None, Instant::now());
+        let awaits_time = origin != Origin::Here && self.awaits_time.load(Ordering::Relaxed);
         let mut state = self.groups.lock();
         while let Some(group) = state.waiting.front() {
             let is_mixed = origin == Origin::Here
@@ -346,6 +372,10 @@ impl Queue {
             match &group.ticket {
                 // The proposer has stopped waiting.
                 _ if group.reply.is_closed() => continue,
+                _ if awaits_time && !group.class.precedes_time => {
+                    let _ = group.reply.send(Answer::NotAppended);
+                    continue;
+                }
                 Some(ticket) if !ticket.take() => continue,
                 None if origin == Origin::Here => {
                     let _ = group.reply.send(Answer::NotAppended);

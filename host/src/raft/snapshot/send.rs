@@ -80,6 +80,11 @@ impl Transfer {
         self.sent.load(Ordering::Relaxed)
     }
 
+    /// Returns whether a snapshot is being sent.
+    pub fn is_sending(&self) -> bool {
+        self.turns.available_permits() < TRANSFERS_MAX
+    }
+
     fn rate(&self) -> u64 {
         self.bytes_per_second.load(Ordering::Relaxed).max(RATE_MIN)
     }

@@ -147,7 +147,8 @@ async fn run(
     let node = Node::start(options.clone(), log.clone(), apply, snapshots).await.unwrap();
     node.admit();
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-    let serving = server().add_service(node.service()).serve_with_incoming(incoming);
+    let serving = server().add_service(node.service()).add_service(node.probe_service());
+    let serving = serving.serve_with_incoming(incoming);
     (node, (log, tokio::spawn(async move { serving.await.unwrap() })))
 }
 

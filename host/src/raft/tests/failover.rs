@@ -333,7 +333,8 @@ pub(super) async fn sender(
     let own = NodeId(own);
     let route = Arc::new(RouteCheck::new(ClusterId(1), Generation(1), own));
     let transfer = Arc::new(Transfer::new(Ledger::default().snapshots(), 1));
-    let peers = Arc::new(Peers::new(Arc::new(Tcp), route));
+    let trips = Arc::new(crate::raft::round_trips::RoundTrips::new(Profile::Fast.into()));
+    let peers = Arc::new(Peers::new(Arc::new(Tcp), route, trips));
     let device = Arc::new(SimLogDevice::new());
     let (log, _) = Log::open_stepped(device, LogOptions::default()).unwrap();
     let mut network = Network::new(own, &peers, &transfer, &Fence::new(own, log.clone()), &log);

@@ -65,7 +65,7 @@ pub async fn begin_saving(
         let taken = cluster.node().take_snapshot().await;
         taken.map_err(|error| Failure::of(errors::OTHER, error.to_string()))?;
     }
-    let (backups, now_us) = (backups.clone(), cluster.clock_us());
+    let (backups, now_us) = (backups.clone(), cluster.now_us().cast_signed());
     blocking(move || backups.begin_at(now_us).map_err(failed)).await
 }
 

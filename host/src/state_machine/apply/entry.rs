@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_wire::{Codec, DecodeError};
 
-use super::host::Host;
+use super::host::{Host, outcome};
 use super::observer::CommandResult;
 use super::{Run, jobs};
 use crate::state_machine::digest_barriers::DigestBarrier;
@@ -18,9 +18,11 @@ use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
 use crate::state_machine::requests::Admission;
 use crate::state_machine::traps::TrapSite;
 use crate::state_machine::work::{self, WorkKind};
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, BatchHeader, BatchReply, Caller, Command, Entry, EntryPayload, HostCommand, LogId, Lsn,
-    ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType, Rejection, StoredMembership,
+    Action, AnyAction, AnyCommand, BatchHeader, BatchReply, Caller, Entry, EntryPayload,
+    HostCommand, LogId, Lsn, ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType, Rejection,
+    StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
@@ -62,6 +64,7 @@ impl Run<'_> {
             return Err(Fault(format!("entry {lsn} was handed to apply, but {next} comes next")));
         }
         let batch = unpack(entry)?;
+        self.time_before_us = self.position.clock_us;
         if let Some((header, _)) = &batch {
             self.position.clock_us = self.position.clock_us.max(header.time_us);
         }
@@ -139,14 +142,14 @@ impl Run<'_> {
     ) -> Result<(Lsn, Ended), Fault> {
         let lsn = Lsn(log_id.index);
         let rejected = |rejection| Ok((lsn, Ended::unrun(Outcome::Rejected(rejection))));
-        let command = match Command::unpack_shared(packed) {
+        let command = match AnyCommand::unpack_shared(packed) {
             Ok(command) => command,
             // A newer frontend may be able to run this command. If this one rejected it, their
             // states would differ.
             Err(DecodeError::Unknown(byte)) => return Err(too_new("command", lsn, byte)),
             Err(_) => return rejected(Rejection::Malformed),
         };
-        let Command { request, floor, caller, action } = command;
+        let AnyCommand { request, floor, caller, action } = command;
         match self.requests.admit(request, floor) {
             Admission::Run => {}
             Admission::Repeated(at, outcome) => return Ok((at, Ended::unrun(outcome))),
@@ -155,7 +158,11 @@ impl Run<'_> {
         let ended = match self.registry.accounts.admit(&caller) {
             Ok(caller) => {
                 let context = self.context(header, lsn, index, caller);
-                self.dispatch(log_id.leader_id.node_id, context, action, guest)?
+                let leader = log_id.leader_id.node_id;
+                match action {
+                    AnyAction::Plain(action) => self.dispatch(leader, context, action, guest)?,
+                    AnyAction::Clock(command) => self.clock(leader, &context, command, header)?,
+                }
             }
             Err(refusal) => Ended::unrun(Outcome::Refused(refusal)),
         };
@@ -195,6 +202,28 @@ impl Run<'_> {
         Ok(ended)
     }
 
+    /// Runs a command for the clock.
+    fn clock(
+        &mut self,
+        leader: NodeId,
+        context: &EntryContext,
+        command: ClockCommand,
+        header: &BatchHeader,
+    ) -> Result<Ended, Fault> {
+        self.overlay.savepoint();
+        let outcome = outcome(self.as_host(leader, context).keep_time(command, header.time_us))?;
+        let EntryContext { lsn, index, time_us, .. } = *context;
+        self.position.clock_us = self.registry.timekeeping.time_after(lsn, time_us);
+        let (overlay, registry) = (&self.overlay, &*self.registry);
+        let result =
+            CommandResult { lsn, index, outcome: &outcome, events: &[], overlay, registry };
+        for observer in &mut self.observers {
+            observer.clock_command(context, command, &result);
+        }
+        self.overlay.commit();
+        Ok(Ended::unrun(outcome))
+    }
+
     /// Returns the commands that run the scheduled activations which take effect before the
     /// commands of entry `lsn`.
     fn due(&self, lsn: Lsn) -> Vec<HostCommand> {
@@ -221,24 +250,33 @@ impl Run<'_> {
         }
     }
 
+    fn as_host<'h>(&'h mut self, leader: NodeId, context: &'h EntryContext) -> Host<'h> {
+        Host {
+            registry: Arc::make_mut(&mut self.registry),
+            overlay: &mut self.overlay,
+            modules: &self.machine.shared.modules,
+            context,
+            leader,
+            tracer: self.tracer.clone(),
+            beside: None,
+            events: Vec::new(),
+        }
+    }
+
     fn host(
         &mut self,
         leader: NodeId,
         context: &EntryContext,
         command: HostCommand,
     ) -> Result<Ended, Fault> {
-        let calls = Tracer::of_calls();
-        let mut host = Host {
-            registry: Arc::make_mut(&mut self.registry),
-            overlay: &mut self.overlay,
-            modules: &self.machine.shared.modules,
-            context,
-            leader,
-            tracer: self.tracer.clone().or_else(|| Some(calls.clone())),
-            beside: None,
-            events: Vec::new(),
-        };
+        let (calls, time_before_us) = (Tracer::of_calls(), self.time_before_us);
+        let recovers = matches!(command, HostCommand::Recover { .. });
+        let mut host = self.as_host(leader, context);
+        host.tracer.get_or_insert_with(|| calls.clone());
         let outcome = host.run(command)?;
+        if recovers && matches!(outcome, Outcome::Applied(_)) {
+            host.pause_after_gap(time_before_us);
+        }
         let migration = host.place().migration.as_ref();
         host.modules.traps.note_migration(context.lsn, migration, calls.take());
         Ok(Ended { outcome, author: Author::Host, events: host.events })

@@ -13,11 +13,14 @@ use super::Applier;
 use super::entry::unpack;
 use super::observer::{CommandResult, Observer};
 use crate::state_machine::Published;
-use crate::state_machine::changes::{CommandDescription, describe_command, describe_membership};
+use crate::state_machine::changes::{
+    CommandDescription, describe_clock, describe_command, describe_membership,
+};
 use crate::state_machine::registry::{Registry, SCHEDULED_INDEX};
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{
-    Action, Command, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest, Outcome,
-    RequestId, StateDigest, Writes,
+    Action, AnyAction, AnyCommand, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest,
+    Outcome, RequestId, StateDigest, Writes,
 };
 use crate::wasm::{EntryContext, Event, Fault, Overlay, TracedCall, Tracer};
 
@@ -140,6 +143,10 @@ impl Observer for Explainer {
         Ok(())
     }
 
+    fn clock_command(&mut self, of: &EntryContext, _: ClockCommand, end: &CommandResult<'_>) {
+        self.effects.entry(of.index).or_default().writes.clone_from(end.overlay.top());
+    }
+
     fn end_entry(&mut self, overlay: &mut Overlay) -> Result<(), Fault> {
         self.writes.clone_from(overlay.top());
         Ok(())
@@ -157,12 +164,16 @@ impl Explainer {
     ) -> ExplainedCommand {
         let CommandEffects { description, events, calls, writes } =
             self.effects.remove(&index).unwrap_or_default();
-        let command = Command::unpack(packed).ok();
+        let command = AnyCommand::unpack(packed).ok();
         let (kind, details, module) = match command.as_ref().map(|command| &command.action) {
-            Some(Action::Module { digest, payload }) => {
+            Some(AnyAction::Plain(Action::Module { digest, payload })) => {
                 ("module", None, Some((*digest, payload.clone())))
             }
-            Some(Action::Host(command)) => {
+            Some(AnyAction::Clock(command)) => {
+                let (name, details) = describe_clock(*command, *at, &after.registry).ended(outcome);
+                (name, Some(details), None)
+            }
+            Some(AnyAction::Plain(Action::Host(command))) => {
                 let (name, details) = description.unwrap_or_else(|| {
                     describe_command(command, after.position.lsn(), &after.registry).ended(outcome)
                 });

@@ -1,5 +1,7 @@
 //! Runs the jobs of active modules. See [`crate::state_machine::jobs`].
 
+use quorate_wire::errors;
+
 use super::entry::command_run;
 use super::host::{Host, outcome};
 use crate::state_machine::jobs;
@@ -42,6 +44,13 @@ impl Host<'_> {
                     effects.jobs,
                     (lsn, now_us),
                 )?;
+            }
+            Err(Outcome::Refused(failure))
+                if errors::DELETION_PAUSED.is(&failure)
+                    && self.registry.timekeeping.pause.is_some() =>
+            {
+                jobs::park(self.overlay, &description.name, job);
+                find_first(self.registry.place_mut(active.place()), self.overlay)?;
             }
             Err(ended) => {
                 let error = match ended {

@@ -1,6 +1,7 @@
 //! The interface through which entries are observed while they are applied.
 
 use crate::state_machine::registry::Registry;
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{Action, Entry, Lsn, Outcome};
 use crate::wasm::{EntryContext, Event, Fault, Overlay, Tracer};
 
@@ -28,6 +29,10 @@ pub trait Observer {
     fn end_command(&mut self, _result: &CommandResult<'_>) -> Result<(), Fault> {
         Ok(())
     }
+
+    /// Is called after a command for the clock ran, instead of the two methods above.
+    #[doc(hidden)]
+    fn clock_command(&mut self, _: &EntryContext, _: ClockCommand, _: &CommandResult<'_>) {}
 
     /// Is called after the digest of an entry is computed. The topmost savepoint of `overlay` holds
     /// the writes that the digest covers. The observer may add rows that are local to this

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use quorate_wire::Codec;
 
 use super::entry::command_run;
-use super::host::{Halt, Host};
+use super::host::{Halt, Host, outcome};
 use super::jobs;
 use super::observer::{CommandResult, Observer};
 use crate::state_machine::accounts::Accounts;
@@ -31,9 +31,9 @@ use crate::state_machine::registry::{Installed, Migration, Registry, Wait};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
-    Action, BatchReply, Caller, Cancel, ClusterId, Command, Entry, EntryPayload, Generation,
-    HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand, Rejection,
-    Writes,
+    Action, AnyAction, AnyCommand, BatchReply, Caller, Cancel, ClusterId, Entry, EntryPayload,
+    Generation, HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand,
+    Rejection, Writes,
 };
 use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
@@ -269,7 +269,7 @@ impl Shadow {
             for (index, (packed, (at, active))) in
                 (0u32..).zip(commands.iter().zip(reply.outcomes.iter()))
             {
-                let Ok(command) = Command::unpack(packed) else { continue };
+                let Ok(command) = AnyCommand::unpack(packed) else { continue };
                 if *at != lsn || !seen.insert(command.request) || never_ran(active) {
                     continue;
                 }
@@ -287,7 +287,17 @@ impl Shadow {
                     rules: self.registry.call_rules(Wait::ForCompiler),
                     history: None,
                 };
-                let payload = match &command.action {
+                let action = match command.action {
+                    AnyAction::Plain(action) => action,
+                    AnyAction::Clock(command) => {
+                        let run = |host: &mut Host<'_>| host.keep_time(command, header.time_us);
+                        outcome(self.host_at(&context, &mut overlay, None, run))?;
+                        let timekeeping = &self.registry.timekeeping;
+                        self.position.clock_us = timekeeping.time_after(lsn, context.time_us);
+                        continue;
+                    }
+                };
+                let payload = match &action {
                     Action::Module { digest, .. } if Some(*digest) != self.replaced => continue,
                     Action::Module { payload, .. } => payload.clone(),
                     Action::Host(command) => {
@@ -298,7 +308,7 @@ impl Shadow {
                         continue;
                     }
                 };
-                observer.begin_command(&context, &command.action, &self.registry);
+                observer.begin_command(&context, &action, &self.registry);
                 overlay.savepoint();
                 let place = self.beside.as_deref();
                 let run = guest

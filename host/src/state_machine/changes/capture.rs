@@ -2,11 +2,12 @@
 
 use quorate_wire::{Codec, Writer};
 
-use super::describe::{self, CommandDescription, describe_command};
+use super::describe::{self, CommandDescription, describe_clock, describe_command};
 use super::{BESIDE, Before, Change, ChangeBody, PartHeader, encode_key, is_on};
 use crate::state_machine::keys;
 use crate::state_machine::registry::Registry;
 use crate::state_machine::{Active, CommandResult, Observer};
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{Action, Entry, EntryPayload, HostCommand, Lsn, Range, ViewError};
 use crate::wasm::{EntryContext, Event, Fault, Overlay};
 
@@ -99,6 +100,14 @@ impl Observer for Recorder {
             record.emitted(index, active, events);
         }
         Ok(())
+    }
+
+    fn clock_command(&mut self, of: &EntryContext, command: ClockCommand, end: &CommandResult<'_>) {
+        if let Some(record) = self.entry.as_mut().filter(|_| !end.overlay.top().is_empty()) {
+            let (name, details) = describe_clock(command, of.lsn, end.registry).ended(end.outcome);
+            let (command, caller) = (name.to_owned(), of.caller.name.clone());
+            record.add(of.index, ChangeBody::Cluster { command, caller, details });
+        }
     }
 
     fn end_entry(&mut self, overlay: &mut Overlay) -> Result<(), Fault> {

@@ -6,6 +6,7 @@ use quorate_wire::{Codec, Description};
 use serde_json::{Map, Value, json};
 
 use crate::state_machine::registry::Registry;
+use crate::types::timekeeping::ClockCommand;
 use crate::types::{
     AckPolicy, ActivationRequest, ActivationTime, Frontend, HostCommand, JobId, Lsn, Membership,
     MembershipChange, ModuleCommand, ModuleManifest, NodeId, Outcome, PlaceCommand, Ports,
@@ -121,6 +122,24 @@ pub fn describe_command(
             }),
         ),
         HostCommand::Account(command) => account::describe(command),
+    };
+    CommandDescription { name, details }
+}
+
+/// Describes a command for the clock after it has run at `lsn`.
+pub fn describe_clock(command: ClockCommand, lsn: Lsn, registry: &Registry) -> CommandDescription {
+    let (name, details) = match command {
+        ClockCommand::Pause { age_us, .. } => ("pause_deletion", json!({ "age_us": age_us })),
+        ClockCommand::CountDown { left_us: 0, .. } | ClockCommand::Confirm => {
+            ("resume_deletion", json!({}))
+        }
+        ClockCommand::CountDown { left_us, .. } => ("count_down", json!({ "left_us": left_us })),
+        ClockCommand::Reset => {
+            let reset = registry.timekeeping.last_reset.filter(|reset| reset.lsn == lsn);
+            let (from_us, to_us) = reset.map(|reset| (reset.from_us, reset.to_us)).unzip();
+            ("reset_clock", json!({ "from_us": from_us, "to_us": to_us }))
+        }
+        ClockCommand::ReviewJobs => ("review_jobs", json!({})),
     };
     CommandDescription { name, details }
 }

@@ -60,7 +60,7 @@ fn what_another_module_planned_is_turned_away_unless_it_was_sent_before() {
     let of = |module, first_attempt| ProposalClass {
         first_attempt,
         module: Some(module),
-        activates: false,
+        ..ProposalClass::default()
     };
     let mixed = of(old, true).and(of(new, true));
     let ticket = admission.admit(1).unwrap();
@@ -87,7 +87,7 @@ fn nothing_is_turned_away_by_who_does_not_know_or_passes_on() {
         let class = ProposalClass {
             first_attempt: true,
             module: Some(ModuleDigest([1; 32])),
-            activates: false,
+            ..ProposalClass::default()
         };
         let _answer = queue.push_own(command(1), class, &ticket);
         let batch = queue.pack(origin).unwrap();

@@ -33,6 +33,7 @@ const MESSAGE_BYTES: usize = 256 << 10;
 
 pub struct Feed {
     machine: Machine,
+    log_problem: super::LogProblem,
     applied: watch::Receiver<Lsn>,
     stop: CancellationToken,
     filter: Filter,
@@ -47,14 +48,14 @@ type End = Option<Failure>;
 
 impl Feed {
     pub fn new(
-        machine: Machine,
+        (machine, log_problem): (Machine, super::LogProblem),
         stop: CancellationToken,
         filter: Filter,
         cursor: ChangeCursor,
         messages: Sender<SubscribeResponse>,
     ) -> Self {
         let applied = machine.subscribe();
-        Self { machine, applied, stop, filter, cursor, messages, told: Instant::now() }
+        Self { machine, log_problem, applied, stop, filter, cursor, messages, told: Instant::now() }
     }
 
     /// Runs the subscription. Returns the error with which it ended, or `None` if the client has
@@ -194,6 +195,13 @@ impl Feed {
         }
         if Instant::now() >= heartbeat {
             self.tell(Vec::new(), self.cursor.complete()).await?;
+            // A client would take further messages for a sign that nothing happens.
+            if self.machine.lsn() < self.cursor.lsn
+                && let Some(problem) = (self.log_problem)()
+            {
+                let message = format!("{problem}; continue with another frontend");
+                return Err(Some(Failure::of(errors::NO_LEADER, message)));
+            }
         }
         Ok(())
     }

@@ -28,7 +28,8 @@ impl Cluster {
     fn founded() -> Self {
         let state = Arc::new(MemoryState::new());
         let (machine, applier) = Machine::open(state, Runtime::without_engine()).unwrap();
-        let subscriptions = Subscriptions::new(machine, CancellationToken::new());
+        let subscriptions =
+            Subscriptions::new(machine, Arc::new(|| None), CancellationToken::new());
         let mut cluster = Self { subscriptions, applier, next: 0 };
         cluster.apply(EntryPayload::Blank);
         let frontend = Frontend::new(FrontendKind::Follower, "h", 9010);

@@ -44,7 +44,8 @@ impl Host<'_> {
             return Err(refuse("this token exists already"));
         }
         let tokens = accounts.tokens().iter();
-        let expired = tokens.filter(|(_, token)| token.expires_us <= now_us);
+        let age_us = self.registry.timekeeping.age_us(now_us);
+        let expired = tokens.filter(|(_, token)| token.expires_us <= age_us);
         // The user's own tokens come first, because they count towards its limit.
         let mut expired: Vec<_> = expired.map(|(id, it)| (it.user != user, *id)).collect();
         expired.sort_unstable();
@@ -84,7 +85,7 @@ impl Host<'_> {
         tokens.into_iter().for_each(|id| self.remove_token(id));
     }
 
-    pub(super) fn put_token(&mut self, id: u64, token: Token) {
+    pub fn put_token(&mut self, id: u64, token: Token) {
         self.put(keys::token(id), token.pack());
         self.accounts_mut().put_token(id, token);
     }

@@ -1,0 +1,99 @@
+//! The lease of a leader: the time in which no other candidate gets a vote.
+//!
+//! openraft fixes its timers at the start, and uses them as the time limits of its calls too. So it
+//! gets long ones, which allow any distance, and this layer keeps the lease and the election timer
+//! itself, by the measured round trips. No lease is needed for safety: a majority confirms each
+//! read and each entry.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::time::Duration;
+
+use openraft::Instant as _;
+use tonic::Status;
+
+use super::Raft;
+use super::read_index::read_state;
+use super::round_trips::RoundTrips;
+use crate::faults::{Defect, has_defect};
+use crate::types::Vote;
+
+/// The time without replies of a majority in which a leader sends no heartbeats, in leases. A leader
+/// that hears nothing would keep the followers that hear it from electing another. The silence
+/// begins late enough for a round trip that has just grown, and lasts for an election.
+const SILENT_LEASES: std::ops::Range<u32> = 2..5;
+
+/// The facts by which this frontend judges a lease.
+pub(super) struct Lease {
+    pub round_trips: Arc<RoundTrips>,
+    /// While this frontend leads: the heartbeat intervals since the last reply of a majority. A
+    /// pause of this process adds none.
+    unanswered: AtomicU32,
+    /// The latest term whose leader is known to have handed over.
+    handed_over: AtomicU64,
+}
+
+/// The vote of this frontend.
+pub(super) struct Standing {
+    pub vote: Vote,
+    pub leads: bool,
+    /// The time since it was cast, or since the last message of its leader.
+    pub age: Duration,
+}
+
+impl Standing {
+    pub async fn read(raft: &Raft) -> Result<Self, Status> {
+        read_state(raft, |state| Self {
+            vote: *state.vote_ref(),
+            leads: state.server_state.is_leader(),
+            age: state.vote_last_modified().map_or(Duration::MAX, |at| at.elapsed()),
+        })
+        .await
+    }
+}
+
+impl Lease {
+    pub fn new(round_trips: Arc<RoundTrips>) -> Self {
+        Self { round_trips, unanswered: AtomicU32::new(0), handed_over: AtomicU64::new(0) }
+    }
+
+    /// Notes a heartbeat interval of this leader, and whether a majority has replied in it.
+    pub fn note_interval(&self, is_answered: bool) {
+        let next = self.unanswered.load(Ordering::Relaxed).saturating_add(1);
+        self.unanswered.store(if is_answered { 0 } else { next }, Ordering::Relaxed);
+    }
+
+    /// Returns the number of whole leases in which no majority has replied to this leader.
+    fn leases_unanswered(&self) -> u32 {
+        let intervals = self.unanswered.load(Ordering::Relaxed);
+        if intervals == 0 {
+            return 0;
+        }
+        let timing = self.round_trips.timing();
+        let leases = (timing.heartbeat() * intervals).as_millis() / timing.lease().as_millis();
+        u32::try_from(leases).unwrap_or(u32::MAX)
+    }
+
+    /// Returns whether this leader must send no heartbeat now.
+    pub fn is_silent(&self) -> bool {
+        SILENT_LEASES.contains(&self.leases_unanswered()) && !has_defect(Defect::NoQuorumProbe)
+    }
+
+    /// Returns whether this frontend, or the leader that it follows, has a lease.
+    pub fn holds(&self, standing: &Standing) -> bool {
+        if standing.leads {
+            return self.leases_unanswered() == 0;
+        }
+        standing.vote.committed && standing.age < self.round_trips.timing().lease()
+    }
+
+    /// Notes that the leader with this vote hands over.
+    pub fn note_handover(&self, leader: &Vote) {
+        self.handed_over.fetch_max(leader.leader_id.term, Ordering::Relaxed);
+    }
+
+    /// Returns whether the leader of a term has handed over.
+    pub fn is_handed_over(&self, term: u64) -> bool {
+        self.handed_over.load(Ordering::Relaxed) == term
+    }
+}

@@ -1,0 +1,77 @@
+//! The contact of a frontend with its leader, in both directions.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Node;
+use crate::faults::{Repair, lacks};
+use crate::raft::clock::AgreedClock;
+use crate::raft::contact::Contact;
+use crate::raft::probe::ProbeService;
+
+impl Node {
+    /// Returns the time since this frontend last had contact with a leader. An observer has contact
+    /// through its upstream. On a leader, returns the time since a majority replied. `None` if
+    /// there was no contact yet, or if an observer has no upstream now. [`watch`](Self::watch) may
+    /// name a leader that has been silent for long.
+    pub fn leader_heard(&self) -> Option<Duration> {
+        self.distance.measure().map(|(_, silence)| silence)
+    }
+
+    /// Returns the time since the arrival of the last heartbeat that this frontend has accepted
+    /// from a leader. `None` before the first one. Unlike [`leader_heard`](Self::leader_heard),
+    /// does not count contact through an upstream.
+    pub fn leader_called(&self) -> Option<Duration> {
+        self.service.heard.age()
+    }
+
+    /// Returns this frontend's contact with a leader that has a majority.
+    pub fn contact(&self) -> Contact {
+        self.service.majority.look(&self.raft);
+        let age = self.service.majority.age();
+        let silence = age.unwrap_or_else(|| self.started.elapsed());
+        let limit = self.service.lease.round_trips.timing().contact_limit();
+        Contact { has_begun: age.is_some(), silence, limit }
+    }
+
+    /// Returns the reason why a request that needs the leader would fail here, if there is one.
+    pub(crate) fn leader_problem(&self) -> Option<String> {
+        let contact = self.contact();
+        let of_calls = || self.probes.problem(contact.limit);
+        contact.problem().or_else(|| of_calls().filter(|_| !lacks(Repair::ReadyNeedsCalls)))
+    }
+
+    /// Returns the reason why this frontend learns of no more entries, once that is certain.
+    pub(crate) fn log_problem(&self) -> Option<String> {
+        let contact = self.contact();
+        let is_lost = contact.silence >= contact.limit;
+        contact.problem().filter(|_| is_lost).or_else(|| self.probes.log_problem(contact.limit))
+    }
+
+    /// Waits until no leader has served this frontend for longer than an election takes.
+    pub async fn until_cut_off(&self) {
+        loop {
+            let Contact { silence, limit, .. } = self.contact();
+            let trouble = silence.max(self.probes.trouble());
+            if trouble >= limit {
+                return;
+            }
+            tokio::time::sleep(limit.saturating_sub(trouble)).await;
+        }
+    }
+
+    /// Returns the usual round trip to the leader or, on the leader, to the farthest voter.
+    pub(crate) fn round_trip(&self) -> Duration {
+        self.service.lease.round_trips.longest()
+    }
+
+    /// Returns the clock that this frontend compares with those of the others.
+    pub(crate) fn clock(&self) -> &AgreedClock {
+        &self.probes.clock
+    }
+
+    /// Returns the service that belongs beside [`service`](Self::service).
+    pub(crate) fn probe_service(&self) -> ProbeService {
+        ProbeService::from_arc(Arc::clone(&self.probes))
+    }
+}

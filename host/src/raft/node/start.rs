@@ -1,0 +1,196 @@
+//! Starts the Raft node: connects its parts, and runs their tasks.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::sync::watch::channel;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::timers::Timers;
+use super::watch::Watch;
+use super::{Node, NodeOptions, StartError};
+use crate::raft::Raft;
+use crate::raft::apply::Apply;
+use crate::raft::clock::AgreedClock;
+use crate::raft::config::config;
+use crate::raft::feed::{Distance, Feeds, Follower};
+use crate::raft::fence::Fence;
+use crate::raft::leadership::Leadership;
+use crate::raft::network::{Network, Peers};
+use crate::raft::probe::{Findings, Probes};
+use crate::raft::proposer::{Batcher, Proposer, Queue};
+use crate::raft::read_index::Reads;
+use crate::raft::round_trips::RoundTrips;
+use crate::raft::route::RouteCheck;
+use crate::raft::service::{LeaderContact, Service};
+use crate::raft::snapshot::{Receiver, Transfer};
+use crate::raft::state_machine::{ApplyStatus, StateMachine};
+use crate::raft::turns::Turns;
+use crate::storage::{Log, Snapshots};
+
+impl Node {
+    /// Starts with the existing log and state. Does not wait until committed entries are applied,
+    /// because this frontend may be unable to apply them. A frontend without a membership waits
+    /// until [`initialize`](Self::initialize) founds a cluster or a leader adds this frontend. The
+    /// frontend neither votes nor leads until [`admit`](Self::admit).
+    ///
+    /// # Errors
+    /// See [`StartError`].
+    pub async fn start(
+        options: NodeOptions,
+        log: Log,
+        apply: Box<dyn Apply>,
+        snapshots: Arc<dyn Snapshots>,
+    ) -> Result<Self, StartError> {
+        Self::start_with(options, log, (apply, snapshots), Arc::new(AgreedClock::unkept())).await
+    }
+
+    /// Works as [`start`](Self::start). As the leader, this frontend logs no commands until `clock`
+    /// is set.
+    pub(crate) async fn start_with(
+        options: NodeOptions,
+        log: Log,
+        (apply, snapshots): (Box<dyn Apply>, Arc<dyn Snapshots>),
+        clock: Arc<AgreedClock>,
+    ) -> Result<Self, StartError> {
+        let NodeOptions { id, cluster, generation, timing, stamp, dial, .. } = options;
+        let route = Arc::new(RouteCheck::new(cluster, generation, id));
+        let round_trips = Arc::new(RoundTrips::new(timing));
+        let peers = Arc::new(Peers::new(dial.clone(), route.clone(), round_trips));
+        let (state_machine, applying) =
+            StateMachine::start(apply, options.execution_mode, log.clone(), snapshots.clone())?;
+        let transfer = Transfer::new(snapshots.clone(), options.snapshot_rate);
+        let transfer = Arc::new(transfer.with_overhead(options.snapshot_overhead));
+        let fence = Fence::new(id, log.clone());
+        let network = Network::new(id, &peers, &transfer, &fence, &log);
+        let (majority, lease) = (network.majority.clone(), network.lease.clone());
+        let config = Arc::new(config(&timing)?);
+        let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
+
+        let (publish, leadership) = channel(Leadership::default());
+        let queue = Arc::new(Queue::awaiting(clock.awaited()));
+        let proposer = Proposer::new(options.client, queue.clone(), leadership.clone());
+        let (reads, asking) = Reads::new(raft.clone(), peers.clone(), id, leadership.clone());
+        let applied = applying.applied.clone();
+        let receiver =
+            Receiver::new(raft.clone(), applied, snapshots.clone(), (cluster, generation));
+        let follower = Follower::new(raft.clone(), peers.clone(), majority.clone());
+        let distance = Distance::new(&follower);
+        let feeds = Feeds::new(
+            raft.clone(),
+            log,
+            peers.clone(),
+            options.address_of,
+            transfer.clone(),
+            distance.clone(),
+            applying.clone(),
+        );
+        let service = Service {
+            raft: raft.clone(),
+            route,
+            queue,
+            leadership: leadership.clone(),
+            confirmed: options.confirmed,
+            receiver: Arc::new(receiver),
+            feeds: Arc::new(feeds),
+            votes_from: Instant::now() + timing.lease(),
+            timing,
+            lease,
+            heard: distance.heard.clone(),
+            called: LeaderContact::default(),
+            majority,
+            fence: fence.clone(),
+            turns: Arc::default(),
+        };
+        let stop = CancellationToken::new();
+        let node = Self {
+            id,
+            raft,
+            leadership,
+            proposer,
+            reads,
+            turns: Turns::new((id, options.client), peers.clone(), &service, stop.clone()),
+            probes: probes(&service, &peers, &applying, &transfer, clock),
+            applying,
+            service,
+            peers,
+            distance,
+            started: Instant::now(),
+            snapshots,
+            follower,
+            fence,
+            snapshots_made: AtomicU64::new(0),
+            transfer,
+            stamp,
+            dial,
+            stop,
+            tasks: TaskTracker::new(),
+        };
+        node.run_tasks(publish, options.active, asking.run().boxed());
+        Ok(node)
+    }
+
+    fn run_tasks(
+        &self,
+        publish: tokio::sync::watch::Sender<Leadership>,
+        active: Option<crate::raft::Active>,
+        reads: BoxFuture<'static, ()>,
+    ) {
+        let Service { raft, lease, majority, queue, leadership, fence, .. } = self.service.clone();
+        let (is_eligible, eligibility) = channel(false);
+        let watch = Watch {
+            raft: raft.clone(),
+            stall: self.applying.stall.clone(),
+            peers: self.peers.clone(),
+            publish,
+            fence,
+            lease: lease.clone(),
+            is_eligible,
+        };
+        let timers = Timers { raft: raft.clone(), lease, majority, is_eligible: eligibility };
+        let batcher = Batcher {
+            own: self.id,
+            raft,
+            queue,
+            peers: self.peers.clone(),
+            leadership,
+            stamp: self.stamp.clone(),
+            active,
+            unanswered: self.probes.unanswered.clone(),
+        };
+        let probes = self.probes.clone().run().boxed();
+        for task in
+            [watch.run().boxed(), timers.run().boxed(), batcher.run().boxed(), reads, probes]
+        {
+            self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
+        }
+        self.tasks.close();
+    }
+}
+
+fn probes(
+    service: &Service,
+    peers: &Arc<Peers>,
+    applying: &ApplyStatus,
+    transfer: &Arc<Transfer>,
+    clock: Arc<AgreedClock>,
+) -> Arc<Probes> {
+    Arc::new(Probes {
+        own: *service.raft.node_id(),
+        raft: service.raft.clone(),
+        route: service.route.clone(),
+        peers: peers.clone(),
+        leadership: service.leadership.clone(),
+        lease: service.lease.clone(),
+        clock,
+        applying: applying.clone(),
+        snapshots: (transfer.clone(), service.receiver.clone()),
+        unanswered: Arc::default(),
+        findings: Mutex::new(Findings::new()),
+    })
+}

@@ -1,0 +1,231 @@
+//! Probes measure the paths that the work takes.
+//!
+//! Heartbeats go from the leader to the others, but commands and reads go the other way, and may be
+//! larger. So each frontend keeps calling the leader, on the connection of its commands
+//! ([`follower`]), and the leader asks the voters how that goes ([`leader`]). The same calls measure
+//! round trips and compare clocks.
+//!
+//! | fault | found by | consequence |
+//! |---|---|---|
+//! | a frontend cannot call the leader, or its large commands are lost | its probes fail | it is not ready |
+//! | it gets no entries | the leader has applied more, for seconds | it is not ready |
+//! | the entries of the leader do not commit | the leader says so in its answers | nobody is ready |
+//! | no majority of the voters is served | their answers to the leader | the leader hands over |
+
+mod follower;
+mod leader;
+mod unanswered;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+use tonic::{Code, Request, Response, Status};
+
+use super::Raft;
+use super::clock::AgreedClock;
+use super::leadership::Leadership;
+use super::lease::Lease;
+use super::network::{GrpcChannel, Peers, Remote};
+use super::route::RouteCheck;
+use super::snapshot::{Receiver, Transfer};
+use super::state_machine::ApplyStatus;
+use crate::proto::peer::probes_client::ProbesClient;
+use crate::proto::peer::probes_server::{Probes as ProbesService, ProbesServer};
+use crate::proto::peer::{ProbeReply, ProbeRequest};
+use crate::types::NodeId;
+pub(super) use unanswered::Unanswered;
+
+/// Time between two probes of a voter. Other frontends probe half as often.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// Time limit of a probe, which may have to connect first. The next probe does not wait for it.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The gRPC service that answers probes.
+pub(crate) type ProbeService = ProbesServer<Probes>;
+
+/// Sends and answers probes, and keeps what they have shown.
+pub(crate) struct Probes {
+    pub(super) own: NodeId,
+    pub(super) raft: Raft,
+    pub(super) route: Arc<RouteCheck>,
+    pub(super) peers: Arc<Peers>,
+    pub(super) leadership: watch::Receiver<Leadership>,
+    pub(super) lease: Arc<Lease>,
+    pub(super) clock: Arc<AgreedClock>,
+    pub(super) applying: ApplyStatus,
+    pub(super) snapshots: (Arc<Transfer>, Arc<Receiver>),
+    pub(super) unanswered: Arc<Unanswered>,
+    pub(super) findings: Mutex<Findings>,
+}
+
+/// The results of probes.
+pub(super) struct Findings {
+    /// The last time at which a leader would have served this frontend, or else its start.
+    served: Instant,
+    was_served: bool,
+    /// The time at which this frontend has learnt of its present leader.
+    following: Instant,
+    /// The reason why the last probe that has ended was no success.
+    cause: Option<Cause>,
+    /// The time since which the log does not arrive, and the progress up to then.
+    starved: Option<(Instant, follower::Progress)>,
+    /// The last LSN that the leader has applied.
+    leader_lsn: u64,
+}
+
+/// A reason why the leader does not serve a frontend.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Cause {
+    Unreachable(String),
+    DoesNotCommit,
+}
+
+impl Findings {
+    pub fn new() -> Self {
+        let now = Instant::now();
+        let (cause, starved) = (None, None);
+        Self { served: now, was_served: false, following: now, cause, starved, leader_lsn: 0 }
+    }
+
+    fn note(&mut self, result: Result<(), Cause>) {
+        if result.is_ok() {
+            (self.served, self.was_served) = (Instant::now(), true);
+        }
+        self.cause = result.err();
+    }
+}
+
+/// The answer to a probe.
+struct Answer {
+    /// `None` from a release that knows no probes.
+    reply: Option<ProbeReply>,
+    took: Duration,
+}
+
+impl Answer {
+    /// Returns the moment at which the other frontend has probably answered.
+    fn at(&self) -> Instant {
+        Instant::now().checked_sub(self.took / 2).unwrap_or_else(Instant::now)
+    }
+}
+
+impl Probes {
+    /// Sends probes until it is dropped or consensus stops.
+    pub(super) async fn run(self: Arc<Self>) {
+        let mut leadership = self.leadership.clone();
+        loop {
+            let known = leadership.borrow_and_update().clone();
+            self.findings.lock().following = Instant::now();
+            let probing = async {
+                match &known.leader {
+                    Some(_) if known.is_leader => self.lead(known.term).await,
+                    Some(leader) if leader.id != self.own => self.follow(leader).await,
+                    _ => std::future::pending().await,
+                }
+            };
+            let is_other =
+                |now: &Leadership| !now.same_leader(&known) || now.is_leader != known.is_leader;
+            tokio::select! {
+                biased;
+                changed = leadership.wait_for(is_other) => if changed.is_err() { return },
+                () = probing => {}
+            }
+        }
+    }
+
+    async fn probe(
+        &self,
+        peer: NodeId,
+        (remote, mut client): (&Remote, ProbesClient<GrpcChannel>),
+        padding_bytes: usize,
+    ) -> Result<Answer, Cause> {
+        let request = ProbeRequest { padding: Bytes::from(vec![0; padding_bytes]) };
+        let began = Instant::now();
+        let reply = match timeout(TIMEOUT, client.probe(remote.request(request))).await {
+            Ok(Ok(reply)) => Some(reply.into_inner()),
+            Ok(Err(status)) if status.code() == Code::Unimplemented => None,
+            Ok(Err(status)) => return Err(Cause::Unreachable(status.message().to_owned())),
+            Err(_elapsed) if padding_bytes > 0 => {
+                return Err(Cause::Unreachable(format!("no answer to {padding_bytes} bytes")));
+            }
+            Err(_elapsed) => return Err(Cause::Unreachable("no answer".to_owned())),
+        };
+        let took = began.elapsed();
+        self.lease.round_trips.note(peer, took);
+        Ok(Answer { reply, took })
+    }
+
+    /// Returns the time since the leader last served this frontend, or since the log stopped
+    /// arriving if that is longer.
+    pub(super) fn trouble(&self) -> Duration {
+        let unserved = self.findings.lock().served.elapsed();
+        unserved.max(self.starved())
+    }
+
+    /// Returns the reason why requests fail here, if that has lasted for `limit`.
+    pub(super) fn problem(&self, limit: Duration) -> Option<String> {
+        self.log_problem(limit).or_else(|| {
+            let findings = self.findings.lock();
+            let unserved = findings.served.elapsed();
+            let cause = findings.cause.as_ref();
+            (unserved >= limit || !findings.was_served).then(|| describe(cause, unserved))
+        })
+    }
+
+    /// Returns the reason why the state of this frontend stands still, if it has for `limit`.
+    pub(super) fn log_problem(&self, limit: Duration) -> Option<String> {
+        let starved = self.starved();
+        (starved >= limit).then(|| {
+            format!(
+                "the log does not arrive: the leader has had newer entries for {} s. Check the \
+                 network from the others to this frontend, its MTU, and this frontend's disk",
+                starved.as_secs()
+            )
+        })
+    }
+}
+
+fn describe(cause: Option<&Cause>, unserved: Duration) -> String {
+    let seconds = unserved.as_secs();
+    match cause {
+        Some(Cause::DoesNotCommit) => format!(
+            "the leader commits no entries: for {seconds} s. Check the network from the leader to \
+             the followers, its MTU, and their disks"
+        ),
+        Some(Cause::Unreachable(why)) => format!(
+            "calls to the leader fail: for {seconds} s ({why}). Check that the leader's \
+             edit_log_port is open to this frontend, and the MTU of the network"
+        ),
+        None => "calls to the leader fail: none has been answered yet".to_owned(),
+    }
+}
+
+#[tonic::async_trait]
+impl ProbesService for Probes {
+    async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
+        self.route.check(request.metadata())?;
+        let (term, leads) = {
+            let known = self.leadership.borrow();
+            (known.term, known.is_leader)
+        };
+        let unfed = self.unfed();
+        let (unserved, is_stuck) = {
+            let findings = self.findings.lock();
+            let unserved = findings.served.elapsed().max(unfed).min(findings.following.elapsed());
+            (unserved, findings.cause == Some(Cause::DoesNotCommit))
+        };
+        Ok(Response::new(ProbeReply {
+            term,
+            leads,
+            is_stuck,
+            applied_lsn: self.applied_lsn(),
+            unserved_ms: u64::try_from(unserved.as_millis()).unwrap_or(u64::MAX),
+            clock_us: self.clock.machine_us(),
+            agreed_us: self.clock.checked_us(),
+        }))
+    }
+}

@@ -1,0 +1,107 @@
+//! The probes of a frontend that does not lead.
+
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::{Instant, sleep_until};
+
+use super::{Answer, Cause, INTERVAL, Probes, describe};
+use crate::raft::leadership::Leader;
+
+/// Time without service after which the log of the program warns. An election is over by then.
+const WARN_AFTER: Duration = Duration::from_secs(2);
+/// Time between two such warnings.
+const WARN_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The last applied LSN, and the bytes of all snapshots that have arrived.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Progress(u64, u64);
+
+impl Probes {
+    /// Probes a leader. Never returns.
+    pub(super) async fn follow(&self, leader: &Leader) {
+        let (mut under_way, mut next) = (FuturesUnordered::new(), Instant::now());
+        let mut warned: Option<Instant> = None;
+        loop {
+            tokio::select! {
+                biased;
+                Some(result) = under_way.next() => self.findings.lock().note(result),
+                () = sleep_until(next) => {
+                    let votes = self.leadership.borrow().voters.contains(&self.own);
+                    next = Instant::now() + if votes { INTERVAL } else { 2 * INTERVAL };
+                    under_way.push(self.try_leader(leader));
+                    self.warn(leader, &mut warned);
+                }
+            }
+        }
+    }
+
+    async fn try_leader(&self, leader: &Leader) -> Result<(), Cause> {
+        let remote = self.peers.get(leader.id, &leader.address).map_err(Cause::Unreachable)?;
+        let padding_bytes = self.unanswered.padding_bytes();
+        let line = (&*remote, remote.bulk_probes.clone());
+        let answer = self.probe(leader.id, line, padding_bytes).await?;
+        if padding_bytes > 0 {
+            self.unanswered.clear();
+        }
+        let Answer { reply: Some(reply), .. } = &answer else {
+            self.clock.set(self.clock.machine_us());
+            return Ok(());
+        };
+        if !reply.leads {
+            return Err(Cause::Unreachable("it does not lead any more".to_owned()));
+        }
+        if let Some(agreed_us) = reply.agreed_us {
+            self.clock.set_at(agreed_us, answer.at());
+        }
+        let progress = self.progress();
+        let mut findings = self.findings.lock();
+        let since = findings.starved.filter(|(_, before)| *before == progress);
+        findings.leader_lsn = reply.applied_lsn;
+        let is_behind = progress.0 < reply.applied_lsn;
+        findings.starved = is_behind.then(|| since.unwrap_or_else(|| (Instant::now(), progress)));
+        if reply.is_stuck { Err(Cause::DoesNotCommit) } else { Ok(()) }
+    }
+
+    fn warn(&self, leader: &Leader, warned: &mut Option<Instant>) {
+        let findings = self.findings.lock();
+        let unserved = findings.served.max(findings.following).elapsed();
+        if unserved < WARN_AFTER || findings.cause.is_none() {
+            if warned.take().is_some() {
+                tracing::info!(leader = leader.address, "the leader serves this frontend again");
+            }
+        } else if warned.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
+            let problem = describe(findings.cause.as_ref(), unserved);
+            tracing::warn!(leader = leader.address, "{problem}");
+            *warned = Some(Instant::now());
+        }
+    }
+
+    pub(super) fn applied_lsn(&self) -> u64 {
+        self.applying.applied.borrow().map_or(0, |last| last.index)
+    }
+
+    fn progress(&self) -> Progress {
+        Progress(self.applied_lsn(), self.snapshots.1.bytes())
+    }
+
+    /// Like [`starved`](Self::starved), but only while the entries are not in the log either. A
+    /// slow application is no fault of the leader.
+    pub(super) fn unfed(&self) -> Duration {
+        let logged = self.raft.metrics().borrow_watched().last_log_index.unwrap_or(0);
+        let is_missing = logged < self.findings.lock().leader_lsn;
+        if is_missing { self.starved() } else { Duration::ZERO }
+    }
+
+    /// Returns the time for which this frontend has lacked entries and got none. A frontend that
+    /// cannot apply entries says so itself.
+    pub(super) fn starved(&self) -> Duration {
+        let starved = self.findings.lock().starved;
+        let stands_still = |(_, progress): &(Instant, Progress)| {
+            *progress == self.progress() && self.applying.stall.borrow().is_none()
+        };
+        starved.filter(stands_still).map_or(Duration::ZERO, |(since, _)| since.elapsed())
+    }
+}

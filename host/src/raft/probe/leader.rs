@@ -1,0 +1,136 @@
+//! The probes of the leader. It hands over when it is of no use to a majority.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::{Instant, sleep_until};
+
+use super::{Answer, Cause, INTERVAL, Probes, TIMEOUT};
+use crate::faults::{Repair, lacks};
+use crate::raft::read_index::is_majority;
+use crate::types::{LogId, NodeId};
+
+/// Least time in which an entry must commit, if no voter gets further meanwhile.
+const COMMIT_TIME_MIN: Duration = Duration::from_secs(2);
+/// The same in leases, for slow disks.
+const COMMIT_LEASES: u32 = 4;
+/// The round trips that come on top. TCP needs them for the largest entry after an idle time.
+const COMMIT_ROUND_TRIPS: u32 = 8;
+/// The leases without service after which a voter counts against the leader.
+const PATIENCE_LEASES: u32 = 2;
+/// The round trips that come on top: those of a new connection and of a call.
+const PATIENCE_ROUND_TRIPS: u32 = 4;
+
+/// The last committed entry, and the last entry that each voter has.
+type Progress = (Option<LogId>, Vec<Option<LogId>>);
+/// By voter, the time of its last answer, and whether it has complained in that answer.
+type Answers = BTreeMap<NodeId, (Instant, bool)>;
+
+impl Probes {
+    /// Probes the other voters while this frontend leads in a term. Never returns.
+    pub(super) async fn lead(&self, term: u64) {
+        let (mut under_way, mut next) = (FuturesUnordered::new(), Instant::now());
+        let (mut waiting, mut answers) = (None, BTreeMap::new());
+        self.findings.lock().starved = None;
+        loop {
+            tokio::select! {
+                biased;
+                Some((voter, answer)) = under_way.next() => {
+                    if let Some(answer) = answer {
+                        answers.insert(voter, (Instant::now(), self.complains(voter, term, answer)));
+                    }
+                    answers.retain(|_, (at, _)| at.elapsed() < TIMEOUT);
+                    self.hand_over(term, &answers).await;
+                }
+                () = sleep_until(next) => {
+                    next = Instant::now() + INTERVAL;
+                    let commits = self.commits(&mut waiting);
+                    self.findings.lock().note(commits);
+                    let others = self.other_voters().into_iter();
+                    under_way.extend(others.map(|(voter, address)| self.ask(voter, address)));
+                }
+            }
+        }
+    }
+
+    fn other_voters(&self) -> Vec<(NodeId, String)> {
+        let server = self.raft.server_metrics();
+        let membership = server.borrow_watched().membership_config.clone();
+        let others = membership.voter_ids().filter(|voter| *voter != self.own);
+        let address = |voter| Some((voter, membership.get_node(&voter)?.address.clone()));
+        others.filter_map(address).collect()
+    }
+
+    async fn ask(&self, voter: NodeId, address: String) -> (NodeId, Option<Answer>) {
+        let Ok(remote) = self.peers.get(voter, &address) else { return (voter, None) };
+        (voter, self.probe(voter, (&remote, remote.control_probes.clone()), 0).await.ok())
+    }
+
+    /// Takes in the answer of a voter. Returns whether this leader has not served it for long.
+    fn complains(&self, voter: NodeId, term: u64, answer: Answer) -> bool {
+        self.clock.note(voter, answer.at(), answer.reply.as_ref().map(|reply| reply.clock_us));
+        let trips = &self.lease.round_trips;
+        let patience = INTERVAL
+            + PATIENCE_LEASES * trips.timing().lease()
+            + PATIENCE_ROUND_TRIPS * trips.longest().max(answer.took);
+        let unserved = answer.reply.filter(|reply| reply.term == term).map(|it| it.unserved_ms);
+        unserved.is_some_and(|ms| Duration::from_millis(ms) >= patience)
+    }
+
+    /// Checks that the entries of this leader commit. `waiting` has the time since which one waits,
+    /// and the progress up to then.
+    fn commits(&self, waiting: &mut Option<(Instant, Progress)>) -> Result<(), Cause> {
+        let metrics = self.raft.metrics().borrow_watched().clone();
+        let matched = |voter| *metrics.replication.as_ref()?.get(&voter)?;
+        let voters = metrics.membership_config.voter_ids();
+        let progress = (metrics.local_committed, voters.map(matched).collect());
+        let is_open = metrics.last_log_index > metrics.local_committed.map(|last| last.index);
+        let since = waiting.take().filter(|(_, before)| *before == progress).map(|(at, _)| at);
+        *waiting = is_open.then(|| (since.unwrap_or_else(Instant::now), progress));
+        let trips = &self.lease.round_trips;
+        let limit = COMMIT_TIME_MIN.max(COMMIT_LEASES * trips.timing().lease())
+            + COMMIT_ROUND_TRIPS * trips.longest();
+        match waiting {
+            Some((since, _)) if since.elapsed() >= limit && !lacks(Repair::StuckLeaderYields) => {
+                Err(Cause::DoesNotCommit)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Hands over if this leader serves no majority, and the others are one. If the successor cannot
+    /// take over, they elect a leader, because this one sends no more heartbeats.
+    async fn hand_over(&self, term: u64, answers: &Answers) {
+        let voters = |complains| answers.iter().filter(move |(_, (_, it))| *it == complains);
+        let complaining: BTreeSet<_> = voters(true).map(|(voter, _)| *voter).collect();
+        if complaining.is_empty() || self.lease.is_handed_over(term) {
+            return;
+        }
+        let metrics = self.raft.metrics().borrow_watched().clone();
+        let is_stuck = self.findings.lock().cause == Some(Cause::DoesNotCommit);
+        // The next leader would have to begin the snapshot that a voter waits for anew.
+        let is_excused = if is_stuck {
+            self.snapshots.0.is_sending()
+        } else {
+            lacks(Repair::UncalledLeaderYields)
+        };
+        let sets = metrics.membership_config.membership().get_joint_config();
+        let served = voters(false).map(|(voter, _)| *voter).chain([self.own]).collect();
+        let others = answers.keys().copied().collect();
+        if is_excused || is_majority(&served, sets) || !is_majority(&others, sets) {
+            return;
+        }
+        let matched = |voter: &&NodeId| metrics.replication.as_ref()?.get(voter).copied();
+        let Some(to) = complaining.iter().max_by_key(matched) else { return };
+        let why = match is_stuck {
+            true => "the entries of this frontend do not commit. Check its network and the MTU",
+            false => "a majority cannot call this frontend. Check that its edit_log_port is open",
+        };
+        tracing::warn!(%to, "transferring leadership: {why}");
+        self.lease.note_handover(&metrics.vote);
+        self.raft.trigger().transfer_leader(*to).await.ok();
+    }
+}

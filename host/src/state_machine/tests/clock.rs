@@ -1,0 +1,92 @@
+//! Tests of the commands that pause deletion by age and set the time back.
+
+use quorate_wire::Codec;
+
+use super::cluster::*;
+use super::support::*;
+use crate::types::timekeeping::{ClockCommand, PAUSE_US, Timekeeping};
+use crate::types::{AnyAction, AnyCommand, Command, HostCommand, Level, Levels, NodeId, Outcome};
+
+const DAY_US: u64 = 86_400_000_000;
+
+impl Cluster {
+    /// Returns a cluster at the newest level, on its tenth day.
+    fn timed(disk: &Disk) -> Self {
+        let mut cluster = Self::on(disk, &runtime(), &Guest::first());
+        cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
+        for from in 1..Level::NEWEST.0 {
+            let change = HostCommand::ChangeEpoch { from: Level(from), to: Level(from + 1) };
+            assert_eq!(affected(&cluster.host(change)), 1);
+        }
+        cluster.log.time_us = 10 * DAY_US;
+        cluster
+    }
+
+    fn clock(&mut self, command: ClockCommand) -> Outcome {
+        let Command { request, floor, caller, .. } = self.client.host(HostCommand::Set(Vec::new()));
+        let command = AnyCommand { request, floor, caller, action: AnyAction::Clock(command) };
+        self.node.outcomes(self.log.packed(&[command.pack().into()])).remove(0).1
+    }
+
+    fn timekeeping(&self) -> Timekeeping {
+        self.node.machine.view().timekeeping().clone()
+    }
+}
+
+#[test]
+fn an_earlier_level_refuses_the_commands() {
+    let refused = Cluster::started().clock(ClockCommand::Confirm);
+    assert!(refusal(&refused).contains("run `quorate upgrade`"), "{refused:?}");
+}
+
+#[test]
+fn a_pause_outlasts_a_restart_and_keeps_the_time_before_its_first_leap() {
+    for disk in Disk::kinds() {
+        let mut cluster = Cluster::timed(&disk);
+        cluster.clock(ClockCommand::Pause { age_us: 10 * DAY_US, is_leap: true });
+        let first = cluster.log.lsn();
+        cluster.clock(ClockCommand::CountDown { since: first, left_us: 5 });
+        assert_eq!(cluster.timekeeping().pause.unwrap().left_us, 5);
+        cluster.log.time_us = 20 * DAY_US;
+        cluster.clock(ClockCommand::Pause { age_us: 20 * DAY_US, is_leap: true });
+        // A deposed leader may still count the first one down.
+        assert_eq!(
+            affected(&cluster.clock(ClockCommand::CountDown { since: first, left_us: 0 })),
+            0
+        );
+
+        let mut cluster = cluster.restart(&disk, &runtime());
+        let pause = cluster.timekeeping().pause.unwrap();
+        assert_eq!((pause.age_us, pause.left_us), (10 * DAY_US, PAUSE_US));
+        cluster.clock(ClockCommand::CountDown { since: pause.since, left_us: 0 });
+        assert_eq!(cluster.timekeeping().pause, None);
+    }
+}
+
+#[test]
+fn a_reset_sets_the_time_back_and_with_it_the_jobs_of_the_wrong_time() {
+    let disk = Disk::memory();
+    let mut cluster = Cluster::timed(&disk);
+    assert_eq!(affected(&cluster.clock(ClockCommand::Reset)), 0, "the time is right");
+    cluster.send(&["qjpav"]);
+    cluster.clock(ClockCommand::Pause { age_us: 10 * DAY_US, is_leap: true });
+    cluster.log.time_us = 400 * DAY_US;
+    cluster.send(&["qkpbv"]);
+    cluster.log.time_us = 11 * DAY_US;
+    assert!(refusal(&cluster.clock(ClockCommand::Confirm)).ends_with("ALTER SYSTEM RESET CLOCK"));
+    assert_eq!(cluster.node.machine.view().time_us() / DAY_US, 400);
+
+    assert_eq!(affected(&cluster.clock(ClockCommand::Reset)), 1);
+    let mut cluster = cluster.restart(&disk, &runtime());
+    assert_eq!(cluster.node.machine.view().time_us(), cluster.log.time_us);
+    while cluster.timekeeping().review.is_some() {
+        cluster.clock(ClockCommand::ReviewJobs);
+    }
+    let jobs = cluster.node.machine.view().jobs(9).unwrap();
+    assert_eq!(jobs.iter().map(|job| job.id.due_us / DAY_US).collect::<Vec<_>>(), [10, 11]);
+    assert_eq!(cluster.timekeeping().pause, None);
+
+    let mut replayed = Node::open(Disk::memory().open(), &runtime());
+    replayed.apply(&cluster.log.entries);
+    assert_eq!(replayed.machine.applied(), cluster.node.machine.applied());
+}

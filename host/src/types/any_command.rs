@@ -1,0 +1,80 @@
+//! All commands that the log can hold. [`Action`] and its parts are public and cannot grow, so each
+//! later family of commands gets a tag here.
+
+use quorate_wire::{Codec, DecodeError, Reader, Writer, versioned};
+
+use super::caller::Caller;
+use super::command::Action;
+use super::ids::RequestId;
+use super::timekeeping::ClockCommand;
+
+/// The tag before a [`ClockCommand`]. An [`Action`] has lower ones.
+const CLOCK: u8 = 2;
+
+/// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct AnyCommand {
+    pub request: RequestId,
+    pub floor: u64,
+    pub caller: Caller,
+    pub action: AnyAction,
+}
+versioned!(struct AnyCommand { 1 = { request, floor, caller, action } });
+
+/// The operation of a command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum AnyAction {
+    /// One of those that release 0.3.0 has.
+    Plain(Action),
+    /// It needs level 7.
+    Clock(ClockCommand),
+}
+
+impl Codec for AnyAction {
+    fn encode(&self, out: &mut Writer) {
+        match self {
+            Self::Plain(action) => action.encode(out),
+            Self::Clock(command) => {
+                out.byte(CLOCK);
+                command.encode(out);
+            }
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        match input.rest().first() {
+            Some(&CLOCK) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Clock),
+            _ => Action::decode(input).map(Self::Plain),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{Command, HostCommand, Lsn};
+
+    /// A log can be read only as long as these bytes stay the same.
+    #[test]
+    fn the_bytes_of_the_commands_for_the_clock_are_fixed() {
+        for (command, bytes) in [
+            (ClockCommand::Pause { age_us: 5, is_leap: true }, &[2, 0, 5, 1][..]),
+            (ClockCommand::CountDown { since: Lsn(9), left_us: 7 }, &[2, 1, 9, 7]),
+            (ClockCommand::Confirm, &[2, 2]),
+            (ClockCommand::Reset, &[2, 3]),
+            (ClockCommand::ReviewJobs, &[2, 4]),
+        ] {
+            assert_eq!(AnyAction::Clock(command).pack(), bytes);
+            assert_eq!(AnyAction::unpack(bytes), Ok(AnyAction::Clock(command)));
+        }
+    }
+
+    #[test]
+    fn a_released_command_has_the_same_bytes_in_both_types() {
+        let (request, floor) = (RequestId { client: 1, sequence: 2 }, 3);
+        let (caller, action) = (Caller::root(), Action::Host(HostCommand::Set(Vec::new())));
+        let plain = AnyAction::Plain(action.clone());
+        let any = AnyCommand { request, floor, caller: caller.clone(), action: plain };
+        assert_eq!(any.pack(), Command { request, floor, caller, action }.pack());
+    }
+}

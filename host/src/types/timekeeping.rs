@@ -1,0 +1,164 @@
+//! The defence of the state against a wrong time: its commands and its row.
+//!
+//! After a *leap* of all clocks, nothing can tell whether the time is right. So whatever deletes by
+//! age *pauses*. If the time was wrong, an operator *resets* it. `docs/internals/time.md` has the
+//! design.
+
+use bytes::Bytes;
+use quorate_wire::{Failure, codec, errors, versioned};
+
+use super::ids::Lsn;
+use super::level::Level;
+
+const MINUTE_US: u64 = 60_000_000;
+const HOUR_US: u64 = 60 * MINUTE_US;
+
+// These limits change outcomes, so they belong to level 7.
+
+/// The running time after which a pause ends.
+pub(crate) const PAUSE_US: u64 = 24 * HOUR_US;
+/// The greatest step of the time that is no leap.
+pub(crate) const STEP_US_MAX: u64 = HOUR_US;
+/// The same after a time in which the cluster was off.
+pub(crate) const GAP_US_MAX: u64 = 24 * HOUR_US;
+/// The lead from which the time of the state counts as ahead. Iceberg's clients accept less.
+pub(crate) const AHEAD_US_MIN: u64 = MINUTE_US;
+
+/// A command that concerns the time of the state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ClockCommand {
+    /// Begins a pause. The leader logs it before the time of a leap, or when it finds the state
+    /// ahead. `age_us` is the last time that can be trusted.
+    Pause { age_us: u64, is_leap: bool },
+    /// Shortens the pause that began at `since`, because time has run.
+    CountDown { since: Lsn, left_us: u64 },
+    /// Ends the pause: `ALTER SYSTEM CONFIRM CLOCK`.
+    Confirm,
+    /// Sets the time of the state back to that of the entry: `ALTER SYSTEM RESET CLOCK`.
+    Reset,
+    /// Takes the next step of the [`JobReview`].
+    ReviewJobs,
+}
+codec!(enum ClockCommand {
+    0 = Pause { age_us, is_leap },
+    1 = CountDown { since, left_us },
+    2 = Confirm,
+    3 = Reset,
+    4 = ReviewJobs,
+});
+
+impl ClockCommand {
+    /// Checks that such commands exist at the level in force.
+    pub fn check_level(in_force: Level) -> Result<(), Failure> {
+        if in_force >= Level::SEVENTH {
+            return Ok(());
+        }
+        let message = format!(
+            "the command needs level 7, and the cluster is at level {in_force}; run `quorate \
+             upgrade` first"
+        );
+        Err(Failure::of(errors::OTHER, message))
+    }
+}
+
+/// The row with all that leaps and resets have left.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Timekeeping {
+    pub pause: Option<Pause>,
+    pub last_reset: Option<Reset>,
+    pub review: Option<JobReview>,
+}
+versioned!(struct Timekeeping { 1 = { pause, last_reset, review } });
+
+impl Timekeeping {
+    /// The key of the row in the state.
+    pub const KEY: Bytes = Bytes::from_static(&[0x00, 6]);
+
+    /// Returns the time by which things count as old at `now_us`.
+    pub fn age_us(&self, now_us: u64) -> u64 {
+        self.pause.map_or(now_us, |pause| pause.age_us.min(now_us))
+    }
+}
+
+/// A time in which nothing is deleted by age.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Pause {
+    /// The LSN of the last [`ClockCommand::Pause`].
+    pub since: Lsn,
+    /// True if the time has leapt at `since`. If not, it did so at an unknown earlier LSN.
+    pub is_leap: bool,
+    /// The last time that can be trusted, in microseconds since 1970.
+    pub age_us: u64,
+    /// The running time until its end.
+    pub left_us: u64,
+}
+codec!(struct Pause { since, is_leap, age_us, left_us });
+
+/// A step of the state's time backwards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Reset {
+    pub lsn: Lsn,
+    pub from_us: u64,
+    pub to_us: u64,
+}
+codec!(struct Reset { lsn, from_us, to_us });
+
+/// A walk over the jobs of all modules after a pause. It wakes those that have waited.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobReview {
+    /// The key in the state at which the next step begins.
+    pub next: Bytes,
+    /// The change of their due times, after a reset.
+    pub shift: Option<Shift>,
+}
+codec!(struct JobReview { next, shift });
+
+/// The change of due times that follows a reset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Shift {
+    pub reset: Reset,
+    /// The pause that the reset has ended.
+    pub pause: Option<Pause>,
+}
+codec!(struct Shift { reset, pause });
+
+impl Shift {
+    /// The longest wait of a job of unknown age that counts as planned by the wrong time.
+    const SHORT_US: u64 = HOUR_US;
+    /// The time that any other such job still waits, if it was not due earlier.
+    const DOUBT_US: u64 = 30 * 24 * HOUR_US;
+
+    /// Returns the right due time of something that was planned at `since`.
+    pub fn due_us(&self, since: Lsn, due_us: u64) -> u64 {
+        let Reset { lsn, from_us, to_us } = self.reset;
+        let shifted_us = due_us.saturating_sub(from_us - to_us);
+        match self.pause {
+            _ if since >= lsn => due_us,
+            Some(pause) if since >= pause.since => shifted_us,
+            Some(Pause { is_leap: true, .. }) => due_us,
+            // It may be from before the leap, and may delete something.
+            _ if due_us > from_us.saturating_add(Self::SHORT_US) => {
+                due_us.min(shifted_us.max(to_us + Self::DOUBT_US))
+            }
+            _ => shifted_us,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reset_shifts_only_what_the_wrong_time_has_planned_and_is_careful_in_doubt() {
+        // From hour 10,000 back to hour 100.
+        let reset = Reset { lsn: Lsn(50), from_us: 10_000 * HOUR_US, to_us: 100 * HOUR_US };
+        let due = |is_leap, since, hour: u64| {
+            let pause = Some(Pause { since: Lsn(20), is_leap, age_us: 0, left_us: 1 });
+            Shift { reset, pause }.due_us(Lsn(since), hour * HOUR_US) / HOUR_US
+        };
+        assert_eq!([10, 30, 60].map(|since| due(true, since, 10_024)), [10_024, 124, 10_024]);
+        assert_eq!([10_001, 10_024, 12_000].map(|hour| due(false, 10, hour)), [101, 820, 2100]);
+        assert_eq!(due(false, 30, 10_024), 124);
+    }
+}
